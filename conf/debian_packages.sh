@@ -11,7 +11,7 @@ PACKAGES_DEMO='kcat iproute2'
 PACKAGES_DEB='binutils dpkg-dev file'
 PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount
     curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1 python3-pytest python3-pytest-xdist python3-pytest-timeout'
-# Additional packages for tests/run.sh --all and tests/long.sh.
+# Additional packages for tests/run.sh --ci and --all, and for tests/long.sh.
 PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 systemd systemd-container debootstrap lintian
     ccache python3-pip zsh'
 

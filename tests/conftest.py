@@ -10,6 +10,7 @@ import signal
 import sys
 import tempfile
 import threading
+import time
 import types
 import unittest
 from pathlib import Path
@@ -17,6 +18,7 @@ from pathlib import Path
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
+from tests.summary import DEFERRED
 from tests.support import resources
 from tests.support.cluster import ALWAYS_OFFLOAD, CLOSED_LOGS, DEFAULT_SETTINGS, KAFKA_TIMEOUTS, Broker, Cluster, open_logs
 from tests.support.programs import BARNABASD, is_sanitized, need
@@ -25,6 +27,7 @@ from tests.support.variants import Variant
 
 # The markers that do not select a suite.
 KEPT_BY_VARIANTS = {'root', 'needs', 'network_threads', 'not_in_variants', 'unsanitized', 'parametrize', 'skip', 'skipif', 'usefixtures', 'xfail'}
+STARTED = time.monotonic()
 
 # Compiling the test files takes several seconds, which every worker would repeat without a cache.
 sys.dont_write_bytecode = False
@@ -53,6 +56,8 @@ def pytest_addoption(parser):
     parser.addini('first_files', 'the files that start first', type='args')
     parser.addini('split_files', 'the files whose tests may run in different workers', type='args')
     parser.addoption('--network-threads', type=int, metavar='COUNT', help='the default of the marker network_threads')
+    parser.addoption('--start-within', type=int, metavar='SECONDS',
+                     help='run the files in the order given, and defer the tests that have not started by then')
     parser.addoption('--constant', action='append', default=[], metavar='NAME=VALUE',
                      help='replace a constant of the test files with a Python literal, such as KILLS=50')
 
@@ -152,8 +157,9 @@ def apply_variant(item):
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     items[:] = filter(apply_variant, items)
-    ranks = {name: rank for rank, name in enumerate(config.getini('first_files'))}
-    items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
+    if config.getoption('start_within') is None:
+        ranks = {name: rank for rank, name in enumerate(config.getini('first_files'))}
+        items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
     unsanitized = [item for item in items if item.get_closest_marker('unsanitized')]
     if unsanitized and os.path.exists(BARNABASD) and is_sanitized(BARNABASD):
         config.hook.pytest_deselected(items=unsanitized)
@@ -170,6 +176,8 @@ def pytest_collection_modifyitems(config, items):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
+    if (seconds := item.config.getoption('start_within')) is not None and time.monotonic() - STARTED >= seconds:
+        pytest.skip(DEFERRED)
     CLOSED_LOGS.clear()
     for marker in item.iter_markers('needs'):
         need(*marker.args)
@@ -220,10 +228,18 @@ def pytest_runtest_call(item):
         yield
 
 
+def is_deferred(report):
+    return report.skipped and not hasattr(report, 'wasxfail') and report.longrepr[2] == 'Skipped: ' + DEFERRED
+
+
+def pytest_report_teststatus(report):
+    return (DEFERRED, 'd', 'DEFERRED') if is_deferred(report) else None
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item):
     report = (yield).get_result()
-    if report.skipped and os.environ.get('CI') == 'true' and not hasattr(report, 'wasxfail'):
+    if report.skipped and os.environ.get('CI') == 'true' and not hasattr(report, 'wasxfail') and not is_deferred(report):
         report.outcome, report.longrepr = 'failed', 'With CI=true, no test may be skipped. %s' % report.longrepr[2]
     elif report.failed:
         report.sections += [*CLOSED_LOGS, *open_logs()]

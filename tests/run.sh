@@ -5,19 +5,22 @@
 #   tests/run.sh PATH [PYTEST_ARG...]   the Python tests in a file or folder; PATH::NAME selects one test
 #   tests/run.sh -k NAME | -m MARKER    the Python tests with that name or marker; long ones run only with "-m long"
 #   tests/run.sh CTEST_ARG...           some C tests, such as "-R quorum" or "-L unit" (labels are folder names)
-#   tests/run.sh --all                  all that a change must pass, as listed in run_all below; needs root and Debian 12
+#   tests/run.sh --ci                   what every change must pass, in 20 minutes; see run_ci below; needs root and Debian 12
+#   tests/run.sh --all                  everything but the long tests; see run_all below; needs root and Debian 12
 #   tests/run.sh --coverage             the quick suite, then line coverage; the report is build/coverage/report/index.html
 #
 # Exit status: 0 if all passed, 1 if a build or a test failed, 2 if packages cannot be installed.
-# With --all or CI=true, compiler warnings are errors. With CI=true, a skipped test is a failure.
+# With --ci, --all or CI=true, compiler warnings are errors. With CI=true, a skipped test is a failure.
+# With --ci, BARNABAS_BASE is the commit that the change starts from; see tests/ci_selection.py.
 set -u -o pipefail
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
 
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
-[ "${CI:-}" != true ] && [ "${1:-}" != --all ] || BARNABAS_WERROR=ON
+[[ ${CI:-} != true && ${1:-} != --ci && ${1:-} != --all ]] || BARNABAS_WERROR=ON
 CORES=$(nproc)
-FAILED=()
+QUICK='not slow and not interop and not long'
+CI_SLOW_TESTS_SECONDS=240 # After this time, --ci starts no more slow tests.
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
 trap 'rm -rf "$WORK"' EXIT
 
@@ -36,31 +39,38 @@ configure() {
     cmake --preset "$1" -DBARNABAS_TESTS=ON -DBARNABAS_WERROR="$werror" >/dev/null
 }
 
-# build PRESET [TARGET...]: configures and builds, or exits.
+# build PRESET [TARGET...]
 build() {
-    configure "$1" && ninja -C "build/$1" "${@:2}" || exit 1
+    configure "$1" && ninja -C "build/$1" "${@:2}"
 }
 
 # run_ctest PRESET [CTEST_ARG...]
 run_ctest() {
-    ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j $((CORES + 1)) "${@:2}" | tee "$WORK/ctest.log" || return
-    [ "${CI:-}" != true ] || ! grep -F '(Skipped)' "$WORK/ctest.log"
+    local results
+    results=$(mktemp "$WORK/ctest.XXXXXX") || return
+    ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j $((CORES + 1)) --output-junit "$results.xml" "${@:2}" |
+        tee "$results" || return
+    [ "${CI:-}" != true ] || ! grep -F '(Skipped)' "$results"
 }
 
 # run_pytest PRESET [PYTEST_ARG...]
 run_pytest() {
-    BARNABAS_BUILD=build/$1 pytest-3 "${@:2}"
+    BARNABAS_BUILD=build/$1 pytest-3 --junitxml "$(mktemp "$WORK/pytest.XXXXXX").xml" --maxprocesses 16 "${@:2}"
 }
 
-# step COMMAND...: runs the command. A failure is reported at the end, so that the remaining steps still run.
+# step COMMAND...: runs the command, and records its status and time for the summary. Returns that status.
 step() {
+    local started=$SECONDS status=0
     echo "After $SECONDS s: $*"
-    "$@" || FAILED+=("$*")
+    "$@" || status=$?
+    echo "$status $((SECONDS - started)) $*" >>"$WORK/steps"
+    return "$status"
 }
 
-report_failures() {
-    [ "${#FAILED[@]}" -eq 0 ] || printf 'Failed: %s\n' "${FAILED[@]}"
-    [ "${#FAILED[@]}" -eq 0 ]
+# Prints the summary, and exits with 1 if a step has failed.
+finish() {
+    tests/summary.py "$WORK" "$SECONDS"
+    exit
 }
 
 # start_background NICENESS COMMAND...: tests with real nodes mostly wait, so steps that only compute run beside them.
@@ -69,9 +79,8 @@ start_background() {
     (
         trap 'exit 130' INT # A background job would otherwise ignore SIGINT, and so would its tests.
         renice -n "$1" -p "$BASHPID" >/dev/null
-        FAILED=()
         "${@:2}"
-        report_failures
+        exit 0 # Each step has recorded its own status.
     ) >>"$WORK/background.log" 2>&1 &
     BACKGROUND_PID=$! BACKGROUND_COMMAND=${*:2}
 }
@@ -79,22 +88,45 @@ start_background() {
 # Shows the output of the background steps until they end.
 finish_background() {
     tail -n +1 -f --pid "$BACKGROUND_PID" "$WORK/background.log"
-    wait "$BACKGROUND_PID" || FAILED+=("$BACKGROUND_COMMAND")
+    wait "$BACKGROUND_PID" || echo "$? 0 $BACKGROUND_COMMAND" >>"$WORK/steps"
 }
 
 quick_c_tests() {
-    ninja -C "build/$1" --quiet || exit 1
-    step run_ctest "$1" -LE 'slow|exhaustive'
+    step build "$1" --quiet quick_tests && BARNABAS_QUICK=1 step run_ctest "$1" -LE 'slow|exhaustive'
 }
 
 run_quick() {
-    build "$1" test_programs
+    step build "$1" test_programs || finish
     start_background 5 quick_c_tests "$1"
-    step run_pytest "$1" tests -m 'not slow and not interop and not long' -n $((3 * CORES)) --maxprocesses 16
+    step run_pytest "$1" tests -m "$QUICK" -n $((4 * CORES))
     finish_background
 }
 
-# These run at the lowest priority, so they must have no time limits. They must not build in build/release either.
+# Starts the slow tests of the changed modules, and then others in an order that differs for each change, until the time is up.
+selected_slow_tests() {
+    tests/ci_selection.py >"$WORK/selection" || return
+    # The test of the packages needs a release build, which is worth its time only if the packaging has changed.
+    sed -i '/^rotating .*test_systemd.py$/d' "$WORK/selection"
+    ! grep -q test_systemd.py "$WORK/selection" || build release installed_files || return
+    run_pytest asan $(cut -d ' ' -f 2 "$WORK/selection") -m '(slow or interop) and not long' -n $((2 * CORES + 1)) \
+        --start-within "$CI_SLOW_TESTS_SECONDS"
+}
+
+# These steps run at the lowest priority, so they must have no time limits.
+ci_seeds() {
+    step build release --quiet sim && step tests/sim/run_seeds.sh build/release/tests/sim/sim
+}
+
+run_ci() {
+    step build asan || finish
+    step run_ctest asan -LE exhaustive
+    start_background 19 ci_seeds
+    step run_pytest asan tests -m "$QUICK" -n $((2 * CORES + 1))
+    finish_background
+    step selected_slow_tests
+}
+
+# These steps run at the lowest priority, so they must have no time limits. They must not build in build/release either.
 seeds_and_static_analysis() {
     step tests/sim/compare_builds.py build/{release,asan}/tests/sim/sim
     step tests/lint/clang_tidy.py
@@ -102,9 +134,7 @@ seeds_and_static_analysis() {
 }
 
 run_all() {
-    step build asan
-    step build release installed_files sim unsanitized_tests
-    step build dev barnabasd barnabas
+    step build asan && step build release installed_files sim unsanitized_tests && step build dev barnabasd barnabas || finish
     step run_ctest asan -LE exhaustive
     step run_ctest release -L unsanitized
     start_background 19 seeds_and_static_analysis
@@ -112,7 +142,7 @@ run_all() {
     step tests/lint/console_only_build.sh
     step tests/integration/tsan.sh
     step run_pytest release tests -m unsanitized
-    step run_pytest asan tests -n $((2 * CORES + 1)) --maxprocesses 16 --durations 20
+    step run_pytest asan tests -n $((2 * CORES + 1))
     finish_background
 }
 
@@ -125,33 +155,35 @@ case ${1:-} in
     install_packages
     run_quick dev
     ;;
+--ci)
+    install_packages $PACKAGES_TEST_ALL
+    run_ci
+    ;;
 --all)
     install_packages $PACKAGES_TEST_ALL
     run_all
     ;;
 --coverage)
     install_packages gcovr
-    build coverage
+    step build coverage || finish
     find build/coverage -name '*.gcda' -delete
     run_quick coverage
     step tests/coverage.py
     ;;
 -k | -m)
     install_packages
-    build dev test_programs
+    step build dev test_programs || finish
     step run_pytest dev tests "$@"
     ;;
 -*)
     install_packages
-    build dev
+    step build dev || finish
     step run_ctest dev "$@"
     ;;
 *)
     install_packages
-    build dev test_programs
+    step build dev test_programs || finish
     step run_pytest dev "$@"
     ;;
 esac
-
-echo "Finished in $SECONDS s"
-report_failures && echo 'All steps passed.'
+finish
