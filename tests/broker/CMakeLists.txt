@@ -19,3 +19,4 @@ exhaustive_test(test_alter_replica_log_dirs)
 exhaustive_test(test_metadata_disk_full)
 # This test simulates ten hours, which takes minutes under sanitizers, so it starts first.
 set_tests_properties(test_metadata_disk_full PROPERTIES TIMEOUT 900 COST 100)
+slow_tests(test_corrupt_startup_files test_request_sequences)

@@ -389,7 +389,7 @@ static void adopting_needs_alter_on_the_cluster(UNUSED void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(records_and_outcomes_survive_power_cuts, stop),
+        SLOW_TEST(cmocka_unit_test_teardown(records_and_outcomes_survive_power_cuts, stop)),
         cmocka_unit_test_teardown(only_the_best_stray_may_lead, stop),
         cmocka_unit_test_teardown(a_diverged_stray_follows_the_later_epoch, stop),
         cmocka_unit_test_teardown(offsets_wait_for_their_topic, stop),

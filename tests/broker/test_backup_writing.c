@@ -1203,7 +1203,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_new_leader_adopts_no_undescribed_copy, end_cluster),
         cmocka_unit_test_teardown(exposure_lasts_until_the_description_is_stored, end_cluster),
         cmocka_unit_test_teardown(copies_follow_compaction, end_cluster),
-        cmocka_unit_test_teardown(a_repair_from_a_compacted_replica_loses_no_key, end_cluster),
+        SLOW_TEST(
+            cmocka_unit_test_teardown(a_repair_from_a_compacted_replica_loses_no_key, end_cluster)),
         cmocka_unit_test_teardown(a_put_that_outlasts_the_history_leaves_no_description,
                                   end_cluster),
         cmocka_unit_test_teardown(a_deletion_that_only_the_backup_remembers_is_no_loss,
@@ -1231,7 +1232,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_rebuilt_cluster_is_another_owner, end_cluster),
         cmocka_unit_test_teardown(a_new_writer_keeps_what_its_predecessor_wrote_late, end_cluster),
         cmocka_unit_test_teardown(exposure_outlasts_a_failover_and_a_clock_jump, end_cluster),
-        cmocka_unit_test_teardown(tiering_does_not_adopt_outdated_copies, end_cluster),
+        SLOW_TEST(cmocka_unit_test_teardown(tiering_does_not_adopt_outdated_copies, end_cluster)),
         cmocka_unit_test_teardown(an_equal_size_does_not_make_a_copy_current, end_cluster),
         cmocka_unit_test_teardown(a_formerly_compacted_topic_is_tiered_without_listing,
                                   end_cluster),

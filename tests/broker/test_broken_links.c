@@ -208,7 +208,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_default_timeout),
-        cmocka_unit_test(test_follower_with_large_response_stays_in_sync),
+        SLOW_TEST(cmocka_unit_test(test_follower_with_large_response_stays_in_sync)),
         cmocka_unit_test(test_syncing_follower_stays_in_sync),
         cmocka_unit_test(test_probes_continue_after_denial),
         cmocka_unit_test(test_new_epoch_keeps_acks_one_records),

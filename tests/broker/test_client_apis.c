@@ -285,7 +285,7 @@ TEST_MAIN()
         cmocka_unit_test(test_configs_precedence),
         cmocka_unit_test(test_configs_of_several_topics),
         cmocka_unit_test(test_configs_validation),
-        cmocka_unit_test(test_configs_of_groups_are_bounded),
+        SLOW_TEST(cmocka_unit_test(test_configs_of_groups_are_bounded)),
         cmocka_unit_test(test_configs_canonical),
         cmocka_unit_test(test_configs_stored_unsupported),
         cmocka_unit_test(test_configs_of_tiered_topics),

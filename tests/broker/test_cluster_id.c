@@ -274,8 +274,8 @@ static void a_new_id_does_not_start_with_a_dash(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(correcting_a_typo_is_enough),
-        cmocka_unit_test(nodes_agree_despite_spelling_and_power_cuts),
+        SLOW_TEST(cmocka_unit_test(correcting_a_typo_is_enough)),
+        SLOW_TEST(cmocka_unit_test(nodes_agree_despite_spelling_and_power_cuts)),
         cmocka_unit_test(a_random_id_is_durable_before_it_is_visible),
         cmocka_unit_test(empty_nodes_join_an_existing_cluster),
         cmocka_unit_test(a_formatted_node_warns_about_unreachable_voters),

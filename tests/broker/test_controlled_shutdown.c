@@ -327,7 +327,7 @@ TEST_MAIN()
         cmocka_unit_test(test_wait_ends_with_session_timeout),
         cmocka_unit_test(test_stops_at_once),
         cmocka_unit_test(test_unregister_running_broker),
-        cmocka_unit_test(test_stop_during_startup),
+        SLOW_TEST(cmocka_unit_test(test_stop_during_startup)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -484,7 +484,7 @@ TEST_MAIN()
         TEST(a_block_ends_connections_and_tokens),
         TEST(a_block_needs_rights_and_spares_the_cluster),
         TEST(a_block_stops_requests_that_are_on_their_way),
-        TEST(former_nodes_make_room_for_the_principals_of_new_ones),
+        SLOW_TEST(TEST(former_nodes_make_room_for_the_principals_of_new_ones)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

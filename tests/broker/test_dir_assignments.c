@@ -478,7 +478,7 @@ TEST_MAIN()
         cmocka_unit_test(test_request_grouping),
         cmocka_unit_test(test_assigned_directory_is_used),
         cmocka_unit_test(test_retry_with_backoff),
-        cmocka_unit_test(test_request_size_limit),
+        SLOW_TEST(cmocka_unit_test(test_request_size_limit)),
         cmocka_unit_test(test_metadata_without_directories),
         cmocka_unit_test(test_stop_with_pending_assignment),
         cmocka_unit_test(test_failed_directory),

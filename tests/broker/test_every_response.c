@@ -174,7 +174,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_encoding_failure),
         cmocka_unit_test(test_every_denied_request),
-        cmocka_unit_test(test_every_request),
+        SLOW_TEST(cmocka_unit_test(test_every_request)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -411,14 +411,14 @@ static void test_isolated_leader_follows_short_timeout(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_silent_node_is_replaced_in_time),
+        SLOW_TEST(cmocka_unit_test(test_silent_node_is_replaced_in_time)),
         cmocka_unit_test(test_minimum_isr_waits_for_session),
         cmocka_unit_test(test_minimum_isr_in_brokers_files_is_kept),
         cmocka_unit_test(test_explicit_session_timeout_is_honoured),
         cmocka_unit_test(test_longer_unresponsive_timeout_applies),
         cmocka_unit_test(test_late_node_gets_longer_timeout),
-        cmocka_unit_test(test_outage_does_not_lengthen_timeouts),
-        cmocka_unit_test(test_pause_of_all_nodes_changes_nothing),
+        SLOW_TEST(cmocka_unit_test(test_outage_does_not_lengthen_timeouts)),
+        SLOW_TEST(cmocka_unit_test(test_pause_of_all_nodes_changes_nothing)),
         cmocka_unit_test(test_stall_is_discounted_before_any_timer_fires),
         cmocka_unit_test(test_isolated_controller_replaces_no_broker),
         cmocka_unit_test(test_slow_metadata_sync_changes_nothing),

@@ -344,10 +344,10 @@ TEST_MAIN()
         cmocka_unit_test(test_no_handoff_to_lagging_follower),
         cmocka_unit_test(test_full_broker_stays_out_of_isr),
         cmocka_unit_test(test_new_handoff_skips_backoff),
-        cmocka_unit_test(test_full_quorum_recovers),
+        SLOW_TEST(cmocka_unit_test(test_full_quorum_recovers)),
         cmocka_unit_test(test_full_controller_resigns),
-        cmocka_unit_test(test_restart_while_peer_is_full),
-        cmocka_unit_test(test_full_broker_applies_deletions),
+        SLOW_TEST(cmocka_unit_test(test_restart_while_peer_is_full)),
+        SLOW_TEST(cmocka_unit_test(test_full_broker_applies_deletions)),
         cmocka_unit_test(test_reserve_on_shared_volume),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

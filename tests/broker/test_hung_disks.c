@@ -149,7 +149,7 @@ TEST_MAIN()
         cmocka_unit_test(test_slow_operations_are_no_hang),
         cmocka_unit_test(test_pause_of_the_process_is_no_hang),
         cmocka_unit_test(test_shutdown_abandons_a_hung_disk),
-        cmocka_unit_test(test_rejoin_delay_doubles_with_each_recurrence),
+        SLOW_TEST(cmocka_unit_test(test_rejoin_delay_doubles_with_each_recurrence)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -127,7 +127,8 @@ static void test_slow_controlled_shutdown_completes(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_replicas_open_and_close_in_slices, setup, teardown),
+        SLOW_TEST(cmocka_unit_test_setup_teardown(test_replicas_open_and_close_in_slices, setup,
+                                                  teardown)),
         cmocka_unit_test_setup_teardown(test_slow_fencing_is_no_broken_link, setup, teardown),
         cmocka_unit_test_setup_teardown(test_slow_controlled_shutdown_completes, setup, teardown),
     };

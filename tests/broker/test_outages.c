@@ -183,8 +183,8 @@ static void test_unsynced_default_writes_no_marker(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_power_cut_and_lost_disk_need_no_operator),
-        cmocka_unit_test(test_unclean_election_takes_longest_log),
+        SLOW_TEST(cmocka_unit_test(test_power_cut_and_lost_disk_need_no_operator)),
+        SLOW_TEST(cmocka_unit_test(test_unclean_election_takes_longest_log)),
         cmocka_unit_test(test_paused_single_node_keeps_leading),
         cmocka_unit_test(test_last_known_leader_during_reassignment),
         cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),

@@ -594,19 +594,19 @@ static void slow_repair_outlasts_news_of_a_dead_leader(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(stopped_replica_copies_a_damaged_batch),
-        cmocka_unit_test(voters_with_different_damage_repair_each_other),
+        SLOW_TEST(cmocka_unit_test(stopped_replica_copies_a_damaged_batch)),
+        SLOW_TEST(cmocka_unit_test(voters_with_different_damage_repair_each_other)),
         cmocka_unit_test(flipped_header_of_the_last_batch_is_restored),
         cmocka_unit_test(damaged_voter_does_not_elect_a_node_without_its_records),
         cmocka_unit_test(unconfirmed_copy_is_compared_with_the_damaged_batch),
         cmocka_unit_test(repaired_batch_restores_its_voter_set),
-        cmocka_unit_test(leader_keeps_leading_when_a_fetch_finds_damage),
+        SLOW_TEST(cmocka_unit_test(leader_keeps_leading_when_a_fetch_finds_damage)),
         cmocka_unit_test(leader_serves_a_damaged_uncommitted_batch_from_memory),
         cmocka_unit_test(stopped_voter_replaces_a_damaged_snapshot),
         cmocka_unit_test(lost_snapshot_is_replaced_without_a_leader),
         cmocka_unit_test(running_node_finds_latent_damage),
         cmocka_unit_test(sole_voter_without_a_copy_names_the_file_and_the_remedy),
-        cmocka_unit_test(no_flipped_bit_changes_the_stored_vote),
+        SLOW_TEST(cmocka_unit_test(no_flipped_bit_changes_the_stored_vote)),
         cmocka_unit_test(voter_with_an_unreadable_state_learns_epochs_over_slow_links),
         cmocka_unit_test(voter_with_an_unreadable_state_waits_for_all_epochs),
         cmocka_unit_test(epoch_that_all_voters_have_forgotten_is_not_reused),

@@ -213,9 +213,9 @@ static void voters_return_to_their_disks_one_by_one(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_broker_refuses_another_history_and_rejoins_its_own),
+        SLOW_TEST(cmocka_unit_test(a_broker_refuses_another_history_and_rejoins_its_own)),
         cmocka_unit_test(a_damaged_first_batch_is_not_copied_from_another_history),
-        cmocka_unit_test(voters_return_to_their_disks_one_by_one),
+        SLOW_TEST(cmocka_unit_test(voters_return_to_their_disks_one_by_one)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -173,7 +173,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_restart_begins_the_next_epoch),
         cmocka_unit_test(resigned_voter_leads_the_next_epoch),
-        cmocka_unit_test(nothing_acknowledged_is_lost_in_any_crash),
+        SLOW_TEST(cmocka_unit_test(nothing_acknowledged_is_lost_in_any_crash)),
         cmocka_unit_test(sole_voter_replaces_a_corrupt_state_file),
         cmocka_unit_test(a_failing_disk_ends_leadership),
         cmocka_unit_test(describe_quorum_matches_the_state),

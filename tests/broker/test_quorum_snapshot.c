@@ -506,7 +506,7 @@ TEST_MAIN()
         cmocka_unit_test(shutdown_writes_a_snapshot_above_the_threshold),
         cmocka_unit_test(full_disk_postpones_snapshots),
         cmocka_unit_test(late_observer_downloads_a_snapshot),
-        cmocka_unit_test(download_recovers_from_crashes),
+        SLOW_TEST(cmocka_unit_test(download_recovers_from_crashes)),
         cmocka_unit_test(wiped_voter_downloads_a_snapshot),
         cmocka_unit_test(full_disk_postpones_the_download),
         cmocka_unit_test(download_counts_for_check_quorum),

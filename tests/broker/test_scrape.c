@@ -404,9 +404,9 @@ static void test_alerts_exceed_the_budgets(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_changes_between_slices),
+        SLOW_TEST(cmocka_unit_test(test_changes_between_slices)),
         cmocka_unit_test(test_share_group_lag),
-        cmocka_unit_test(test_default_detail_follows_the_replicas),
+        SLOW_TEST(cmocka_unit_test(test_default_detail_follows_the_replicas)),
         cmocka_unit_test(test_the_heaviest_topics_are_kept),
         cmocka_unit_test_prestate(test_alerts_exceed_the_budgets, (char[]){"reduced"}),
         cmocka_unit_test_prestate(test_alerts_exceed_the_budgets, (char[]){"minimal"})};

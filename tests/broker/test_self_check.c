@@ -233,9 +233,12 @@ static void test_waiting_compaction(UNUSED void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_gauges_and_counters), cmocka_unit_test(test_lasting_slowness),
-        cmocka_unit_test(test_disk_verdicts),       cmocka_unit_test(test_disk_at_limit),
-        cmocka_unit_test(test_stalled_scrubber),    cmocka_unit_test(test_waiting_compaction),
+        cmocka_unit_test(test_gauges_and_counters),
+        cmocka_unit_test(test_lasting_slowness),
+        cmocka_unit_test(test_disk_verdicts),
+        cmocka_unit_test(test_disk_at_limit),
+        cmocka_unit_test(test_stalled_scrubber),
+        SLOW_TEST(cmocka_unit_test(test_waiting_compaction)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -585,7 +585,7 @@ TEST_MAIN()
         TEST(test_mixed_cluster),
         TEST(test_private_feature_is_not_advertised),
         TEST(test_rows_are_not_configs),
-        TEST(test_rows_are_converted_after_the_last_upgrade),
+        SLOW_TEST(TEST(test_rows_are_converted_after_the_last_upgrade)),
         TEST(test_settings),
         TEST(test_sizes_are_collected_in_slices),
         TEST(test_heartbeats_report_space_and_progress),

@@ -320,8 +320,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_redundant_stray_yields_before_a_held_topic, stop),
         cmocka_unit_test_teardown(a_stray_stays_while_a_replica_is_out_of_sync, stop),
         cmocka_unit_test_teardown(a_broker_without_a_controller_keeps_its_stray, stop),
-        cmocka_unit_test_teardown(a_stray_is_kept_like_discarded_records_after_an_unclean_election,
-                                  stop),
+        SLOW_TEST(cmocka_unit_test_teardown(
+            a_stray_is_kept_like_discarded_records_after_an_unclean_election, stop)),
         cmocka_unit_test_teardown(a_stray_keeps_the_discarded_records_in_it, stop),
         cmocka_unit_test_teardown(a_stray_from_a_later_epoch_is_unexplained, stop),
         cmocka_unit_test_teardown(a_stray_with_records_that_the_leader_lacks_is_unexplained, stop),

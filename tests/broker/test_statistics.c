@@ -647,7 +647,7 @@ TEST_MAIN()
         cmocka_unit_test(test_leader_change_and_restart),
         cmocka_unit_test(test_slow_loop_and_disk),
         cmocka_unit_test(test_the_first_request_learns_of_recent_pauses),
-        cmocka_unit_test(test_full_and_failed_directories),
+        SLOW_TEST(cmocka_unit_test(test_full_and_failed_directories)),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     arena_free(&arena);

@@ -577,7 +577,7 @@ TEST_MAIN()
         TEST(a_load_ends_at_the_first_needed_object_that_is_missing),
         TEST(a_lost_commit_marker_is_replaced),
         TEST(a_lost_abort_marker_is_replaced),
-        TEST(the_point_before_a_loss_stays_until_it_is_purged),
+        SLOW_TEST(TEST(the_point_before_a_loss_stays_until_it_is_purged)),
         TEST(the_preview_of_a_second_election_matches_the_load),
         TEST(a_loss_is_recognized_after_the_descriptions_return),
         TEST(a_clean_election_does_not_wait),

@@ -549,7 +549,7 @@ TEST_MAIN()
         cmocka_unit_test(follower_avoids_a_damaged_segment),
         cmocka_unit_test(followers_recover_from_an_unclean_election),
         cmocka_unit_test(lost_leader_epochs_are_recovered),
-        cmocka_unit_test(damage_that_hides_lost_epochs_is_repaired),
+        SLOW_TEST(cmocka_unit_test(damage_that_hides_lost_epochs_is_repaired)),
         cmocka_unit_test(lost_epochs_are_recovered_below_irreparable_damage),
         cmocka_unit_test(deleted_damage_gets_no_epoch),
         cmocka_unit_test(damage_gets_no_epoch_of_another_lineage),

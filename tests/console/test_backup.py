@@ -96,6 +96,7 @@ class Backup(unittest.TestCase):
             conn.request(30, 1, b'\0\0\0\1\4' + text('kafka-cluster') + b'\3' + text('User:other') + text('*') + b'\2\3')
             new.until('TOPIC_AUTHORIZATION_FAILED', lambda: write_error() == 29)
 
+    @pytest.mark.slow
     def test_a_group_resumes_before_its_lost_output(self):
         old = self.old
         self.fill('input', TARGET, 1)
@@ -117,6 +118,7 @@ class Backup(unittest.TestCase):
                          r'(?s)repeat up to .* of output-0.*count repeated records twice.*transactions.*no backup +unsaved')
         self.assertEqual([new.committed(group, 'input') for group in ('app', 'later')], [4, 0])
 
+    @pytest.mark.slow
     def test_restore_into_an_existing_cluster(self):
         old, new = self.old, self.start('new/')
         old.run('topic create scratch 2 1')
@@ -216,6 +218,7 @@ class Backup(unittest.TestCase):
         new.wait_backed_up('orders')
         self.assertIn('requested earlier', new.run("backup restore '*'"))
 
+    @pytest.mark.slow
     def test_two_clusters_with_one_prefix(self):
         records = self.fill('orders', TIERED, 1)
         old, new = self.old, self.start('old/')

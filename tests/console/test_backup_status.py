@@ -63,6 +63,7 @@ class Status(unittest.TestCase):
         self.follow_advice('purge')
         self.assertEqual(self.wait_for('ok', '1 unknown object')['unknown_objects'], 1)
 
+    @pytest.mark.slow
     def test_point_before_a_loss(self):
         cluster = self.start('remote.backup.election.timeout.ms=0', nodes=3)
         self.fill()

@@ -95,6 +95,7 @@ class Actions(unittest.TestCase):
         self.connect.html = 200
         self.refuse('resume a', 'HTML')
 
+    @pytest.mark.slow
     def test_unknown_outcome(self):
         self.sink()
         self.connect.failures = [('GET /connectors/a$', 409, 'rebalance'), ('/status', 500, 'rebalance'), ('/pause', 500, 'Request timed out')]
@@ -115,6 +116,7 @@ class Actions(unittest.TestCase):
     def sinks(self, names, **settings):
         return [self.connect.add(name, SINK, topics='t', **settings) for name in names.split()]
 
+    @pytest.mark.slow
     def test_restart_all_failed(self):
         sinks = self.sinks('a b c')
         self.connect.fail('a')
@@ -128,6 +130,7 @@ class Actions(unittest.TestCase):
         self.refuse('restart * failed', 'Nothing to do', 0)
         self.refuse(UNDO, 'cannot be undone')
 
+    @pytest.mark.slow
     def test_a_refusal_does_not_stop_the_others(self):
         sinks = self.sinks('a b c d e f', **SECRETS)
         sinks[4].state = 'PAUSED'
@@ -139,6 +142,7 @@ class Actions(unittest.TestCase):
         self.do(UNDO)
         self.assertEqual([sink.state for sink in sinks], ['RUNNING'] * 4 + ['PAUSED', 'RUNNING'])
 
+    @pytest.mark.slow
     def test_an_unknown_outcome_stops_the_others(self):
         sinks = self.sinks('a b c')
         self.connect.failures = [('/b/pause', 500, 'Request timed out')]
@@ -167,6 +171,7 @@ class Actions(unittest.TestCase):
         for change in 'topics=t,orders', 'topics topics.regex=ord.*', 'topics=${env:T}', 'topics=x consumer.override.bootstrap.servers=far:9092':
             self.assertNotRegex(self.do('alter-config a --dry-run ' + change), 'does not exist|No topic')
 
+    @pytest.mark.slow
     def test_restart_on_a_dead_worker(self):
         self.sink('RUNNING').orphaned = True
         self.assertNotIn('Done', self.do('restart a', 0, 'does not confirm a restart'))
@@ -218,6 +223,7 @@ class Actions(unittest.TestCase):
         self.do(UNDO + ' --confirm a')
         self.assertEqual(self.connect.connectors, {})
 
+    @pytest.mark.slow
     def test_invalid_connectors(self):
         self.write('connector.class = %s\ntopics: t\nunlock.phrase=SECRET\n' % SINK)
         for name, status in ('a/b', 1), ('a%', 1), ('..', 1), ('{x}', 2), ('"a "', 2), ('password=SECRET', 2):
@@ -280,6 +286,7 @@ class Actions(unittest.TestCase):
         self.do('delete a --confirm a')
         self.refuse(UNDO, 'has secrets')
 
+    @pytest.mark.slow
     def test_sink_offsets(self):
         self.sink()
         self.connect.commit('a', 't', 0, 1)

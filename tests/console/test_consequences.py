@@ -191,6 +191,7 @@ def test_truncation(node):
 
 
 @covers('topic delete', 'topic undelete', 'topic purge', 'set-aside purge')
+@pytest.mark.slow
 def test_deleted_topics(node):
     node.fill('gone')
     lowered = node.run('topic alter-config gone deleted.topic.retention.ms=1h --confirm gone')
@@ -265,6 +266,7 @@ def test_aborted_records(node):
 
 
 @covers('connector delete', 'connector reset-offsets')
+@pytest.mark.slow
 def test_connectors(node, monkeypatch):
     monkeypatch.setenv('no_proxy', '*')
     node.fill('sunk')

@@ -125,6 +125,7 @@ class Maintenance(unittest.TestCase):
         with open(os.path.join(STATE.name, 'barnabas', 'audit.jsonl')) as file:
             return [json.loads(line) for line in file]
 
+    @pytest.mark.slow
     def test_a_broker_is_restarted_under_load(self):
         before = self.assignments()
         load = Load(self.servers.bootstrap)
@@ -162,6 +163,7 @@ class Maintenance(unittest.TestCase):
         self.assertEqual({line['event'] for line in lines}, {'request', 'response'})
         self.assertEqual({line['result'] for line in lines if line['event'] == 'response'}, {'done'})
 
+    @pytest.mark.slow
     def test_the_terminal_is_lost_in_the_middle(self):
         before = self.assignments()
         command = '%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap)
@@ -226,6 +228,7 @@ class Maintenance(unittest.TestCase):
         self.assertEqual(status, 0, text)
         return json.JSONDecoder().raw_decode(text)[0]  # Progress lines may follow.
 
+    @pytest.mark.slow
     def test_topics_settings_groups_and_leaders(self):
         self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['current_state'], '2 partitions')
         status, text = self.barnabas('topic', 'add-partitions', 'shop', '3')
@@ -260,6 +263,7 @@ class Maintenance(unittest.TestCase):
         self.done('topic', 'delete', 'shop', '--confirm', 'shop')
         self.expect(lambda: self.servers.partitions('shop'), {})
 
+    @pytest.mark.slow
     def test_a_broker_is_drained(self):
         """Moves all replicas off broker 1 under a replication throttle, and follows the progress on the screen.
         Partitions that have a replica on every broker cannot move.

@@ -92,6 +92,7 @@ def test_create_alter_undo_delete_and_undelete_a_topic(cluster, press):
     assert cluster.kcat('-C', '-e', '-t', 'notes') == RECORDS
 
 
+@pytest.mark.slow
 def test_restart_all_failed_connectors(connect, press):
     connect.add('healthy', SINK, topics='letters')
     for name in 'archive', 'my sink*':

@@ -172,6 +172,7 @@ class Files(Fixture):
         self.expect(throttled, 0)
         self.expect_replicas('slow', [1], [1])
 
+    @pytest.mark.slow
     def test_offsets_and_deletion(self):
         for topic in 'ab':
             self.create(topic, [1], records=b'x\n' * 10)

@@ -264,6 +264,7 @@ class Limits(RegistryTest):
         self.mock.add(self.subject, {'schema': '// \x1b[2J\n' + MONEY, 'schemaType': 'PROTOBUF'})
         self.assertEqual(self.schema('show'), '// \\x1b[2J\n' + MONEY)
 
+    @pytest.mark.slow
     def test_a_change_is_sent_once(self):
         self.command[-1] = 'http://127.0.0.1:1,%s,%s/' % (self.url, self.url)
         self.mock.faults['PUT'] = 'disconnect'

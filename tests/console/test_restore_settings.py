@@ -37,6 +37,7 @@ class RestoreSettings(unittest.TestCase):
         old.run('topic create empty 1 1 retention.ms=1d')
         old.until('a description', lambda: 'empty' in old.attempt('backup list').stdout)
 
+    @pytest.mark.slow
     def test_inherited_settings_and_retention(self):
         old = self.start('old/', 'message.max.bytes=2000000')
         old.run('cluster alter-config log.retention.ms=-1 --confirm cluster')
@@ -84,6 +85,7 @@ class RestoreSettings(unittest.TestCase):
         self.assertEqual(sorted(row['allowed'] for row in new.rows('policy list')), ['1', '9'])
         self.assertNotIn('retention.ms', new.run(RESTORE + '--as copy --dry-run'))
 
+    @pytest.mark.slow
     def test_exceptions_are_exported_and_restored(self):
         old = self.start('old/')
         old.run('policy set team. cleanup.policy=delete retention.ms=1h..30d')
@@ -106,6 +108,7 @@ class RestoreSettings(unittest.TestCase):
         new.run('topic create team.app-counts-repartition 1 1 retention.ms=-1')
         new.run('topic create team.table 1 1 cleanup.policy=compact', 1)
 
+    @pytest.mark.slow
     def test_blocks_and_new_access(self):
         old = self.start('old/', *AUTHORIZER)
         for line in ('acl allow carol read topic:ledger', "acl allow bob read 'topic:*'", 'acl deny bob all topic:ledger',
@@ -130,6 +133,7 @@ class RestoreSettings(unittest.TestCase):
         self.assertIn('carol', new.run('user list-blocked'))
         self.assertNotIn('block User:carol', new.run(RESTORE + '--acls --dry-run'))
 
+    @pytest.mark.slow
     def test_restores_of_other_tenants_are_hidden(self):
         cluster = self.start('old/', *AUTHORIZER, 'super.users=User:nobody', 'allow.everyone.if.no.acl.found=true')
         self.fill(cluster, TARGET)

@@ -66,6 +66,7 @@ def lose_records(cluster):
     cluster.wait_in_sync('clicks', 1, replicas=2)
 
 
+@pytest.mark.slow
 def test_a_loss_is_reported_until_it_is_acknowledged():
     cluster = start_cluster()
     assert 'Nothing to do' in run(cluster, 'cluster acknowledge-losses', 0).text

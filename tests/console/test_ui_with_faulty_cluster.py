@@ -320,6 +320,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 done = command(mock, folder, 'cluster', 'describe', '--timeout', timeout, '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict, fault)
 
+    @pytest.mark.slow
     def test_health_is_fresh_on_every_screen(self):
         """Every screen must keep polling the quorum, or the health status would go stale."""
         with Mock() as mock:
@@ -431,6 +432,7 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.expect('^orders +0 +2 +2,1,3')
             terminal.close()
 
+    @pytest.mark.slow
     def test_request_rate_is_bounded(self):
         """The request rate stays bounded at any refresh interval."""
         topics = [{'name': 'topic-%d', 'count': 2500, 'partitions': 4, 'rate': 1}]
@@ -482,6 +484,7 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertNotIn('Evacuate the leaders', message)
             self.assertEqual(command.returncode, 0, message)
 
+    @pytest.mark.slow
     def test_election_waits_for_a_controller(self):
         """`partition elect` must wait for an active controller, because leader metadata may be stale without one.
 
@@ -571,6 +574,7 @@ class ConsoleOnAMock(unittest.TestCase):
             done = command(mock, folder, 'broker', 'return-leaders', '1')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
+    @pytest.mark.slow
     def test_command_fails_when_cluster_is_lost(self):
         # The election gets no response, so that the command cannot finish before the mock is killed.
         faults = [{'api': 'ListPartitionReassignments', 'delay_ms': 300}, {'api': 'ElectLeaders', 'mute': True}]

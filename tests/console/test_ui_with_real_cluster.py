@@ -135,6 +135,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('nothing was changed')
         self.assertEqual(self.row()['leader_epoch'], before['leader_epoch'] + 1)
 
+    @pytest.mark.slow
     def test_stale_plan_needs_new_confirmation(self):
         preferred, leader = self.move_leadership()
         terminal = self.terminal
@@ -336,6 +337,7 @@ class ThreeBrokers(unittest.TestCase):
             other.expect('^barnabas .* cluster castle( . read-only)?$')
             other.close()
 
+    @pytest.mark.slow
     def test_a_groups_offsets_are_reset(self):
         terminal = self.terminal
         name = 'readers'
@@ -413,6 +415,7 @@ class ThreeBrokers(unittest.TestCase):
         self.assertRegex(message, '^barnabas: gave up after 0.5 s: .*127.0.0.1:1')
         self.assertEqual(status, 3)
 
+    @pytest.mark.slow
     def test_running_actions_from_the_command_line(self):
         name = 'clerks'
         self.servers.kcat('-P', '-t', TOPIC, data=b'x\n' * 20)
@@ -464,6 +467,7 @@ class ThreeBrokers(unittest.TestCase):
             self.assertRegex(self.check(*args)[1], message)
             self.assertEqual(self.check(*args)[0], status, args)
 
+    @pytest.mark.slow
     def test_nothing_is_sent_without_revalidation(self):
         """The console rechecks a change against the cluster before sending it. With all brokers paused, that check
         cannot finish, so the election must not be sent.

@@ -33,6 +33,7 @@ function(fuzz_target name)
     add_test(NAME ${name} COMMAND ${name} ${corpus})
   endif()
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
+  slow_tests(${name}) # A replay finds little without sanitizers.
 endfunction()
 
 fuzz_target(fuzz_request SOURCES fuzz_request.c USES wire_random_message)

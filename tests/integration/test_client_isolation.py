@@ -64,6 +64,7 @@ class ClientIsolation(unittest.TestCase):
                 self.produce(conn)
             self.assertEqual(broker.stop(), 0, broker.log())
 
+    @pytest.mark.slow
     def test_the_largest_backlogs_are_disconnected(self):
         names = pack('>i', 30) + b''.join(text('%30000d' % i) for i in range(30)) + b'\0'  # The response repeats them.
         for count, *request in ((1, 1, 7, fetch_body('idle', 19000, wait_ms=600000)), (14, 3, 4, names)):

@@ -215,6 +215,7 @@ class ThreeReplicas(DamageTest):
             self.cluster.command('partition', 'lead', PARTITION, str(broker.node_id))
             self.assertEqual(self.consume(0), expected)
 
+    @pytest.mark.slow
     def test_each_replica_is_damaged_in_another_batch(self):
         self.start(3)
         for broker in self.cluster.brokers:

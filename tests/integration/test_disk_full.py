@@ -203,6 +203,7 @@ class DiskFull(Disk, unittest.TestCase):
 
 
 class FullDiskInCluster(Disk, unittest.TestCase):
+    @pytest.mark.slow
     def test_follower_leaves_isr_and_moves_to_another_disk(self):
         """The lag limit is an hour, so only the detection of the full disk lets the producer continue."""
         self.mount_tmpfs()

@@ -17,12 +17,15 @@ COUNT = 90000
 
 
 class RoundTrip(unittest.TestCase):
-    def setUp(self):
-        self.broker = Broker('num.partitions=1').start()
+    """Each test has its own topics on a shared broker."""
 
-    def tearDown(self):
-        self.assertEqual(self.broker.stop(), 0, self.broker.log()[-3000:])
-        self.broker.close()
+    @classmethod
+    def setUpClass(cls):
+        cls.broker = Broker('num.partitions=1').start()
+
+    @classmethod
+    def tearDownClass(cls):
+        assert cls.broker.stop() == 0, cls.broker.log()[-3000:]
 
     def test_200000_lines_idempotent(self):
         lines = b''.join(b'line %d of the text\n' % i for i in range(200000))

@@ -111,6 +111,7 @@ class Failover(unittest.TestCase):
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
 
     @pytest.mark.threads
+    @pytest.mark.slow
     def test_each_broker_in_turn(self):
         for _ in range(ROUNDS):
             for broker in self.servers.brokers:
@@ -124,6 +125,7 @@ class Failover(unittest.TestCase):
                 'another active controller', lambda: self.servers.active_controller() is not before))
         self.verify()
 
+    @pytest.mark.slow
     def test_all_at_once(self):
         for _ in range(ROUNDS):
             self.kill_and_restart(*self.servers.brokers)
@@ -140,6 +142,7 @@ class SecuredFailover(Failover):
             servers.command('acl', 'allow', 'app', role, 'topic:n')
         return servers
 
+    @pytest.mark.slow
     def test_each_broker_in_turn(self):
         """Unlike the inherited test, this one does not run under ThreadSanitizer."""
         super().test_each_broker_in_turn()

@@ -41,6 +41,7 @@ class Lag(unittest.TestCase):
     def replica(self):
         return [r for r in self.row()['replicas'] if r['broker'] == self.follower][0]
 
+    @pytest.mark.slow
     def test_stopped_follower(self):
         self.stopped = self.servers.broker(self.follower).process
         self.stopped.send_signal(signal.SIGSTOP)

@@ -114,6 +114,7 @@ class GroupFailover(unittest.TestCase):
             twice = len(offsets) - len(set(offsets))
             self.assertLess(twice, len(offsets) / 2, 'partition %d was read from the start again' % partition)
 
+    @pytest.mark.slow
     def test_member_is_killed(self):
         first, second = self.members
         group = self.servers.until('the group is balanced', self.balanced_group)

@@ -11,6 +11,8 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from tests.support import record_batch_builder
 from tests.support.cluster import Broker, Cluster, read, wait_for
 from tests.support.kafka_client import Conn
@@ -85,6 +87,7 @@ class ThreeBrokers(unittest.TestCase):
     def acked(self):
         return len(read(self.acked_path).split('\n')) - 1
 
+    @pytest.mark.slow
     def test_directory_failure_and_corruption(self):
         c = self.cluster
         with Conn(c.brokers[0].address) as conn:

@@ -114,6 +114,7 @@ class MemoryPlan(unittest.TestCase):
 
     @pytest.mark.root
     @pytest.mark.unsanitized
+    @pytest.mark.slow
     def test_ten_topics_are_tiered_within_64_mib(self):
         store = self.enterContext(http.server.ThreadingHTTPServer(('127.0.0.1', 0), SlowStore))
         threading.Thread(target=store.serve_forever, daemon=True).start()

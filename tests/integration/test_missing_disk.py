@@ -117,6 +117,7 @@ def test_a_directory_that_is_added_is_formatted_and_remembered():
     assert node.more_dirs[0] + ' has no meta.properties' in node.start().log()
 
 
+@pytest.mark.slow
 def test_voters_without_their_disks_form_no_cluster():
     cluster = Cluster(3, *KAFKA_TIMEOUTS, 'default.replication.factor=3')
     for node in cluster.brokers:

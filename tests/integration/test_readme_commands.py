@@ -40,6 +40,7 @@ def create_checkout(work):
     (work / 'build/dev/console/barnabas').symlink_to(BARNABAS)
 
 
+@pytest.mark.slow
 def test_readme_commands():
     probe = subprocess.run(UNSHARE + ['ip', 'link', 'set', 'lo', 'up'], capture_output=True, text=True)
     if probe.returncode != 0:

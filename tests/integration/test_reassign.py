@@ -57,6 +57,7 @@ class Reassign(unittest.TestCase):
         now = {p: [r['broker'] for r in row['replicas']] for p, row in self.rows.items()}
         return {p: [({1, 2, 3, 4} - set(held)).pop()] + [n for n in held if n != self.rows[p]['leader']] for p, held in now.items()}
 
+    @pytest.mark.slow
     def test_under_load(self):
         targets = self.replace_leaders()
         started = time.monotonic()

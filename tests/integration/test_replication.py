@@ -53,6 +53,7 @@ class ThreeBrokers(unittest.TestCase):
 class NewPartitions(ThreeBrokers):
     extra_settings = ['replica.fetch.wait.max.ms=20000', 'replica.lag.time.max.ms=30000']
 
+    @pytest.mark.slow
     def test_the_first_record_does_not_wait(self):
         """The first acks=all write to a new topic must not wait for the followers' delayed fetches."""
         self.cluster.kcat('-P', '-t', 'first', '-X', 'acks=all', data=b'x\n')

@@ -85,6 +85,7 @@ class Rolling(unittest.TestCase):
         self.servers.wait_in_sync('h', PARTITIONS)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
+    @pytest.mark.slow
     def test_rolling_restart_is_transparent(self):
         before = self.rebalances()
         for broker in self.servers.brokers * ROUNDS:

@@ -57,6 +57,7 @@ class SelfHealing(unittest.TestCase):
             cluster.until('the replicas of partition %d are identical' % partition,
                           lambda: len(logs := {log_of(node_id, partition) for node_id in replicas}) == 1 and all(logs))
 
+    @pytest.mark.slow
     def test_a_lost_broker_is_rebuilt_without_a_command(self):
         cluster = self.start('self.healing.rebuild.delay.ms=2000')
         before, lost = cluster.placement(), cluster.active_controller()

@@ -206,6 +206,7 @@ def test_a_company_certificate_must_name_its_host(site):
     assert site.served_certificate(1) == (site.root / 'company' / (site.host(1) + '.crt')).read_text()
 
 
+@pytest.mark.slow
 def test_users_and_certificates_of_a_running_cluster(site):
     site.create(1, '--controllers', site.host(2), nodes=[1, 2])
     site.console('topic', 'create', 'orders')

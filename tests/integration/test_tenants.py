@@ -14,6 +14,8 @@ import unittest
 import zlib
 from struct import pack
 
+import pytest
+
 from tests.integration.tenant_fixture import SUBSCRIPTION_CONFIG, TenantCluster, array, compacts, unique, word
 from tests.support.cluster import Broker, wait_for
 from tests.support.kafka_client import text
@@ -378,6 +380,7 @@ class Tenants(unittest.TestCase):
         self.assertLessEqual(later, first * scenario.tolerance, "a restart or a failover has renewed alice's share")
         scenario.finish()
 
+    @pytest.mark.slow
     def test_each_limit_has_a_scenario_and_leaves_room_for_others(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         endpoint = Endpoint()

@@ -109,6 +109,7 @@ class Undelete(unittest.TestCase):
         c.run('broker unregister 3 --confirm 3')
         self.assertEqual({row['topic']: row['lost_partitions'] for row in c.rows('topic list-deleted')}, {'single': 1, 'pair': 0})
 
+    @pytest.mark.slow
     def test_reused_name_and_purge(self):
         c = self.start(1)
         c.run('topic create orders 1 1 ' + TIERED)

@@ -64,6 +64,7 @@ class UserBlock(unittest.TestCase):
     def assert_closed(self, function, *args):
         self.assertRaises((ConnectionError, ssl.SSLError), function, *args)
 
+    @pytest.mark.slow
     def test_block_restart_and_unblock(self):
         nodes, eve = self.cluster.brokers, self.ca.context(self.ca.issue('/CN=eve'))
         self.console('user block eve --dry-run')

@@ -214,7 +214,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_file_operation_is_survived),
-        cmocka_unit_test(crashes_at_any_time_are_survived),
+        SLOW_TEST(cmocka_unit_test(crashes_at_any_time_are_survived)),
         cmocka_unit_test(runs_are_deterministic),
     };
     return cmocka_run_group_tests_name("echo under crashes", tests, NULL, NULL);

@@ -42,3 +42,8 @@ add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 7 --count 5
 add_test(NAME sim_disaster COMMAND sim --disaster --seed 1 --count 3)
 add_test(NAME sim_healing COMMAND sim --healing --seed 19 --count 2)
 set_tests_properties(sim_short sim_disaster sim_healing sim_disk_loss sim_restores sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+
+# The quick suite does not build the simulator.
+get_directory_property(tests TESTS)
+list(FILTER tests INCLUDE REGEX ^sim_)
+slow_tests(${tests})

@@ -397,12 +397,12 @@ static void test_slow_group_of_a_restarting_coordinator_is_not_ok(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_seeded_incidents),
+        SLOW_TEST(cmocka_unit_test(test_seeded_incidents)),
         cmocka_unit_test(test_every_check_finds_a_frozen_broker_of_an_idle_cluster),
         cmocka_unit_test(test_old_records_without_a_commit_make_the_status_unknown),
-        cmocka_unit_test(test_group_faults_get_their_own_status),
+        SLOW_TEST(cmocka_unit_test(test_group_faults_get_their_own_status)),
         cmocka_unit_test(test_records_without_a_commit_or_a_member_are_not_ok),
-        cmocka_unit_test(test_consumers_that_assign_partitions_themselves),
+        SLOW_TEST(cmocka_unit_test(test_consumers_that_assign_partitions_themselves)),
         cmocka_unit_test(test_slow_group_of_a_restarting_coordinator_is_not_ok),
     };
     if (argc == 3) {

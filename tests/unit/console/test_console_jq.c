@@ -175,7 +175,7 @@ TEST_MAIN()
         cmocka_unit_test(test_wide_numbers_are_compared_and_copied_exactly),
         cmocka_unit_test(test_rounding_is_reported),
         cmocka_unit_test(test_the_environment_is_out_of_reach),
-        cmocka_unit_test(test_a_limit_fails_only_its_record),
+        SLOW_TEST(cmocka_unit_test(test_a_limit_fails_only_its_record)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -349,7 +349,7 @@ TEST_MAIN()
         TEST(test_the_first_help_page_shows_all_of_at_most_25_letters),
         TEST(test_a_key_has_one_meaning_for_each_kind),
         TEST(test_a_menu_leads_to_every_action),
-        TEST(test_every_entry_works_in_every_state_of_a_list),
+        SLOW_TEST(TEST(test_every_entry_works_in_every_state_of_a_list)),
         TEST(test_the_menu_never_passes_to_another_row),
         TEST(test_the_menu_never_passes_from_a_mark_to_the_cursor),
         TEST(test_the_menu_unmarks_and_opens_from_a_dialog),

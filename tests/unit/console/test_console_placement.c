@@ -257,8 +257,8 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_broker_gets_a_share_of_each_topic),
-        cmocka_unit_test(test_random_clusters),
-        cmocka_unit_test(test_100000_partitions),
+        SLOW_TEST(cmocka_unit_test(test_random_clusters)),
+        SLOW_TEST(cmocka_unit_test(test_100000_partitions)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

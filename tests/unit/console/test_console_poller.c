@@ -915,7 +915,8 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_slow_metadata_is_retried, setup, teardown),
         cmocka_unit_test_setup_teardown(test_superseded_failure_is_ignored, setup, teardown),
         cmocka_unit_test_setup_teardown(test_refresh_publishes_early, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_large_cluster_metadata_interval, setup, teardown),
+        SLOW_TEST(
+            cmocka_unit_test_setup_teardown(test_large_cluster_metadata_interval, setup, teardown)),
         cmocka_unit_test_setup_teardown(test_late_response_is_applied, setup, teardown),
         cmocka_unit_test_setup_teardown(test_timeout_invalidates_quorum_state, setup, teardown),
         cmocka_unit_test_setup_teardown(test_request_rate_limit, setup, teardown),
@@ -933,9 +934,11 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_statistics_error_falls_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unknown_partition_is_requested_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_members_are_read_when_they_change, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_idle_topics_are_not_derived_again, setup, teardown),
+        SLOW_TEST(cmocka_unit_test_setup_teardown(test_idle_topics_are_not_derived_again, setup,
+                                                  teardown)),
         cmocka_unit_test_setup_teardown(test_policies_keep_idle_topics_shared, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_timeouts_grow_with_the_cluster, setup, teardown),
+        SLOW_TEST(
+            cmocka_unit_test_setup_teardown(test_timeouts_grow_with_the_cluster, setup, teardown)),
         cmocka_unit_test_setup_teardown(test_standard_apis, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -478,7 +478,7 @@ TEST_MAIN()
         cmocka_unit_test(the_controllers_own_broker_need_not_wait),
         cmocka_unit_test(controlled_shutdown_moves_leaders_first),
         cmocka_unit_test(unclean_election_happens_where_it_is_allowed),
-        cmocka_unit_test(fencing_and_unfencing_can_span_batches),
+        SLOW_TEST(cmocka_unit_test(fencing_and_unfencing_can_span_batches)),
         cmocka_unit_test(no_leader_keeps_its_epoch_across_a_restart),
         cmocka_unit_test(controlled_shutdown_completes_without_a_successor),
         cmocka_unit_test(new_controller_finishes_interrupted_leader_changes),

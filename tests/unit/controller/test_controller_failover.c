@@ -374,7 +374,7 @@ TEST_MAIN()
         TEST(test_broker_that_returns_midway_leads_again),
         TEST(test_controlled_shutdown_gets_responses_and_survives_a_failover),
         TEST(test_directory_failure_includes_a_late_assignment),
-        TEST(test_isr_changes_and_elections_have_no_size_limit),
+        SLOW_TEST(TEST(test_isr_changes_and_elections_have_no_size_limit)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -198,7 +198,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_topic_is_spread_evenly_and_over_racks),
-        cmocka_unit_test(brokers_get_equal_counts),
+        SLOW_TEST(cmocka_unit_test(brokers_get_equal_counts)),
         cmocka_unit_test(second_replica_rotates),
         cmocka_unit_test(many_small_topics_are_spread_as_one_large_one),
         cmocka_unit_test(added_partitions_balance_with_existing_ones),

@@ -230,7 +230,7 @@ TEST_MAIN()
         cmocka_unit_test(test_wait_for_report_is_bounded),
         cmocka_unit_test(test_request_waits_for_current_positions),
         cmocka_unit_test(test_last_leader_with_lost_writes_does_not_win),
-        cmocka_unit_test(test_many_partitions_take_several_heartbeats),
+        SLOW_TEST(cmocka_unit_test(test_many_partitions_take_several_heartbeats)),
         cmocka_unit_test(test_brokers_that_expire_together_stay_eligible),
         cmocka_unit_test(test_silent_broker_leads_only_after_a_heartbeat)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -106,8 +106,8 @@ static void test_many_leave(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_many_protocols),
-        cmocka_unit_test(test_many_assignments),
+        SLOW_TEST(cmocka_unit_test(test_many_protocols)),
+        SLOW_TEST(cmocka_unit_test(test_many_assignments)),
         cmocka_unit_test(test_many_leave),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -416,11 +416,11 @@ TEST_MAIN()
         cmocka_unit_test(test_linked_lz4_blocks),
         cmocka_unit_test(test_offsets_are_renumbered),
         cmocka_unit_test(test_recompression_preserves_records),
-        cmocka_unit_test(test_compression_levels),
+        SLOW_TEST(cmocka_unit_test(test_compression_levels)),
         cmocka_unit_test(test_size_limits),
         cmocka_unit_test(test_summary_suffices_for_ordinary_batches),
-        cmocka_unit_test(test_large_record_is_streamed),
-        cmocka_unit_test(test_batch_above_2_gib),
+        SLOW_TEST(cmocka_unit_test(test_large_record_is_streamed)),
+        SLOW_TEST(cmocka_unit_test(test_batch_above_2_gib)),
         cmocka_unit_test(test_stored_maximum_never_looks_unset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -477,7 +477,7 @@ static void test_no_swap_after_close_or_delete(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_latest_record_is_retained),
+        SLOW_TEST(cmocka_unit_test(test_latest_record_is_retained)),
         cmocka_unit_test(test_more_keys_than_memory),
         cmocka_unit_test(test_bounds),
         cmocka_unit_test(test_tombstones),

@@ -397,7 +397,7 @@ static void test_flips_after_a_crash(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_last_segment_torn_at_every_byte),
+        SLOW_TEST(cmocka_unit_test(test_last_segment_torn_at_every_byte)),
         cmocka_unit_test(test_truncated_files_after_crash),
         cmocka_unit_test(test_truncated_files_after_clean_shutdown),
         cmocka_unit_test(test_flips_after_clean_shutdown),

@@ -345,7 +345,7 @@ TEST_MAIN()
         cmocka_unit_test(test_deletion_order_on_full_disk),
         cmocka_unit_test(test_producer_at_the_start),
         cmocka_unit_test(test_stop_while_recovering),
-        cmocka_unit_test(test_random_crashes),
+        SLOW_TEST(cmocka_unit_test(test_random_crashes)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1535,7 +1535,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_first_segment_and_epochs_are_missing),
         cmocka_unit_test(test_compacted_copy_keeps_its_start),
-        cmocka_unit_test(test_any_flip_hides_one_batch),
+        SLOW_TEST(cmocka_unit_test(test_any_flip_hides_one_batch)),
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_base_offset_flip_before_damage),
         cmocka_unit_test(test_lost_bytes),
@@ -1584,8 +1584,8 @@ TEST_MAIN()
         cmocka_unit_test(test_segment_is_removed_during_its_repair),
         cmocka_unit_test(test_epoch_flips_to_its_successor),
         cmocka_unit_test(test_retry_waits_after_failed_repair_of_header),
-        cmocka_unit_test(test_any_base_offset_flip_after_any_damage),
-        cmocka_unit_test(test_random_flips_in_neighbours),
+        SLOW_TEST(cmocka_unit_test(test_any_base_offset_flip_after_any_damage)),
+        SLOW_TEST(cmocka_unit_test(test_random_flips_in_neighbours)),
         cmocka_unit_test(test_replay_lists_the_damage_that_it_passes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

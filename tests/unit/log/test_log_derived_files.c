@@ -556,10 +556,10 @@ static void test_active_index_is_checked_on_load(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_damage_while_running),
-        cmocka_unit_test(test_damage_after_clean_shutdown),
-        cmocka_unit_test(test_damage_after_crash),
-        cmocka_unit_test(test_damage_in_kafka_directory),
+        SLOW_TEST(cmocka_unit_test(test_damage_while_running)),
+        SLOW_TEST(cmocka_unit_test(test_damage_after_clean_shutdown)),
+        SLOW_TEST(cmocka_unit_test(test_damage_after_crash)),
+        SLOW_TEST(cmocka_unit_test(test_damage_in_kafka_directory)),
         cmocka_unit_test(test_read_rebuilds_offset_index),
         cmocka_unit_test(test_time_index_entries),
         cmocka_unit_test(test_lookup_rebuilds_time_index),

@@ -604,7 +604,7 @@ TEST_MAIN()
         cmocka_unit_test(test_delete_empty_partition),
         cmocka_unit_test(test_crash_while_full),
         cmocka_unit_test(test_close_while_full),
-        cmocka_unit_test(test_enospc_at_every_operation),
+        SLOW_TEST(cmocka_unit_test(test_enospc_at_every_operation)),
         cmocka_unit_test(test_sync_enospc),
         cmocka_unit_test(test_breaks_while_full),
         cmocka_unit_test(test_enospc_after_directory_failure),

@@ -488,7 +488,7 @@ static void test_reported_cut_stays_listed_without_gap_index(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_flipped_base_offset_is_restored),
+        SLOW_TEST(cmocka_unit_test(test_flipped_base_offset_is_restored)),
         cmocka_unit_test(test_missing_or_cut_segment_is_repaired),
         cmocka_unit_test(test_unexplained_gap_waits_for_a_replica),
         cmocka_unit_test(test_confirmed_gap_changes_no_segment),

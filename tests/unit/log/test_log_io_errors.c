@@ -324,10 +324,10 @@ static void test_open_failure_fails_the_directory(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_transient_error),
-        cmocka_unit_test(test_permanent_error),
+        SLOW_TEST(cmocka_unit_test(test_transient_error)),
+        SLOW_TEST(cmocka_unit_test(test_permanent_error)),
         cmocka_unit_test(test_read_only),
-        cmocka_unit_test(test_enospc),
+        SLOW_TEST(cmocka_unit_test(test_enospc)),
         cmocka_unit_test(test_close_and_delete_always_complete),
         cmocka_unit_test(test_delete_on_full_disk),
         cmocka_unit_test(test_deletion_waits_for_the_sync),

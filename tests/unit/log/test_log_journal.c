@@ -829,9 +829,9 @@ static void test_power_loss_while_replaying_an_unsynced_commit(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_power_loss_while_replaying_an_unsynced_commit),
+        SLOW_TEST(cmocka_unit_test(test_power_loss_while_replaying_an_unsynced_commit)),
         cmocka_unit_test(test_small_commit_is_one_synced_write),
-        cmocka_unit_test(test_bulk_data_is_written_once),
+        SLOW_TEST(cmocka_unit_test(test_bulk_data_is_written_once)),
         cmocka_unit_test(test_ring_wraps),
         cmocka_unit_test(test_released_entries_are_erased_in_time),
         cmocka_unit_test(test_erasure_spares_unreleased_entries),

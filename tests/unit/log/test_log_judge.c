@@ -299,7 +299,7 @@ static void one_source_shows_that_a_first_segment_had_records(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_combination_loses_a_record_without_a_report),
+        SLOW_TEST(cmocka_unit_test(no_combination_loses_a_record_without_a_report)),
         cmocka_unit_test(one_source_shows_that_a_first_segment_had_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -343,7 +343,7 @@ TEST_MAIN()
         cmocka_unit_test(test_derived_files_are_rebuilt),
         cmocka_unit_test(test_rate_pause_and_page_cache),
         cmocka_unit_test(test_restart_keeps_the_position),
-        cmocka_unit_test(test_changing_log_is_not_mistaken_for_damage),
+        SLOW_TEST(cmocka_unit_test(test_changing_log_is_not_mistaken_for_damage)),
         cmocka_unit_test(test_pass_reaches_every_partition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

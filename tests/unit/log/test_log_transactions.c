@@ -343,8 +343,8 @@ TEST_MAIN()
         cmocka_unit_test(test_start_offset_in_open_transaction),
         cmocka_unit_test(test_truncated_marker),
         cmocka_unit_test(test_truncated_marker_in_earlier_index),
-        cmocka_unit_test(test_random_scenarios),
-        cmocka_unit_test(test_random_scenarios_with_compaction),
+        SLOW_TEST(cmocka_unit_test(test_random_scenarios)),
+        SLOW_TEST(cmocka_unit_test(test_random_scenarios_with_compaction)),
         cmocka_unit_test(test_oldest_open_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -301,7 +301,7 @@ TEST_MAIN()
         cmocka_unit_test(the_check_passes),
         cmocka_unit_test(a_listing_has_only_finished_objects),
         cmocka_unit_test(a_listed_folder_may_be_longer_than_a_file_name),
-        cmocka_unit_test(objects_of_every_size_are_stored),
+        SLOW_TEST(cmocka_unit_test(objects_of_every_size_are_stored)),
         cmocka_unit_test(a_failed_source_creates_nothing),
         cmocka_unit_test(an_aborted_put_fails),
         cmocka_unit_test(a_cancelled_put_can_be_cleaned_up),

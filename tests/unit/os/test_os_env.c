@@ -341,7 +341,7 @@ static void object_store_threads_count_their_descriptors(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(echo_server_handles_disconnects),
+        SLOW_TEST(cmocka_unit_test(echo_server_handles_disconnects)),
         cmocka_unit_test(timers_and_deferred_callbacks),
         cmocka_unit_test(object_store_threads_count_their_descriptors),
     };

@@ -495,7 +495,7 @@ TEST_MAIN()
         cmocka_unit_test(test_partitions_that_must_stay),
         cmocka_unit_test(test_rack_repair),
         cmocka_unit_test(test_disk_relief),
-        cmocka_unit_test(test_goals_are_safe_and_come_to_rest),
+        SLOW_TEST(cmocka_unit_test(test_goals_are_safe_and_come_to_rest)),
     };
     rng_seed(&f.rng, 1);
     int failures = cmocka_run_group_tests(tests, NULL, NULL);

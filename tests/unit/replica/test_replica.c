@@ -651,7 +651,7 @@ TEST_MAIN()
         cmocka_unit_test(test_min_isr_after_append),
         cmocka_unit_test(test_deletion),
         cmocka_unit_test(test_delete_and_recreate),
-        cmocka_unit_test(test_delete_and_recreate_many),
+        SLOW_TEST(cmocka_unit_test(test_delete_and_recreate_many)),
         cmocka_unit_test(test_stray),
         cmocka_unit_test(test_failed_log),
         cmocka_unit_test(test_unopenable),

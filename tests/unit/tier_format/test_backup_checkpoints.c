@@ -141,7 +141,7 @@ TEST_MAIN()
         TEST(the_newest_reached_checkpoint_is_chosen),
         TEST(an_unknown_outcome_lowers_the_cut),
         TEST(another_history_does_not_count),
-        TEST(a_week_is_thinned_in_proportion_to_age),
+        SLOW_TEST(TEST(a_week_is_thinned_in_proportion_to_age)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

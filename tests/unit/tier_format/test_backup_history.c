@@ -303,7 +303,7 @@ TEST_MAIN()
         TEST(a_slow_clock_does_not_hide_the_point_before_a_loss),
         TEST(a_running_restore_keeps_every_point),
         TEST(a_topic_without_a_target_adds_no_points),
-        TEST(compacted_copies_are_thinned_out),
+        SLOW_TEST(TEST(compacted_copies_are_thinned_out)),
         TEST(thinning_keeps_the_records_that_retention_has_removed),
         TEST(archives_are_found_without_the_description),
     };

@@ -212,9 +212,9 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),
-        cmocka_unit_test(test_prefixes),
+        SLOW_TEST(cmocka_unit_test(test_prefixes)),
         cmocka_unit_test(test_mutated_input),
-        cmocka_unit_test(test_runs),
+        SLOW_TEST(cmocka_unit_test(test_runs)),
         cmocka_unit_test(test_elements_fit_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

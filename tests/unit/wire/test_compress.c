@@ -416,14 +416,14 @@ static void test_spare_zstd_contexts_stay_within_their_limit(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trips),
+        SLOW_TEST(cmocka_unit_test(test_round_trips)),
         cmocka_unit_test(test_empty_input),
         cmocka_unit_test(test_no_limit),
         cmocka_unit_test(test_reads_foreign_streams),
         cmocka_unit_test(test_writes_what_java_reads),
         cmocka_unit_test(test_corrupt_input),
         cmocka_unit_test(test_trailing_bytes),
-        cmocka_unit_test(test_bombs),
+        SLOW_TEST(cmocka_unit_test(test_bombs)),
         cmocka_unit_test(test_the_densest_snappy_block),
         cmocka_unit_test(test_failure_appends_nothing),
         cmocka_unit_test(test_declared_lengths),
