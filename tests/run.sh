@@ -95,10 +95,17 @@ quick_c_tests() {
     step build "$1" --quiet quick_tests && BARNABAS_QUICK=1 step run_ctest "$1" -LE 'slow|exhaustive'
 }
 
+# Every worker imports all the files that it is given, so those without a quick test are left out first.
+quick_python_tests() {
+    local tests
+    tests=$(BARNABAS_BUILD=build/$1 pytest-3 tests -m "$QUICK" --collect-only -q) || { echo "$tests" && return 1; }
+    run_pytest "$1" $(sed -n 's|::.*||; T; s|^|tests/|p' <<<"$tests" | sort -u) -m "$QUICK" -n "$2"
+}
+
 run_quick() {
     step build "$1" test_programs || finish
     start_background 5 quick_c_tests "$1"
-    step run_pytest "$1" tests -m "$QUICK" -n $((4 * CORES))
+    step quick_python_tests "$1" $((4 * CORES))
     finish_background
 }
 
@@ -121,7 +128,7 @@ run_ci() {
     step build asan || finish
     step run_ctest asan -LE exhaustive
     start_background 19 ci_seeds
-    step run_pytest asan tests -m "$QUICK" -n $((2 * CORES + 1))
+    step quick_python_tests asan $((3 * CORES))
     finish_background
     step selected_slow_tests
 }

@@ -116,7 +116,7 @@ static void test_skipped_damage_survives(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_delete_records_survives),
+        SLOW_TEST(cmocka_unit_test(test_delete_records_survives)),
         cmocka_unit_test(test_move_and_cancellation_survive),
         cmocka_unit_test(test_skipped_damage_survives),
     };

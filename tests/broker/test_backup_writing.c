@@ -1219,13 +1219,15 @@ TEST_MAIN()
                                   end_cluster),
         cmocka_unit_test_teardown(a_second_purge_does_not_cancel_the_first, end_cluster),
         cmocka_unit_test_teardown(a_deletion_needs_room_for_its_recovery_points, end_cluster),
-        cmocka_unit_test_teardown(one_principal_cannot_block_the_deletions_of_another, end_cluster),
+        SLOW_TEST(cmocka_unit_test_teardown(one_principal_cannot_block_the_deletions_of_another,
+                                            end_cluster)),
         cmocka_unit_test_teardown(a_file_without_the_history_does_not_shorten_it, end_cluster),
         cmocka_unit_test_teardown(deleted_records_and_topics_stay_for_the_history, end_cluster),
         cmocka_unit_test_teardown(only_a_new_cluster_has_a_history_by_default, end_cluster),
         cmocka_unit_test_teardown(a_description_goes_with_its_topic_after_a_restart, end_cluster),
         cmocka_unit_test_teardown(one_response_without_an_offset_does_not_remove_it, end_cluster),
-        cmocka_unit_test_teardown(a_wrong_clock_removes_nothing_from_the_backup, end_cluster),
+        SLOW_TEST(
+            cmocka_unit_test_teardown(a_wrong_clock_removes_nothing_from_the_backup, end_cluster)),
         cmocka_unit_test_teardown(offsets_are_saved_and_outlast_their_coordinator, end_cluster),
         cmocka_unit_test_teardown(a_new_cluster_with_the_old_id_keeps_the_old_descriptions,
                                   end_cluster),
@@ -1237,7 +1239,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_formerly_compacted_topic_is_tiered_without_listing,
                                   end_cluster),
         cmocka_unit_test_teardown(exposure_includes_the_time_before_a_config_change, end_cluster),
-        cmocka_unit_test_teardown(test_undescribed_copy_is_kept_until_it_is_replaced, end_cluster),
+        SLOW_TEST(cmocka_unit_test_teardown(test_undescribed_copy_is_kept_until_it_is_replaced,
+                                            end_cluster)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

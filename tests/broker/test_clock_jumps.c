@@ -558,7 +558,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_step_of_all_clocks_needs_no_operator),
         cmocka_unit_test(test_a_month_of_downtime_needs_no_operator),
         SLOW_TEST(cmocka_unit_test(test_a_pause_causes_no_doubt)),
-        cmocka_unit_test(test_a_follower_leaves_retention_to_its_leader),
+        SLOW_TEST(cmocka_unit_test(test_a_follower_leaves_retention_to_its_leader)),
         SLOW_TEST(cmocka_unit_test(test_a_full_cluster_recovers_by_retention)),
         cmocka_unit_test(test_what_is_written_after_a_correction_is_kept),
         cmocka_unit_test(test_a_timestamp_from_the_future_does_not_stop_retention),

@@ -331,7 +331,7 @@ TEST_MAIN()
         cmocka_unit_test(test_all_forwarded_apis_are_accepted),
         cmocka_unit_test(test_describe_quorum),
         cmocka_unit_test(test_invalid_envelopes),
-        cmocka_unit_test(test_envelope_decode_limit),
+        SLOW_TEST(cmocka_unit_test(test_envelope_decode_limit)),
         cmocka_unit_test(test_envelope_on_client_listener),
         cmocka_unit_test(test_describe_controller_endpoints),
         cmocka_unit_test(test_quorum_request_that_cannot_be_encoded),

@@ -149,7 +149,7 @@ TEST_MAIN()
         cmocka_unit_test(two_duplicates_both_exit),
         cmocka_unit_test(a_restart_or_replacement_after_power_loss_registers),
         cmocka_unit_test(the_timeout_ends_the_wait_for_a_session),
-        cmocka_unit_test(the_timeout_ends_the_wait_for_a_controller),
+        SLOW_TEST(cmocka_unit_test(the_timeout_ends_the_wait_for_a_controller)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

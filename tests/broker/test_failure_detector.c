@@ -419,10 +419,10 @@ TEST_MAIN()
         cmocka_unit_test(test_late_node_gets_longer_timeout),
         SLOW_TEST(cmocka_unit_test(test_outage_does_not_lengthen_timeouts)),
         SLOW_TEST(cmocka_unit_test(test_pause_of_all_nodes_changes_nothing)),
-        cmocka_unit_test(test_stall_is_discounted_before_any_timer_fires),
+        SLOW_TEST(cmocka_unit_test(test_stall_is_discounted_before_any_timer_fires)),
         cmocka_unit_test(test_isolated_controller_replaces_no_broker),
         cmocka_unit_test(test_slow_metadata_sync_changes_nothing),
-        cmocka_unit_test(test_slow_network_changes_nothing),
+        SLOW_TEST(cmocka_unit_test(test_slow_network_changes_nothing)),
         cmocka_unit_test(test_isolated_leader_follows_short_timeout),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -343,7 +343,7 @@ TEST_MAIN()
         cmocka_unit_test(test_no_handoff_to_full_follower),
         cmocka_unit_test(test_no_handoff_to_lagging_follower),
         cmocka_unit_test(test_full_broker_stays_out_of_isr),
-        cmocka_unit_test(test_new_handoff_skips_backoff),
+        SLOW_TEST(cmocka_unit_test(test_new_handoff_skips_backoff)),
         SLOW_TEST(cmocka_unit_test(test_full_quorum_recovers)),
         cmocka_unit_test(test_full_controller_resigns),
         SLOW_TEST(cmocka_unit_test(test_restart_while_peer_is_full)),

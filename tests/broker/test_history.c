@@ -390,8 +390,8 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_failover_is_recorded_once_and_is_no_loss),
-        cmocka_unit_test(test_unclean_election_stays_until_acknowledged),
-        cmocka_unit_test(test_noise_displaces_only_itself),
+        SLOW_TEST(cmocka_unit_test(test_unclean_election_stays_until_acknowledged)),
+        SLOW_TEST(cmocka_unit_test(test_noise_displaces_only_itself)),
         cmocka_unit_test(test_summaries_do_not_misstate_a_change),
         cmocka_unit_test(test_read_error_does_not_end_a_report),
         cmocka_unit_test(test_mass_event_is_found_by_topic),

@@ -406,7 +406,7 @@ TEST_MAIN()
         cmocka_unit_test(test_isolated_leader_redirects_clients),
         cmocka_unit_test(test_sequence_gap_is_retriable),
         SLOW_TEST(cmocka_unit_test(test_paused_leader_rejects_requests)),
-        cmocka_unit_test(test_offset_not_available),
+        SLOW_TEST(cmocka_unit_test(test_offset_not_available)),
         cmocka_unit_test(test_connection_closes_inside_handler),
         cmocka_unit_test(test_new_leader_expects_retries),
         cmocka_unit_test(an_unconfirmed_leader_does_not_reset_an_old_consumer),

@@ -130,7 +130,8 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test_setup_teardown(test_replicas_open_and_close_in_slices, setup,
                                                   teardown)),
         cmocka_unit_test_setup_teardown(test_slow_fencing_is_no_broken_link, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_slow_controlled_shutdown_completes, setup, teardown),
+        SLOW_TEST(cmocka_unit_test_setup_teardown(test_slow_controlled_shutdown_completes, setup,
+                                                  teardown)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -433,9 +433,9 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_elects_and_replicates),
-        cmocka_unit_test(describe_quorum_reports_replica_progress),
+        SLOW_TEST(cmocka_unit_test(describe_quorum_reports_replica_progress)),
         cmocka_unit_test(a_dead_leader_is_replaced_and_comes_back),
-        cmocka_unit_test(split_vote_is_retried_quickly),
+        SLOW_TEST(cmocka_unit_test(split_vote_is_retried_quickly)),
         cmocka_unit_test(clean_shutdown_hands_over_quickly),
         cmocka_unit_test(isolated_leader_resigns_and_isolated_follower_is_harmless),
         cmocka_unit_test(diverging_logs_are_truncated),

@@ -224,10 +224,10 @@ static void new_cluster_tolerates_an_isolated_voter(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node),
+        SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node)),
         cmocka_unit_test(restored_voter_does_not_elect_a_lagging_node),
-        cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader),
-        cmocka_unit_test(a_new_cluster_outlives_its_first_leader),
+        SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader)),
+        SLOW_TEST(cmocka_unit_test(a_new_cluster_outlives_its_first_leader)),
         cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -741,7 +741,7 @@ TEST_MAIN()
         cmocka_unit_test(test_lookup_uses_another_copy_if_one_is_missing),
         cmocka_unit_test(test_aborted_transactions),
         cmocka_unit_test(test_aborted_transactions_are_bounded_per_principal),
-        cmocka_unit_test(test_more_partitions_than_the_cache_holds),
+        SLOW_TEST(cmocka_unit_test(test_more_partitions_than_the_cache_holds)),
         cmocka_unit_test(test_new_clients_get_their_share),
         cmocka_unit_test(test_more_clients_than_the_cache_holds),
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),

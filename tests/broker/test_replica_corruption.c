@@ -1235,7 +1235,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_corruption_found_at_startup),
-        cmocka_unit_test(test_damaged_tail_hides_leader_epoch),
+        SLOW_TEST(cmocka_unit_test(test_damaged_tail_hides_leader_epoch)),
         cmocka_unit_test(test_corruption_on_full_disk),
         cmocka_unit_test(test_foreign_directory),
         cmocka_unit_test(test_crash_after_reporting_corruption),
@@ -1256,7 +1256,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_topic_deleted_while_down)),
         cmocka_unit_test(test_last_isr_member_loses_directory),
         cmocka_unit_test(test_reassignment_waits_for_recovering_leader),
-        cmocka_unit_test(test_outdated_follower_has_only_intact_copy),
+        SLOW_TEST(cmocka_unit_test(test_outdated_follower_has_only_intact_copy)),
         cmocka_unit_test(test_leader_fails_during_copy),
         cmocka_unit_test(test_complete_replica_takes_over),
         cmocka_unit_test(test_damaged_leader_causes_no_truncation),
@@ -1268,7 +1268,7 @@ TEST_MAIN()
         cmocka_unit_test(test_new_copy_of_meta_properties_is_durable),
         cmocka_unit_test(test_follower_restarts_during_copy),
         SLOW_TEST(cmocka_unit_test(test_recovering_leader_meets_damaged_source)),
-        cmocka_unit_test(test_recovering_leader_reports_an_accepted_loss),
+        SLOW_TEST(cmocka_unit_test(test_recovering_leader_reports_an_accepted_loss)),
         cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),
         cmocka_unit_test(test_copy_without_spare_replica),
     };

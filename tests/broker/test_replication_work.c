@@ -148,7 +148,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_partitions_do_not_touch_idle_ones),
         cmocka_unit_test(test_expired_session_is_freed_in_slices),
-        cmocka_unit_test(test_catching_up_checks_each_partition_a_few_times),
+        SLOW_TEST(cmocka_unit_test(test_catching_up_checks_each_partition_a_few_times)),
         cmocka_unit_test(test_partitions_are_divided_over_the_fetchers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

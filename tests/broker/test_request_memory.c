@@ -311,7 +311,7 @@ TEST_MAIN()
         cmocka_unit_test(a_slow_overdraft_delays_other_principals_only_briefly),
         cmocka_unit_test(a_throttled_overdraft_does_not_delay_other_principals),
         cmocka_unit_test(half_read_requests_do_not_deadlock),
-        cmocka_unit_test(only_the_principal_beyond_its_backlog_share_is_disconnected),
+        SLOW_TEST(cmocka_unit_test(only_the_principal_beyond_its_backlog_share_is_disconnected)),
         cmocka_unit_test(an_address_beyond_its_share_cannot_connect),
         cmocka_unit_test(unwritten_batches_count_towards_the_budget),
     };

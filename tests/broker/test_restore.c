@@ -1474,7 +1474,7 @@ TEST_MAIN()
         RESTORE_TEST(a_partition_saves_its_inherited_settings),
         RESTORE_TEST(borrows_segments_and_never_deletes_them),
         RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
-        RESTORE_TEST(a_take_over_needs_no_high_watermark),
+        SLOW_TEST(RESTORE_TEST(a_take_over_needs_no_high_watermark)),
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),
         RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
         RESTORE_TEST(a_gap_is_refused_unless_one_side_is_chosen),

@@ -593,7 +593,7 @@ TEST_MAIN()
         TEST(test_cancelled_drain_keeps_operators_cordon),
         TEST(test_rate_into_a_broker),
         TEST(test_rate_out_of_a_broker),
-        TEST(test_rate_of_many_small_moves),
+        SLOW_TEST(TEST(test_rate_of_many_small_moves)),
         TEST(test_different_rates_do_not_add_up),
         TEST(test_changed_rate_applies_to_running_moves),
         TEST(test_other_followers_are_not_delayed),

@@ -280,11 +280,11 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lone_record_takes_one_round_trip),
-        cmocka_unit_test(test_record_after_a_pause_takes_one_round_trip),
+        SLOW_TEST(cmocka_unit_test(test_record_after_a_pause_takes_one_round_trip)),
         cmocka_unit_test(test_steady_records_take_about_one_round_trip),
-        cmocka_unit_test(test_partition_gets_several_responses_per_round_trip),
+        SLOW_TEST(cmocka_unit_test(test_partition_gets_several_responses_per_round_trip)),
         cmocka_unit_test(test_lone_record_takes_one_device_wait),
-        cmocka_unit_test(test_small_records_do_not_wait_for_large_batches),
+        SLOW_TEST(cmocka_unit_test(test_small_records_do_not_wait_for_large_batches)),
         SLOW_TEST(cmocka_unit_test(test_three_partitions_sync_as_fast_as_one)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -326,8 +326,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_stray_from_a_later_epoch_is_unexplained, stop),
         cmocka_unit_test_teardown(a_stray_with_records_that_the_leader_lacks_is_unexplained, stop),
         cmocka_unit_test_teardown(a_stray_of_kafka_is_reclaimable, stop),
-        cmocka_unit_test_teardown(a_stray_of_an_unknown_topic_stays_until_an_operator_removes_it,
-                                  stop),
+        SLOW_TEST(cmocka_unit_test_teardown(
+            a_stray_of_an_unknown_topic_stays_until_an_operator_removes_it, stop)),
         cmocka_unit_test_teardown(a_stray_is_erased_with_its_topic, stop),
         cmocka_unit_test_teardown(a_failed_erasure_is_repeated, stop),
         cmocka_unit_test_teardown(a_stray_keeps_a_long_topic_name, stop),

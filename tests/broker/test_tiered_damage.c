@@ -757,7 +757,7 @@ static void the_source_of_a_recovering_leader_rebuilds_lost_indexes(void **state
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes),
+        SLOW_TEST(cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes)),
         cmocka_unit_test(a_changed_checksum_alone_is_no_damage),
         cmocka_unit_test(the_scrubber_reports_lost_offsets_until_they_are_restored),
         cmocka_unit_test(reading_back_keeps_to_its_budget),
@@ -766,11 +766,11 @@ TEST_MAIN()
         cmocka_unit_test(a_returning_follower_reads_back_without_a_budget),
         cmocka_unit_test(ordinary_retention_reads_nothing_back),
         cmocka_unit_test(a_damaged_follower_replaces_what_it_can_export),
-        cmocka_unit_test(a_follower_sets_aside_the_last_copies_that_it_cannot_upload),
-        cmocka_unit_test(corruption_that_one_replica_reads_is_replaced_or_reported),
+        SLOW_TEST(cmocka_unit_test(a_follower_sets_aside_the_last_copies_that_it_cannot_upload)),
+        SLOW_TEST(cmocka_unit_test(corruption_that_one_replica_reads_is_replaced_or_reported)),
         SLOW_TEST(cmocka_unit_test(lost_indexes_and_manifests_are_rebuilt_from_the_log_object)),
         cmocka_unit_test(a_lost_first_segment_does_not_lower_the_last_stable_offset),
-        cmocka_unit_test(deleting_damaged_metadata_makes_the_leader_write_it_again),
+        SLOW_TEST(cmocka_unit_test(deleting_damaged_metadata_makes_the_leader_write_it_again)),
         cmocka_unit_test(a_power_cut_without_syncing_loses_no_remote_segment),
         cmocka_unit_test(an_existing_metadata_topic_is_synced),
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),

@@ -774,7 +774,7 @@ TEST_MAIN()
         cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),
         cmocka_unit_test(copying_waits_for_either_lag),
         cmocka_unit_test(partitions_share_the_copy_quota_in_turns),
-        cmocka_unit_test(many_small_segments_do_not_exhaust_memory),
+        SLOW_TEST(cmocka_unit_test(many_small_segments_do_not_exhaust_memory)),
         cmocka_unit_test(an_open_transaction_stops_copying),
         cmocka_unit_test(retention_deletes_whole_remote_segments),
         cmocka_unit_test(damage_below_the_log_start_is_left_out_of_the_copy),
@@ -793,7 +793,7 @@ TEST_MAIN()
         cmocka_unit_test(a_recovered_quorum_does_not_prove_a_deletion),
         cmocka_unit_test(a_stale_image_does_not_prove_a_deletion),
         cmocka_unit_test(a_copy_whose_last_write_timed_out_is_kept),
-        cmocka_unit_test(total_retention_continues_during_an_outage),
+        SLOW_TEST(cmocka_unit_test(total_retention_continues_during_an_outage)),
         cmocka_unit_test(a_future_timestamp_delays_only_total_retention),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -337,8 +337,8 @@ static void a_listing_of_several_slices_has_each_purge_once(UNUSED void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_broker_that_missed_everything_erases_its_copy),
-        TEST(an_unregistered_broker_is_named_and_erases_later),
+        SLOW_TEST(TEST(a_broker_that_missed_everything_erases_its_copy)),
+        SLOW_TEST(TEST(an_unregistered_broker_is_named_and_erases_later)),
         TEST(an_unheld_topic_is_purged_by_name_and_its_stray_by_id),
         TEST(a_delayed_deletion_is_durable_at_the_confirmation),
         TEST(data_without_an_id_is_named_and_kept),

@@ -376,7 +376,7 @@ TEST_MAIN()
         cmocka_unit_test(test_verification_race),
         cmocka_unit_test(test_deleted_topic_needs_no_marker),
         cmocka_unit_test(test_epoch_overflow),
-        cmocka_unit_test(test_markers_without_records_need_memory),
+        SLOW_TEST(cmocka_unit_test(test_markers_without_records_need_memory)),
         cmocka_unit_test(test_only_idle_ids_expire),
         cmocka_unit_test(test_upgrade_during_transaction),
         cmocka_unit_test(test_marker_ignores_size_limit),

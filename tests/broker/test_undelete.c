@@ -979,7 +979,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_new_name_gets_the_outcome_of_an_open_transaction, stop),
         cmocka_unit_test_teardown(test_new_name_keeps_remote_segments, stop),
         cmocka_unit_test_teardown(test_losses_follow_the_registered_brokers, stop),
-        cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),
+        SLOW_TEST(cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop)),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),
         cmocka_unit_test_teardown(test_directory_fails_during_an_undelete, stop),

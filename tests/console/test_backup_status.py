@@ -50,6 +50,7 @@ class Status(unittest.TestCase):
         self.assertIn(line, self.cluster.run('cluster check --sample 0.1', 1))
         self.cluster.run(line + (' --confirm orders' if verb == 'purge' else ' --no-groups'))
 
+    @pytest.mark.slow
     def test_damaged_earlier_point(self):
         cluster = self.start()
         self.assertGreaterEqual(self.fill()['check_age_ms'], 0)

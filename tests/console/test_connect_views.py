@@ -7,6 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.console.test_ui_with_faulty_cluster import Mock, command
 from tests.support.certificates import Authority
 from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect, undeclared_secrets
@@ -143,6 +145,7 @@ class Connect(unittest.TestCase):
         self.kafka.process.wait()
         self.assertRegex(self.run_command('connector list --timeout 2', 3), '(?s)archive +sink +RUNNING.*no broker is responding')
 
+    @pytest.mark.slow
     def test_large_responses(self):
         self.connect.add_many(500)
         self.connect.add('huge', SINK, topics='t', query='x' * 10**6)

@@ -41,6 +41,7 @@ class Journal(RecordsTest):
         self.barnabas('change', 'undo', 'last', status=1)
         self.assertRegex(self.stderr, title + '.* cannot be undone: .*barnabas change list')
 
+    @pytest.mark.slow
     def test_undo_last_stops_at_each_write(self):
         self.create()
         self.barnabas('group', 'reset', 'g', 'earliest', self.topic)

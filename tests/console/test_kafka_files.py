@@ -101,6 +101,7 @@ class Fixture(unittest.TestCase):
 
 
 class Files(Fixture):
+    @pytest.mark.slow
     def test_reassignment_and_election(self):
         self.create('orders', [1], [1])
         wanted = self.file([entry('orders', 1, replicas=[2, 1], log_dirs=['any', 'any']), entry('orders', 0, replicas=[2])], 'wanted')

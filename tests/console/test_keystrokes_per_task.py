@@ -82,6 +82,7 @@ class OperatorTasks(unittest.TestCase):
         print('%s: keys %d, seconds %.1f: %s' % (task, len(steps), seconds, match.group(0).strip()))
         self.assertLessEqual(len(steps), max_keys)
 
+    @pytest.mark.slow
     def test_1_is_a_broker_safe_to_restart(self):
         self.run_task('is broker 2 safe to restart', 2, ('2', r'^ +2 +up .* yes\b'))
 

@@ -207,6 +207,7 @@ class Inspect(unittest.TestCase):
             flip(os.path.join(self.dir, '.barnabas-journal'), header + 20)
         self.verify(DAMAGED, r'\.barnabas-journal: some commits do not match')
 
+    @pytest.mark.slow
     def test_a_flip_in_any_other_file_is_found(self):
         names = [os.path.relpath(path, self.dir) for pattern in ('*.index', '*.timeindex', '*.txnindex', '*.snapshot', 'leader-epoch-checkpoint',
                                                                  'partition.metadata') for path in self.files(pattern)[:1]]

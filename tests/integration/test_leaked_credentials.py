@@ -71,6 +71,7 @@ def test_token_of_a_revoked_certificate_ends_with_a_block(node):
     assert 'blocked' in node.attempt('token', 'topic list').stderr
 
 
+@pytest.mark.slow
 def test_ways_back_from_a_blocked_super_user(node):
     node.run_as('admin', 'acl allow eve Alter cluster --confirm cluster')
     assert 'connects to other nodes as' in str(node.attempt('eve', 'user block node'))

@@ -159,6 +159,7 @@ class Stopping(Nodes):
             broker.wait_ready()
         self.servers.wait_in_sync('t', 6)
 
+    @pytest.mark.slow
     def test_all_at_once(self):
         brokers = self.load()
         for _ in range(2):
@@ -251,6 +252,7 @@ class DedicatedRoles(unittest.TestCase):
     def leader(self):
         return self.brokers[0].console('quorum')['leader']
 
+    @pytest.mark.slow
     def test_dedicated_roles(self):
         for broker in self.brokers:
             self.assertEqual(create(broker, 'a-%d' % broker.node_id, 2), NONE, broker.log()[-3000:])

@@ -263,6 +263,7 @@ class Tls(unittest.TestCase):
             wait_for('a new leader', lambda: conn.leaders('t')['t', 0] == 5 - leader)
             self.assertTrue(wait_for('the records', lambda: conn.fetch('t', 0, 0, len(batch)))[16:] == batch[16:])
 
+    @pytest.mark.slow
     def test_handshakes_run_off_the_event_loop_and_can_be_abandoned(self):
         broker = self.start('ssl.keystore.location=' + self.ca.issue(key_type='rsa').keystore)
         outgoing = ssl.MemoryBIO()

@@ -31,6 +31,6 @@ bool test_main_is_quick(void);
     static int run_test_file(__attribute__((unused)) int argc, __attribute__((unused)) char **argv)
 
 /* Wraps an entry of a cmocka table that the quick suite leaves out, because it computes for more
- * than about a third of a second: SLOW_TEST(cmocka_unit_test(test_random_faults)). */
+ * than about a fifth of a second: SLOW_TEST(cmocka_unit_test(test_random_faults)). */
 #define SLOW_TEST(...)                                                                             \
     (test_main_is_quick() ? (struct CMUnitTest){0} : (struct CMUnitTest)__VA_ARGS__)

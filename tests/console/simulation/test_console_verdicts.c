@@ -398,7 +398,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(test_seeded_incidents)),
-        cmocka_unit_test(test_every_check_finds_a_frozen_broker_of_an_idle_cluster),
+        SLOW_TEST(cmocka_unit_test(test_every_check_finds_a_frozen_broker_of_an_idle_cluster)),
         cmocka_unit_test(test_old_records_without_a_commit_make_the_status_unknown),
         SLOW_TEST(cmocka_unit_test(test_group_faults_get_their_own_status)),
         cmocka_unit_test(test_records_without_a_commit_or_a_member_are_not_ok),

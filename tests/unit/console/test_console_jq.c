@@ -172,7 +172,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_input_object),
         cmocka_unit_test(test_filters_projections_and_errors),
-        cmocka_unit_test(test_wide_numbers_are_compared_and_copied_exactly),
+        SLOW_TEST(cmocka_unit_test(test_wide_numbers_are_compared_and_copied_exactly)),
         cmocka_unit_test(test_rounding_is_reported),
         cmocka_unit_test(test_the_environment_is_out_of_reach),
         SLOW_TEST(cmocka_unit_test(test_a_limit_fails_only_its_record)),

@@ -415,7 +415,7 @@ TEST_MAIN()
         cmocka_unit_test(test_undecodable_batches),
         cmocka_unit_test(test_linked_lz4_blocks),
         cmocka_unit_test(test_offsets_are_renumbered),
-        cmocka_unit_test(test_recompression_preserves_records),
+        SLOW_TEST(cmocka_unit_test(test_recompression_preserves_records)),
         SLOW_TEST(cmocka_unit_test(test_compression_levels)),
         cmocka_unit_test(test_size_limits),
         cmocka_unit_test(test_summary_suffices_for_ordinary_batches),

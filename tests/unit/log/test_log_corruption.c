@@ -398,8 +398,8 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(test_last_segment_torn_at_every_byte)),
-        cmocka_unit_test(test_truncated_files_after_crash),
-        cmocka_unit_test(test_truncated_files_after_clean_shutdown),
+        SLOW_TEST(cmocka_unit_test(test_truncated_files_after_crash)),
+        SLOW_TEST(cmocka_unit_test(test_truncated_files_after_clean_shutdown)),
         cmocka_unit_test(test_flips_after_clean_shutdown),
         cmocka_unit_test(test_flips_of_the_last_offset),
         cmocka_unit_test(test_flips_after_a_crash),

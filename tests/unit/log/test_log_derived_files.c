@@ -561,7 +561,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_damage_after_crash)),
         SLOW_TEST(cmocka_unit_test(test_damage_in_kafka_directory)),
         cmocka_unit_test(test_read_rebuilds_offset_index),
-        cmocka_unit_test(test_time_index_entries),
+        SLOW_TEST(cmocka_unit_test(test_time_index_entries)),
         cmocka_unit_test(test_lookup_rebuilds_time_index),
         cmocka_unit_test(test_scan_finds_deleted_transaction_index),
         cmocka_unit_test(test_checkpoint_replaced_by_kafka),

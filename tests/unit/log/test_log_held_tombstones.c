@@ -417,7 +417,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tombstone_waits_for_replicas),
         cmocka_unit_test(test_marker_waits_for_the_replacing_record),
-        cmocka_unit_test(test_wait_is_bounded_across_restarts),
+        SLOW_TEST(cmocka_unit_test(test_wait_is_bounded_across_restarts)),
         cmocka_unit_test(test_tombstone_is_visible_while_its_value_may_be),
         cmocka_unit_test(test_copied_horizon_starts_again),
         cmocka_unit_test(test_batch_with_values_and_tombstones),

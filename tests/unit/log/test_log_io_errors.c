@@ -326,9 +326,9 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(test_transient_error)),
         SLOW_TEST(cmocka_unit_test(test_permanent_error)),
-        cmocka_unit_test(test_read_only),
+        SLOW_TEST(cmocka_unit_test(test_read_only)),
         SLOW_TEST(cmocka_unit_test(test_enospc)),
-        cmocka_unit_test(test_close_and_delete_always_complete),
+        SLOW_TEST(cmocka_unit_test(test_close_and_delete_always_complete)),
         cmocka_unit_test(test_delete_on_full_disk),
         cmocka_unit_test(test_deletion_waits_for_the_sync),
         cmocka_unit_test(test_failed_removal_is_counted_and_repeated),

@@ -464,7 +464,7 @@ TEST_MAIN()
         cmocka_unit_test(test_producer_state_is_charged),
         cmocka_unit_test(test_idle_producers_are_evicted),
         cmocka_unit_test(test_eviction_is_kept_for_the_end_of_a_leak),
-        cmocka_unit_test(test_eviction_after_outage_and_restart),
+        SLOW_TEST(cmocka_unit_test(test_eviction_after_outage_and_restart)),
         cmocka_unit_test(test_small_rolls_are_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -278,7 +278,7 @@ TEST_MAIN()
         cmocka_unit_test(test_lookup_in_unreadable_range),
         cmocka_unit_test(test_lookup_on_failing_disk),
         cmocka_unit_test(test_largest_of_many_segments),
-        cmocka_unit_test(test_while_it_is_written),
+        SLOW_TEST(cmocka_unit_test(test_while_it_is_written)),
         cmocka_unit_test(test_failure_where_the_log_begins),
         cmocka_unit_test(test_nothing_between_start_and_end),
         cmocka_unit_test(test_short_time_index),

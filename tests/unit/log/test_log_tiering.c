@@ -864,9 +864,9 @@ TEST_MAIN()
         cmocka_unit_test(test_lost_epochs_are_not_taken_for_deferred_ones),
         cmocka_unit_test(test_lost_first_segment_is_noticed),
         SLOW_TEST(cmocka_unit_test(test_crash_during_local_retention)),
-        cmocka_unit_test(test_crash_while_the_log_start_advances),
+        SLOW_TEST(cmocka_unit_test(test_crash_while_the_log_start_advances)),
         cmocka_unit_test(test_crash_while_an_untiered_log_start_advances),
-        cmocka_unit_test(test_crash_during_restart_from_remote),
+        SLOW_TEST(cmocka_unit_test(test_crash_during_restart_from_remote)),
         SLOW_TEST(cmocka_unit_test(test_crash_during_full_truncation)),
         cmocka_unit_test(test_retention_replays_only_complete_segments),
     };

@@ -160,7 +160,7 @@ TEST_MAIN()
         cmocka_unit_test(test_memory_limit),
         cmocka_unit_test(test_huge_limit_and_sparse_offsets),
         cmocka_unit_test(test_growth_keeps_wrapped_keys),
-        cmocka_unit_test(test_superseded_offsets_agree_with_keys),
+        SLOW_TEST(cmocka_unit_test(test_superseded_offsets_agree_with_keys)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

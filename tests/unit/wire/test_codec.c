@@ -213,7 +213,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),
         SLOW_TEST(cmocka_unit_test(test_prefixes)),
-        cmocka_unit_test(test_mutated_input),
+        SLOW_TEST(cmocka_unit_test(test_mutated_input)),
         SLOW_TEST(cmocka_unit_test(test_runs)),
         cmocka_unit_test(test_elements_fit_the_limit),
     };

@@ -421,7 +421,7 @@ TEST_MAIN()
         cmocka_unit_test(test_no_limit),
         cmocka_unit_test(test_reads_foreign_streams),
         cmocka_unit_test(test_writes_what_java_reads),
-        cmocka_unit_test(test_corrupt_input),
+        SLOW_TEST(cmocka_unit_test(test_corrupt_input)),
         cmocka_unit_test(test_trailing_bytes),
         SLOW_TEST(cmocka_unit_test(test_bombs)),
         cmocka_unit_test(test_the_densest_snappy_block),
