@@ -52,6 +52,7 @@ class Connect(unittest.TestCase):
             self.skipTest('tmux is not installed')
         terminal = Terminal(' '.join(['XDG_STATE_HOME=' + self.folder, BARNABAS, '-b', self.kafka.bootstrap, '--interval 0.5', *self.options, *options]), 150, 40)
         self.addCleanup(terminal.close)
+        terminal.expect('3 brokers')
         return terminal
 
     def test_listings(self):
@@ -192,8 +193,12 @@ connect.west.bearer.auth.token = hunter
         terminal.expect(r'archive +sink +RUNNING +1/1 +15')
         self.connect.fail('archive')
         for keys, shown in (([], 'archive +sink +FAILED +0/1'), (['7'], 'connector archive +RUNNING -> 1 task FAILED'),
-                            (['3'], r'orders .*archive reads'), (['1'], 'archive failed.*' + CAUSE), (['Enter'], r'unlock.phrase=\[hidden\]'),
-                            ([':connector list-offsets numbers', 'Enter'], '"row":10'), ([':connector list-plugins', 'Enter'], 'shop.Sign')):
+                            (['3'], r'orders .*archive reads'), (['1'], 'archive failed.*' + CAUSE)):
+            terminal.keys(*keys)
+            terminal.expect(shown)
+        terminal.select('archive failed')
+        for keys, shown in ((['Enter'], r'unlock.phrase=\[hidden\]'), ([':connector list-offsets numbers', 'Enter'], '"row":10'),
+                            ([':connector list-plugins', 'Enter'], 'shop.Sign')):
             terminal.keys(*keys)
             terminal.expect(shown)
         self.connect.html = 502
@@ -209,8 +214,7 @@ connect.west.bearer.auth.token = hunter
         terminal.expect_gone('HTTP 502')
         terminal.keys('7')
         terminal.expect('connect default +available')
-        terminal.keys('q')
-        terminal.expect_gone('.')
+        terminal.quit()
         recorded = [command(self.kafka, self.folder, *line.split(), '--replay', 'last', '--format', 'json').stdout
                     for line in ('connector list', 'cluster list-events', 'cluster describe')]
         self.assertIn(('FAILED', 15), [(c['state'], c['lag']) for c in json.loads(recorded[0])])

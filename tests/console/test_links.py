@@ -96,7 +96,7 @@ def test_a_broker_that_no_follower_reaches():
     expect(cluster, 'broker check 3', 'is safe to restart')
     assert 'cannot reach' not in run(cluster, 'broker evacuate 1 --dry-run')[1]
     terminal = cluster.terminal(columns=80, rows=24)
-    terminal.expect('cannot reach broker 3')
+    terminal.select('cannot reach broker 3')
     terminal.keys('Enter')
     terminal.expect(r'from\\to +1 +2 +3')
     print(terminal.screen())

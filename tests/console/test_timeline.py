@@ -116,8 +116,7 @@ def test_an_open_console_with_a_wrong_clock_and_a_redacted_recording(tmp_path):
     assert 'secret18' not in terminal.screen()
     for i in range(20):  # One event has all the topics, and names only eight.
         assert 'isr_shrank' in {e['kind'] for e in events(cluster, '--topic secret%02d' % i)}
-    terminal.keys('q')
-    terminal.close()
+    terminal.quit()
     recorded = events(cluster, '--replay last')
     assert not re.search('secret|clicks|User:|127.0', json.dumps(recorded))
     [fenced] = [e for e in recorded if 'fenced' in re.split('[ _]', e['description'])]

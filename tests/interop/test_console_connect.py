@@ -72,8 +72,7 @@ class Console(unittest.TestCase):
         self.terminal.expect('1 broker')
 
     def quit_console(self):
-        self.terminal.keys('q')
-        self.terminal.expect_gone('.')
+        self.terminal.quit()
         recorded = b''.join(snapshot for path in self.folder.rglob('*.tape') for snapshot in decompress_recording(path.read_bytes()))
         for data in recorded, (self.folder / 'output').read_bytes(), next(self.folder.rglob('audit.jsonl')).read_bytes():
             self.assertIn(self.name.encode(), data)

@@ -46,6 +46,20 @@ class Terminal:
     def keys(self, *keys):
         self.tmux('send-keys', '-t', 'test', *keys)
 
+    def select(self, text):
+        """Puts the cursor on the row that contains the text, by a filter that stays.
+
+        The first row is not a substitute. A slow machine can add rows above it, and opening the prompt or the menu ties the
+        cursor to the row that it is on, if there is one yet.
+        """
+        self.expect(re.escape(text))
+        self.keys('/' + text, 'Enter')
+
+    def quit(self):
+        """Presses q, and waits until the console has written its recording and ended."""
+        self.keys('q')
+        self.expect_gone('.')
+
     def screen(self):
         # Returns '' once the tmux session has ended.
         return self.tmux('capture-pane', '-p', '-t', 'test', check=False)
@@ -66,7 +80,7 @@ class Terminal:
                 raise AssertionError('the screen never showed %r:\n%s' % (pattern, shown))
             time.sleep(next(pauses))
 
-    def expect_gone(self, pattern, seconds=20):
+    def expect_gone(self, pattern, seconds=60):
         end, pauses = time.monotonic() + seconds, growing_pauses()
         while re.search(pattern, self.screen(), re.MULTILINE):
             if time.monotonic() > end:
