@@ -252,10 +252,10 @@ static void on_retention_timer(struct env_timer *timer)
     if (quorum->failed || quorum->closing) {
         return;
     }
+    quorum_schedule_retention(quorum); /* First, because a pinned snapshot sets another time. */
     apply_retention(quorum);
     log_apply_retention(quorum->log, quorum->high_watermark);
     quorum_wake_listener(quorum); /* Also check whether a time-based snapshot has become due. */
-    quorum_schedule_retention(quorum);
 }
 
 void quorum_schedule_retention(struct quorum *quorum)

@@ -495,6 +495,33 @@ static void fetch_snapshot_requests_are_validated(void **state)
     cluster_destroy(&cluster);
 }
 
+/* The download outlasts the first expiry of its pin, at which the leader checks the retention. */
+static void retention_resumes_when_a_long_download_ends(void **state)
+{
+    (void)state;
+    build_trimmed(11, 0, 50);
+    cluster.load = false;
+    cluster_run(&cluster, NULL, 3000);
+    struct member *leader = cluster_leader(&cluster);
+    struct quorum *quorum = leader->quorum;
+    int64_t pin_ms = quorum->config.fetch_timeout_ms;
+    struct quorum_snapshot_id id = quorum_snapshot_newest(quorum)->id;
+    struct fetch_params params = {leader, quorum_epoch(quorum), id, 0, 10, CLUSTER_ID};
+    assert_int_equal(fetch(params, NULL).error_code, 0);
+    for (int i = 0; i < 20; i++) {
+        member_append(leader, 1);
+    }
+    for (int i = 0; i < 3; i++) {
+        cluster_run(&cluster, NULL, pin_ms / 2);
+        assert_true(quorum_snapshot_newest(quorum)->id.end_offset > id.end_offset);
+        assert_int_equal(fetch(params, NULL).error_code, 0);
+    }
+    assert_int_equal(log_start(quorum_log(quorum)), id.end_offset);
+    cluster_run(&cluster, NULL, pin_ms + 1);
+    assert_int_equal(log_start(quorum_log(quorum)), quorum_snapshot_newest(quorum)->id.end_offset);
+    cluster_destroy(&cluster);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -511,6 +538,7 @@ TEST_MAIN()
         cmocka_unit_test(full_disk_postpones_the_download),
         cmocka_unit_test(download_counts_for_check_quorum),
         cmocka_unit_test(fetch_snapshot_requests_are_validated),
+        cmocka_unit_test(retention_resumes_when_a_long_download_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
