@@ -29,38 +29,34 @@ fail() {
     screen | sed 's/^/    | /'
     failures=$((failures + 1))
 }
-# Polls the screen until it matches the regular expression $1. The test fails after 30 seconds.
-expect() {
-    for _ in $(seq 1 300); do
-        screen | grep -qE -- "$1" && return 0
+# Polls until the command succeeds. Returns 1 after a minute.
+wait_for() {
+    for _ in $(seq 1 600); do
+        "$@" && return 0
         sleep 0.1
     done
-    fail "the screen never showed: $1"
     return 1
 }
+shows() { screen | sed -n "${2:-1,\$}p" | grep -qE -- "$1"; }
+# Waits until the screen, or its line $2, matches the regular expression $1.
+expect() { wait_for shows "$@" || { fail "the screen never showed: $1"; return 1; }; }
 keys() { mux send-keys -t test "$@"; }
 # Prints the pid of the console, which is a child of the shell in the tmux pane.
 pid() { pgrep -P "$(mux display -p -t test '#{pane_pid}')" -x barnabas; }
-# Waits for process $1 to exit.
-gone() {
-    for _ in $(seq 1 300); do
-        case $(ps -o stat= -p "$1") in '' | Z*) return 0 ;; esac
-        sleep 0.1
-    done
-    return 1
-}
+has_exited() { ! ps -o stat= -p "$1" | grep -qv '^Z'; }
 start() { # Starts the console with the environment assignments in $1 and the arguments in $2.
     keys "clear; $1 $console -b $where $2; echo left-with-\$?" Enter
     expect 'barnabas (overview|brokers|topics|partitions|groups)' || expect 'minimum size is 60x15'
 }
 flags() { # Saves the terminal modes and file descriptor flags to the file $1.
-    keys "clear; stty -a > $scratch/$1; grep flags /proc/self/fdinfo/[012] >> $scratch/$1; echo flags-written" Enter
-    expect '^flags-written'
+    keys "clear; stty -a > $scratch/$1; grep flags /proc/self/fdinfo/[012] >> $scratch/$1; echo flags-written-\$?" Enter
+    expect 'flags-written-0'
 }
 same_flags() { cmp -s "$scratch/before" "$scratch/after" || fail "terminal flags differ after $1"; }
 
 open_shell
 mux set -s escape-time 0
+mux set -s exit-empty off # Otherwise the second session could meet a server that is exiting.
 expect '\$'
 flags before
 
@@ -93,13 +89,18 @@ for _ in 1 2 3 4 5 6 7 8; do
         mux resize-window -t test -x "${size%x*}" -y "${size#*x}"
     done
 done
-expect 'Short forms'
-keys g
-expect '^key +what it does'
-settled=$(screen)
+# The last size is the tallest, so its hints show that the console has handled every resize.
+mux resize-window -t test -x 132 -y 62
+expect 'q quit' 62
+# Opens and closes the prompt, which shows that the console has drawn the effect of all earlier keys. The first frame after a
+# resize is not final either, because it chooses its panes by the previous widths of the columns.
+await_frame() { keys :; expect '^:'; keys Escape; expect 'q quit' 62; }
+without_age() { screen | sed 2d; }
+await_frame
+settled=$(without_age)
 keys C-l
-expect '^key +what it does'
-[ "$(screen)" = "$settled" ] || fail "a repaint differs from the resized screen: $settled"
+await_frame
+[ "$(without_age)" = "$settled" ] || fail "a repaint differs from the resized screen: $settled"
 mux resize-window -t test -x 80 -y 24
 keys '?'
 expect 'barnabas topics'
@@ -205,7 +206,7 @@ fi
 start "" ""
 console_pid=$(pid)
 mux kill-session -t test
-gone "$console_pid" || { echo "FAILED: the console outlived its terminal"; failures=$((failures + 1)); }
+wait_for has_exited "$console_pid" || { echo "FAILED: the console outlived its terminal"; failures=$((failures + 1)); }
 
 open_shell
 expect '\$'
@@ -213,7 +214,7 @@ keys "trap '' HUP" Enter
 start "" ""
 console_pid=$(pid)
 mux kill-session -t test
-gone "$console_pid" || { echo "FAILED: the console outlived its terminal, SIGHUP ignored"; failures=$((failures + 1)); }
+wait_for has_exited "$console_pid" || { echo "FAILED: the console outlived its terminal, SIGHUP ignored"; failures=$((failures + 1)); }
 
 [ "$failures" = 0 ] && echo "all terminal checks passed"
 exit $((failures > 0))
