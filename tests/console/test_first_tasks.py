@@ -6,7 +6,7 @@ import json
 import pytest
 
 from tests.support.admin_requests import create, metadata
-from tests.support.cluster import Cluster, wait_for
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.mock_connect import BROKEN, SINK, MockConnect
 
 RECORDS = b'a line\n' * 10
@@ -15,7 +15,7 @@ CONFIRM = ('Enter', '^y: '), ('y', 'any key to close')
 
 @pytest.fixture(scope='module')
 def cluster():
-    servers = Cluster(4, 'offsets.topic.num.partitions=1', 'group.initial.rebalance.delay.ms=0', controllers=1).start()
+    servers = Cluster(4, *KAFKA_TIMEOUTS, 'offsets.topic.num.partitions=1', 'group.initial.rebalance.delay.ms=0', controllers=1).start()
     assert create(servers.broker(1), 'letters', 3, 4) == 0
     servers.wait_in_sync('letters', 4, replicas=3)
     yield servers

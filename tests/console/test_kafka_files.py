@@ -10,7 +10,7 @@ import unittest
 
 import pytest
 
-from tests.support.cluster import Cluster
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 from tests.support.programs import BARNABAS
 from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.variants import Variant
@@ -28,8 +28,8 @@ class Fixture(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.servers = Cluster(3, 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=2', 'min.insync.replicas=1',
-                              'share.coordinator.state.topic.num.partitions=1', software=SOFTWARE)
+        cls.servers = Cluster(3, *KAFKA_TIMEOUTS, 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=2',
+                              'min.insync.replicas=1', 'share.coordinator.state.topic.num.partitions=1', software=SOFTWARE)
         cls.addClassCleanup(cls.servers.close)
         for broker in cls.servers.brokers:
             broker.more_dirs = [broker.data + '2']

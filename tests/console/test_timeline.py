@@ -8,7 +8,7 @@ import time
 import pytest
 
 from tests.console.test_ui_with_faulty_cluster import Mock, command
-from tests.support.cluster import Cluster
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
@@ -35,7 +35,7 @@ def wait_event(cluster, kind, text=''):
 
 def start_cluster(clock_offsets_s=(), **options):
     """Nodes 2 and 3 are brokers, and node 1 is a dedicated controller."""
-    cluster = Cluster(3, controllers=1, **options)
+    cluster = Cluster(3, *KAFKA_TIMEOUTS, controllers=1, **options)
     controller = cluster.broker(1)
     controller.settings += ['process.roles=controller', 'listeners=CONTROLLER://' + controller.controller_address]
     cluster.bootstrap = ','.join(node.address for node in cluster.brokers[1:])

@@ -385,12 +385,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock() as mock:
             terminal = Terminal('TERM=xterm-256color %s -b %s' % (BARNABAS, mock.bootstrap))
             terminal.expect('^ok ')
-            for _ in range(100):
-                title = terminal.tmux('display', '-p', '-t', 'test', '#{pane_title}')
-                if 'barnabas: ok, mock' in title:
-                    break
-                time.sleep(0.05)
-            self.assertIn('barnabas: ok, mock', title)
+            wait_for('the title', lambda: 'barnabas: ok, mock' in terminal.tmux('display', '-p', '-t', 'test', '#{pane_title}'))
             terminal.close()
 
     def test_survives_garbage_and_disconnects(self):
@@ -442,11 +437,11 @@ class ConsoleOnAMock(unittest.TestCase):
                 terminal = Terminal('%s -b %s --interval %s' % (BARNABAS, mock.bootstrap, interval))
                 terminal.keys('5')
                 terminal.expect('^group-0 ')
-                before, began = mock.counts(), time.monotonic()
-                time.sleep(6)
+                began, before = time.monotonic(), mock.counts()
+                time.sleep(6)  # This is the window of the measurement. A busy machine can only lower the rate.
+                wait_for('a request', lambda: mock.counts() != before)
                 after, spent = mock.counts(), time.monotonic() - began
                 requests = sum(after.values()) - sum(before.values())
-                self.assertGreater(requests, 0)
                 # Each of the three brokers must get fewer than 20 requests per second.
                 self.assertLess(requests / spent / 3, 20)
                 terminal.close()

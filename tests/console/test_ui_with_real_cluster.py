@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cluster import Cluster
+from tests.support.cluster import Cluster, wait_for
 from tests.support.programs import BARNABAS
 from tests.support.software import KAFKA, THIS_BUILD
-from tests.support.tmux_driver import Terminal
+from tests.support.tmux_driver import STATE, Terminal
 from tests.support.variants import Variant
 
 pytestmark = pytest.mark.needs('tmux', 'kcat')
@@ -74,6 +74,7 @@ class ThreeBrokers(unittest.TestCase):
 
     def expect_from_kcat(self, read, expected):
         """kcat asks any broker, which may learn of a change later than the broker that the console asked."""
+        self.servers.wait_in_sync(TOPIC, 1, len(self.row()['replicas']))
         self.servers.until('kcat reports %s' % expected, lambda: read() == expected, seconds=20)
 
     def address(self, node_id):
@@ -261,8 +262,13 @@ class ThreeBrokers(unittest.TestCase):
     def test_session_playback(self):
         terminal = self.terminal
         terminal.expect('^%s +0 +\\d.* 0 ' % TOPIC)
-        # Let the console record at least two refreshes, so that the "[" key can step back to an earlier one.
-        time.sleep(1.5)
+
+        def recorded_bytes():
+            return sum(path.stat().st_size for path in Path(STATE.name).rglob('*.tape'))
+        # The key "[" needs two recorded refreshes. The first write may be the file's header alone.
+        for _ in range(3):
+            before = recorded_bytes()
+            wait_for('a longer recording', lambda: recorded_bytes() > before)
         terminal.keys('[')
         terminal.expect('PLAYBACK \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)
@@ -271,7 +277,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys(']')
         terminal.keys('Escape')
         terminal.expect('data \\d+s old')
-        terminal.keys('q')
+        terminal.quit()
         again = subprocess.run([BARNABAS, '--replay', 'last', 'partition', 'list', '--format', 'json'],
                                capture_output=True, text=True)
         self.assertEqual((again.returncode, again.stderr), (0, ''))

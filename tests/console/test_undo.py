@@ -16,7 +16,7 @@ from typing import Callable
 import pytest
 
 from tests.support import resources
-from tests.support.cluster import ANY_DISK_USAGE, Broker, Cluster, free_ports, wait_for
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, free_ports, wait_for
 from tests.support.programs import BARNABAS, ROOT
 from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.tmux_driver import STATE, Terminal
@@ -36,7 +36,7 @@ cluster = None
 def start_cluster():
     """Starts three nodes with topic t. Broker 1 has three log directories."""
     global cluster
-    cluster = Cluster(3, ANY_DISK_USAGE, *SETTINGS, software=SOFTWARE)
+    cluster = Cluster(3, ANY_DISK_USAGE, *KAFKA_TIMEOUTS, *SETTINGS, software=SOFTWARE)
     cluster.broker(1).more_dirs = [directory(2), directory(3)]
     cluster.start()
     run('topic create t %d 2' % len(LAYOUT))

@@ -12,7 +12,7 @@ import unittest
 import pytest
 
 from tests.support import kafka_client
-from tests.support.cluster import Broker, Cluster, LineCounter, read, wait_for
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, LineCounter, read, wait_for
 from tests.support.hosts import fill_file_system, need_namespaces
 from tests.support.programs import BARNABAS, SEQUENCE_PRODUCER
 from tests.support.variants import Variant
@@ -207,7 +207,7 @@ class FullDiskInCluster(Disk, unittest.TestCase):
     def test_follower_leaves_isr_and_moves_to_another_disk(self):
         """The lag limit is an hour, so only the detection of the full disk lets the producer continue."""
         self.mount_tmpfs()
-        servers = Cluster(2, 'replica.lag.time.max.ms=3600000')
+        servers = Cluster(2, *KAFKA_TIMEOUTS, 'replica.lag.time.max.ms=3600000')
         self.addCleanup(servers.close)
         leader, follower = servers.brokers
         follower.more_dirs = [self.data]

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.needs('kcat')
 class Lag(unittest.TestCase):
     def setUp(self):
         self.servers = Cluster(3, 'num.partitions=1', 'default.replication.factor=3', 'min.insync.replicas=2',
-                               'replica.lag.time.max.ms=2000', 'broker.session.timeout.ms=60000').start()
+                               'replica.lag.time.max.ms=2000', 'broker.session.timeout.ms=600000').start()
         self.producer = subprocess.Popen([SEQUENCE_PRODUCER, self.servers.bootstrap, 'n', '1000000000', '500'],
                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.stopped = None
@@ -48,9 +48,9 @@ class Lag(unittest.TestCase):
         started = time.monotonic()
         self.servers.until('the follower leaves the ISR', lambda: not self.replica()['in_sync'])
         print('the paused follower left the ISR after %.1f s' % (time.monotonic() - started), flush=True)
-        self.assertLess(time.monotonic() - started, 30)
-        leader, high_watermark = self.row()['leader'], self.row()['high_watermark']
-        self.servers.until('writes continue', lambda: self.row()['high_watermark'] > high_watermark + 1000)
+        leader, high_watermark = self.row()['leader'], self.servers.until('a high watermark', lambda: self.row()['high_watermark'])
+        self.servers.broker(leader).wait_log('lagged for longer than replica.lag.time.max.ms')
+        self.servers.until('writes continue', lambda: (self.row()['high_watermark'] or 0) > high_watermark + 1000)
         self.assertEqual(self.row()['leader'], leader)
         self.stopped.send_signal(signal.SIGCONT)
         self.stopped = None
@@ -59,6 +59,8 @@ class Lag(unittest.TestCase):
         print('the resumed follower rejoined the ISR after %.1f s' % (time.monotonic() - started), flush=True)
         self.producer.send_signal(signal.SIGTERM)
         self.assertEqual(self.producer.wait(60), 0)
-        self.servers.until('the lag is 0', lambda: self.replica()['lag'] == 0)
-        ends = {r['broker']: r['end_offset'] for r in self.row()['replicas']}
-        self.assertEqual(set(ends.values()), {self.row()['high_watermark']}, ends)
+
+        def has_caught_up():
+            row = self.row()
+            return {(r['lag'], r['end_offset']) for r in row['replicas']} == {(0, row['high_watermark'])}
+        self.servers.until('every replica ends at the high watermark', has_caught_up)

@@ -6,6 +6,7 @@ disk_failure_injector.c simulates the failure by returning EIO or by hanging.
 import concurrent.futures
 import glob
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -111,7 +112,7 @@ class ThreeBrokers(unittest.TestCase):
         began = time.monotonic()
         wait('another broker becomes leader', lambda: other.offline('n')[0][0] not in (-1, victim.node_id), c.logs)
         print('leadership moved %.2f s after the directory failed' % (time.monotonic() - began))
-        self.assertIn(victim.node_id, other.offline('n')[0][1])
+        wait_for('the replica is offline', lambda: victim.node_id in other.offline('n')[0][1])
         before = self.acked()
         wait('records are acknowledged again', lambda: self.acked() > before + 2000, c.logs)
         self.assertIsNone(victim.process.poll())
@@ -141,7 +142,8 @@ class ThreeBrokers(unittest.TestCase):
 
     def check_corruption_recovery(self, victim):
         """Corrupts a flushed segment and checks that the broker repairs it without discarding the replica."""
-        time.sleep(6)  # Wait for the high watermark checkpoint.
+        checkpoint = os.path.join(victim.dirs[victim.dir_index('n-0')], 'replication-offset-checkpoint')
+        wait_for('a high watermark checkpoint beyond the damage', lambda: re.search(r'(?m)^n 0 \d{4,}$', read(checkpoint)))
         victim.kill9()
         directory = os.path.join(victim.dirs[victim.dir_index('n-0')], 'n-0')
         with open(os.path.join(directory, '%020d.log' % 0), 'r+b') as file:
@@ -236,7 +238,7 @@ class HangingDirs(TwoDirs):
 
 class HungDisk(unittest.TestCase):
     def test_other_directory_keeps_writing_and_reading(self):
-        b = HangingDirs().start()
+        b = HangingDirs('log.dir.hang.timeout.ms=0').start()
         self.addCleanup(b.close)
         batch = record_batch_builder.batch(1, 100)
 

@@ -6,7 +6,7 @@ import shutil
 import unittest
 
 from tests.support.admin_requests import create, metadata
-from tests.support.cluster import Broker, Cluster
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster
 
 SMALL = ('metadata.log.max.record.bytes.between.snapshots=1500', 'metadata.max.retention.bytes=1',
          'internal.metadata.log.segment.bytes=20000', 'controller.quorum.fetch.snapshot.max.bytes=300',
@@ -32,7 +32,7 @@ def log_end(leader):
 
 class Snapshots(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster(3, *SMALL)
+        self.cluster = Cluster(3, *KAFKA_TIMEOUTS, *SMALL)
         self.late = None
         self.cluster.start()
         self.topics = 0
@@ -92,7 +92,7 @@ class Snapshots(unittest.TestCase):
         self.wait_trimmed(brokers, 0)
         for broker in brokers:
             self.assertRegex(checkpoints(broker)[-1], r'^\d{20}-\d{10}\.checkpoint$')
-            self.assertLessEqual(len(checkpoints(broker)), 3)
+            self.cluster.until('the deletion of old snapshots', lambda: len(checkpoints(broker)) <= 3)
             broker.kill9()
         self.cluster.start()
         for broker in brokers:

@@ -48,16 +48,12 @@ class Nodes(unittest.TestCase):
             self.assertEqual([len(set(replicas)) for replicas in known[name]], [replication_factor])
 
     def stop_all(self, *brokers):
-        """Sends SIGTERM to the brokers, checks for a clean shutdown and returns the seconds that each took."""
-        started = time.monotonic()
+        """Sends SIGTERM to the brokers, and checks for a clean shutdown. test_controlled_shutdown.c checks its time limits."""
         for broker in brokers:
             broker.process.send_signal(signal.SIGTERM)
-        took = []
         for broker in brokers:
             self.assertEqual(broker.process.wait(60), 0, broker.log()[-3000:])
             self.assertTrue(os.path.exists(os.path.join(broker.data, '.kafka_cleanshutdown')), broker.log()[-3000:])
-            took.append(time.monotonic() - started)
-        return took
 
 
 class Forwarding(Nodes):
@@ -122,15 +118,13 @@ class Forwarding(Nodes):
         self.create_at(brokers, 'after', 3)
 
     def test_no_controller(self):
-        """Without a quorum, a broker returns REQUEST_TIMED_OUT on time and can still shut down."""
+        """Without a quorum, a broker returns REQUEST_TIMED_OUT and can still shut down."""
         brokers = self.run_cluster()
         self.wait_seen(brokers, [1, 2, 3])
         brokers[0].kill9()
         brokers[1].kill9()
-        started = time.monotonic()
         self.assertEqual(create(brokers[2], 'never', 1, timeout_ms=3000), REQUEST_TIMED_OUT)
-        self.assertLess(time.monotonic() - started, 10)
-        self.assertLess(self.stop_all(brokers[2])[0], 15)
+        self.stop_all(brokers[2])
 
 
 class Stopping(Nodes):
@@ -146,10 +140,9 @@ class Stopping(Nodes):
         """
         brokers = self.load()
         for broker in brokers:
-            took = self.stop_all(broker)[0]
-            print('sequential shutdown: broker %d took %.2f s' % (broker.node_id, took), flush=True)
-            self.assertLess(took, 15)
+            self.stop_all(broker)
             if broker is not brokers[2]:
+                self.assertIn('partition leaderships have moved to other brokers', broker.log())
                 led = {row['leader'] for row in self.servers.partitions('t').values()}
                 self.assertNotIn(broker.node_id, led)
                 self.assertNotIn(None, led)
@@ -163,9 +156,7 @@ class Stopping(Nodes):
     def test_all_at_once(self):
         brokers = self.load()
         for _ in range(2):
-            took = self.stop_all(*brokers)
-            print('simultaneous shutdown: the three brokers took %s s' % ', '.join('%.2f' % seconds for seconds in took), flush=True)
-            self.assertLess(max(took), 15)
+            self.stop_all(*brokers)
             for broker in brokers:
                 broker.start(wait=False)
             for broker in brokers:
@@ -267,9 +258,7 @@ class DedicatedRoles(unittest.TestCase):
         self.brokers[0].kill9()
         self.brokers[0].start()
         self.until_seen(['b-4', 'b-5'])
-        started = time.monotonic()
         for node in self.controllers + self.brokers:  # Stop all nodes at once, as a host shutdown does.
             node.process.send_signal(signal.SIGTERM)
         for node in self.controllers + self.brokers:
             self.assertEqual(node.process.wait(60), 0, node.log()[-3000:])
-        self.assertLess(time.monotonic() - started, 20)

@@ -10,14 +10,14 @@ import pytest
 
 from tests.integration.test_failover import PARTITIONS, Load
 from tests.support.admin_requests import reassign, reassigning_topics
-from tests.support.cluster import Cluster
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 
 pytestmark = [pytest.mark.network_threads(0), pytest.mark.needs('kcat')]
 
 
 class Reassign(unittest.TestCase):
     def setUp(self):
-        self.servers = Cluster(4, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2').start()
+        self.servers = Cluster(4, *KAFKA_TIMEOUTS, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2').start()
         self.load = Load(self.servers, 'n', self.servers.root)
         self.load.wait_more()
         self.rows = self.servers.wait_in_sync('n', PARTITIONS, 3)

@@ -115,6 +115,11 @@ def parse_listing(output):
     return [row for row in document if any(row[key] is not None for key in row.keys() - {'incomplete', 'not_checked'})]
 
 
+def in_sync_of(partition):
+    """Returns the ISR of a row of `barnabas partition list`, as a set."""
+    return {replica['broker'] for replica in partition['replicas'] if replica['in_sync']}
+
+
 def no_sampling(view):
     """Rates and response times take a second poll, which a test asks for with its own --sample."""
     return ['--sample', '0'] if view == 'brokers' else []
@@ -351,9 +356,9 @@ class Cluster:
         return parse_listing(done.stdout)
 
     def command(self, *args, data=''):
-        """Runs a console command, which must succeed, and returns its output."""
-        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, *args], input=data, capture_output=True,
-                              text=True, timeout=120, env=dict(os.environ, XDG_STATE_HOME=self.root))
+        """Runs a console command, which must succeed, and returns its output. The default timeout is too short for a busy machine."""
+        done = subprocess.run([BARNABAS, '-b', self.bootstrap, '--timeout', '30', *self.console_options, *args], input=data,
+                              capture_output=True, text=True, timeout=120, env=dict(os.environ, XDG_STATE_HOME=self.root))
         if done.returncode != 0:
             raise AssertionError('barnabas %s: %s%s\n%s' % (' '.join(args), done.stdout, done.stderr, self.logs()))
         return done.stdout
@@ -378,14 +383,36 @@ class Cluster:
         """
         return {row['partition']: row for row in self.console('partitions') or [] if row['topic'] == topic}
 
+    def replicas_agree(self, topic, rows):
+        """Returns true if the in-sync replicas report the leaders and ISRs of `rows`.
+
+        The console reads from the broker with the newest metadata, but a test's next request may reach another one. Only
+        bootstrap servers are asked, and none if they need a login.
+        """
+        if '--command-config' in self.console_options:
+            return True
+        expected = {(topic, number): (row['leader'], in_sync_of(row)) for number, row in rows.items()}
+        members = set().union(*map(in_sync_of, rows.values()))
+
+        def view_of(node):
+            with node.connect(seconds=10) as conn:
+                return {key: (leader, set(isr)) for key, (leader, isr) in conn.partitions(topic).items()}
+        try:
+            return all(view_of(node) == expected for node in self.brokers
+                       if node.node_id in members and node.address in self.bootstrap.split(','))
+        except OSError:
+            return False
+
     def wait_in_sync(self, topic, count, replicas=None, seconds=60):
-        """Waits until `count` partitions each have a leader and an ISR of size `replicas` (default: all nodes)."""
+        """Waits until `count` partitions each have a leader and an ISR of size `replicas` (default: all nodes), and until the
+        brokers in those ISRs know that. Returns the result of partitions().
+        """
         want = replicas or len(self.brokers)
 
         def all_in_sync():
             rows = self.partitions(topic)
             return len(rows) == count and all(
-                row['leader'] and sum(r['in_sync'] for r in row['replicas']) == want for row in rows.values()) and rows
+                row['leader'] and len(in_sync_of(row)) == want for row in rows.values()) and self.replicas_agree(topic, rows) and rows
         return self.until('%s: %d partitions have an ISR of size %d' % (topic, count, want), all_in_sync, seconds)
 
     def active_controller(self):
