@@ -42,10 +42,7 @@ class Fixture(unittest.TestCase):
         return done
 
     def console(self, *args, status=0):
-        for _ in range(5):  # A broker may not have applied the previous change when the plan is made.
-            done = self.attempt(*args)
-            if 'the cluster changed while the plan was being checked' not in done.stdout:
-                break
+        done = self.attempt(*args)
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout if status == 0 else done.stdout + done.stderr
 

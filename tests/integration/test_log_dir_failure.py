@@ -143,7 +143,8 @@ class ThreeBrokers(unittest.TestCase):
     def check_corruption_recovery(self, victim):
         """Corrupts a flushed segment and checks that the broker repairs it without discarding the replica."""
         checkpoint = os.path.join(victim.dirs[victim.dir_index('n-0')], 'replication-offset-checkpoint')
-        wait_for('a high watermark checkpoint beyond the damage', lambda: re.search(r'(?m)^n 0 \d{4,}$', read(checkpoint)))
+        wait_for('a high watermark checkpoint beyond the damage',
+                 lambda: os.path.exists(checkpoint) and re.search(r'(?m)^n 0 \d{4,}$', read(checkpoint)))
         victim.kill9()
         directory = os.path.join(victim.dirs[victim.dir_index('n-0')], 'n-0')
         with open(os.path.join(directory, '%020d.log' % 0), 'r+b') as file:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, free_ports, wait_for
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, free_port_range, wait_for
 from tests.support.programs import BARNABAS, BARNABASD
 
 pytestmark = pytest.mark.needs('kcat', 'openssl')
@@ -27,7 +27,7 @@ class Site:
     def __init__(self, root):
         self.root, self.nodes = root, {}
         self.network = '127.%d.%d.' % (random.randrange(1, 255), random.randrange(255))
-        self.port = free_ports(1)[0]  # No other test uses these addresses, so the next two ports are free on them too.
+        self.port = free_port_range(3)
         self.environment = dict(os.environ, XDG_CONFIG_HOME=str(root / 'config'), XDG_STATE_HOME=str(root / 'state'))
 
     def host(self, number):

@@ -130,30 +130,39 @@ def kcat_options(args):
     return ['-Xfetch.wait.max.ms=50', *args] if '-e' in args else list(args)
 
 
-def free_ports(count):
-    """Returns `count` distinct unused ports below the kernel's ephemeral range.
+def reserve_port(port):
+    """Returns false if the port is in use or reserved. The reservation lasts until the calling test or fixture ends."""
+    reservation = socket.socket(socket.AF_UNIX)
+    try:
+        reservation.bind('\0barnabas-test-port-%d' % port)
+        with socket.socket() as probe:
+            probe.bind(('127.0.0.1', port))
+    except OSError as error:
+        reservation.close()
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return False
+    resources.register(reservation)
+    return True
+
+
+def free_port_range(count):
+    """Returns the first of `count` consecutive unused ports below the kernel's ephemeral range.
 
     While a broker is down, the kernel could give a port in that range to an outgoing connection, and the broker
     could then not restart. Until the calling test or fixture ends, no other call in any process returns these ports, even if
     they are not bound.
     """
     first_ephemeral = int(read('/proc/sys/net/ipv4/ip_local_port_range').split()[0])
-    ports = []
-    while len(ports) < count:
-        port = random.randrange(12000, max(first_ephemeral, 20000))
-        reservation = socket.socket(socket.AF_UNIX)
-        try:
-            reservation.bind('\0barnabas-test-port-%d' % port)
-            with socket.socket() as probe:
-                probe.bind(('127.0.0.1', port))
-        except OSError as error:
-            reservation.close()
-            if error.errno != errno.EADDRINUSE:
-                raise
-        else:
-            resources.register(reservation)
-            ports.append(port)
-    return ports
+    while True:
+        first = random.randrange(12000, max(first_ephemeral, 20000) - count)
+        if all(map(reserve_port, range(first, first + count))):
+            return first
+
+
+def free_ports(count):
+    """Returns `count` distinct ports of free_port_range()."""
+    return [free_port_range(1) for _ in range(count)]
 
 
 class Broker:
