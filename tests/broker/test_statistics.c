@@ -418,6 +418,8 @@ static void test_console_fetches_are_not_consumer_traffic(void **state)
         const struct describe_statistics_response *r = ask(&(struct console){.broker = b}, ALL);
         assert_int_equal(number_of(r->broker->numbers, METRIC_CONSOLE_BYTES_OUT), bytes);
         assert_int_equal(partition_in(r, "t", 0)->bytes_out, i * bytes);
+        assert_int_equal(r->broker->bytes_out, i * bytes); /* For a console of 0.11.0. */
+        assert_int_equal(r->broker->bytes_in, bytes);
         assert_int_equal(number_of(r->broker->numbers, METRIC_BYTES_OUT), (i + 1) * bytes);
         raw_conn_free(conns[i]);
     }

@@ -46,7 +46,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     version string 0-  # With the build's commit, if that is known.
     # Changed in the configuration file as of the last reload. Null without DESCRIBE_CONFIGS.
     restart_settings []string 0- null 0-
-    # Only release 0.11.0 fills the next seven fields, loop_stalled_ms, account and load. See `numbers`.
+    # `numbers` replaces the next seven fields, loop_stalled_ms, account and load. Of these, a broker after
+    # 0.11.0 fills only the four counts of bytes, which a console of 0.11.0 cannot show as unknown.
     bytes_in int64 0-
     records_in int64 0-
     bytes_out int64 0-
