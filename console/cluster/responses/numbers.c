@@ -21,22 +21,25 @@ static double find_series(const struct field *f, struct wire_bytes text)
     return end != digits && *end == '\n' ? value : -1;
 }
 
-/* Returns true if a field has a value. Release 0.11.0 sends no text, but the struct `old`, whose
- * fields have the names and types of the members. */
+/* Sets every field that names a metric, and returns true if the broker has sent a valid value for
+ * any. Release 0.11.0 sends no text, but the struct `old`, whose fields have the names and types of
+ * the members. */
 static bool read_fields(struct field_table *t, void *object, struct wire_bytes text,
                         struct wire_value old)
 {
     bool has_value = false;
     for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
-        const void *sent = f->metric != NULL ? wire_value_field(old, f->member_name).at : NULL;
-        if (f->metric == NULL || (text.size <= 0 && sent == NULL)) {
+        if (f->metric == NULL) {
             continue;
         }
         ASSERT(f->kind == FIELD_FLAG || f->kind == FIELD_BOUNDED || f->size == sizeof(int64_t));
         int64_t max = f->kind == FIELD_FLAG      ? 1
                       : f->kind == FIELD_BOUNDED ? f->max
                                                  : FIELD_MAX_QUANTITY;
-        double value = text.size > 0 ? find_series(f, text) : (double)field_get_number(f, sent);
+        const void *sent = wire_value_field(old, f->member_name).at;
+        double value = text.size > 0  ? find_series(f, text)
+                       : sent != NULL ? (double)field_get_number(f, sent)
+                                      : -1;
         bool is_valid = value >= 0 && value <= (double)max;
         field_set_number(f, (char *)object + f->offset,
                          is_valid ? (int64_t)(value + 0.5) : f->initial);
@@ -75,7 +78,9 @@ void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_val
     read_fields(&dir_fields, d, text_of(from), from);
     d->account = read_optional(draft, &account_fields, from, "account");
     d->load = read_optional(draft, &load_fields, from, "load");
-    if (d->integrity != NULL) {
-        read_fields(&integrity_fields, d->integrity, text_of(from), old_struct(from, "integrity"));
+    /* Release 0.11.0 sends the damage counters only in DescribeLogDirs. */
+    struct wire_value old = old_struct(from, "integrity");
+    if (d->integrity != NULL && (text_of(from).size > 0 || old.at != NULL)) {
+        read_fields(&integrity_fields, d->integrity, text_of(from), old);
     }
 }

@@ -476,6 +476,16 @@ static void test_fetches_of_consoles_are_not_traffic(void **state)
         apply_broker_statistics(m, b, &r, START_MS + r.uptime_ms);
     }
     assert_int_equal(broker_status_of(b)->bytes_per_s[TRAFFIC_OUT], 700);
+
+    /* The broker goes back to 0.11.0, whose bytes_out already excludes the consoles. */
+    for (int seconds = 1; seconds <= 2; seconds++) {
+        struct describe_statistics_response_broker section = {.version = wire_str("0.11.0"),
+                                                              .bytes_out = 100 * seconds};
+        struct describe_statistics_response r = {
+            .incarnation = 1, .uptime_ms = seconds * 1000, .broker = &section};
+        apply_broker_statistics(m, b, &r, START_MS + 5000 + r.uptime_ms);
+    }
+    assert_int_equal(broker_status_of(b)->bytes_per_s[TRAFFIC_OUT], 100);
     model_unref(m);
 }
 
