@@ -83,6 +83,20 @@ static void test_rejected_and_exhausted_records(void **state)
     share_fixture_free(f);
 }
 
+/* Kafka reads the setting through LogConfig, and ConfigDef.parseType trims a boolean. */
+static void test_whitespace_around_the_topic_setting(void **state)
+{
+    (void)state;
+    struct share_fixture *f = fixture_with_topic(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    set_config(f, IMAGE_RESOURCE_TOPIC, TOPIC, "errors.deadletterqueue.group.enable", " true");
+    produce_batch(f, "t", 1, 10);
+    EXPECT(fetch(a), "0-0x1");
+    EXPECT(acknowledge(a, "0-0:3"), "");
+    EXPECT(dead_letters(f), "-1 -1 t 0 0 g 1 Offset rejected by client.\n");
+    share_fixture_free(f);
+}
+
 static void test_copies(void **state)
 {
     (void)state;
@@ -218,6 +232,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rejected_and_exhausted_records),
+        cmocka_unit_test(test_whitespace_around_the_topic_setting),
         cmocka_unit_test(test_copies),
         cmocka_unit_test(test_misconfigured_topics_and_creation),
         cmocka_unit_test(test_outage_and_crash_lose_nothing),
