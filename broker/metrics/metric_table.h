@@ -332,13 +332,14 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
     X(METRIC_DIR_VOLUME, "barnabas_log_dir_volume", "gauge", "path",                               \
       "Equal for the directories that share a volume, or 0 if that is unknown.", API_ONLY)         \
     X(METRIC_DIR_VERDICT, "barnabas_log_dir_load_verdict", "gauge", "path",                        \
-      "The enum disk_verdict. The load is absent without block statistics.", API_ONLY)             \
+      "An enum disk_verdict. This row and the next three are absent without block statistics.",    \
+      API_ONLY)                                                                                    \
     X(METRIC_DIR_REQUEST_RATE, "barnabas_log_dir_requests_per_second", "gauge", "path",            \
       "Recent reads and writes of all processes on the device.", API_ONLY)                         \
-    X(METRIC_DIR_BYTE_RATE, "barnabas_log_dir_bytes_per_second", "gauge", "path", "Their size.",   \
-      API_ONLY)                                                                                    \
+    X(METRIC_DIR_BYTE_RATE, "barnabas_log_dir_bytes_per_second", "gauge", "path",                  \
+      "The size of those reads and writes.", API_ONLY)                                             \
     X(METRIC_DIR_REQUEST_TIME, "barnabas_log_dir_request_seconds", "gauge", "path",                \
-      "Their mean time, including the queue.", API_ONLY)                                           \
+      "The mean time of those reads and writes, including the queue.", API_ONLY)                   \
     X(METRIC_JOURNAL_COMMITS, "barnabas_journal_commits_total", "counter", "path",                 \
       "Group commits that went through the write-ahead journal.")                                  \
     X(METRIC_JOURNAL_BYTES, "barnabas_journal_written_bytes_total", "counter", "path",             \

@@ -2,7 +2,8 @@
  *
  * A row is X(TYPE, FIELD, NAME, DEFAULT, VALUES, OPTION...). It defines the topic setting, the
  * broker setting that supplies its default, and FIELD in struct topic_settings and struct
- * log_config. A NO_FIELD row has no FIELD, because the code reads the stored text, or nothing.
+ * log_config. A NO_FIELD row has no FIELD, because the code reads the stored text, or because the
+ * setting has EFFECT(IGNORED).
  *
  * TYPE    BOOL, INT, LONG or DOUBLE. The field of a STRING is the index of its value in CHOICES,
  *         and the field of a LIST has one bit for each of its CHOICES.

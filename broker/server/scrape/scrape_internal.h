@@ -135,8 +135,8 @@ void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric las
 /* Adds the TOPIC_COUNTERS values of a topic or of the whole broker. */
 void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values);
 
-/* Adds those from METRIC_REMOTE_COPY_BYTES on. It omits a topic that has not used tiered storage.
- */
+/* Adds the counters of tiered storage; values[0] is that of METRIC_REMOTE_COPY_BYTES. It omits a
+ * topic that has not used tiered storage. */
 void scrape_add_remote_traffic(struct scrape *scrape, const struct labels *labels,
                                const int64_t *values);
 /* Adds a led partition to the gauges of the current topic, which the next function reports. */
