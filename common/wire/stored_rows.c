@@ -5,7 +5,7 @@
 #include "common/wire/self_healing.h"
 #include "common/wire/stored_rows.h"
 #include "common/wire/codec_table.h"
-#include "common/wire/stored_rows_0_10.h"
+#include "common/wire/unversioned_rows.h"
 #include "common/wire/stored_text.h"
 
 #define VERSION_PREFIX "@v"
@@ -224,7 +224,8 @@ static enum stored_status decode_value(const struct stored_row *row, struct aren
     const struct stored_table_def *def = &stored_table_defs[row->table];
     bool is_decoded = false;
     if (stored_format_of(row->text) == STORED_FORMAT_0_10) {
-        is_decoded = stored_0_10_decode(row->table, def->schema, row->key, row->text, arena, value);
+        is_decoded =
+            unversioned_row_decode(row->table, def->schema, row->key, row->text, arena, value);
     } else {
         const char *at = row->text + strlen(VERSION_PREFIX);
         int64_t version = 0;
@@ -274,7 +275,7 @@ const char *stored_row_encode(enum stored_table table, const char *key, const vo
     const struct wire_message *schema = stored_table_defs[table].schema;
     LOCAL_BYTES(text);
     bool is_old =
-        format == STORED_FORMAT_0_10 && stored_0_10_encode(table, schema, key, value, &text);
+        format == STORED_FORMAT_0_10 && unversioned_row_encode(table, schema, key, value, &text);
     bytes_append(&text, "", 1);
     /* A bare text that begins like a versioned row would be read as one. */
     if (!is_old || stored_format_of((const char *)text.data) != STORED_FORMAT_0_10) {
@@ -289,7 +290,7 @@ const char *stored_row_encode(enum stored_table table, const char *key, const vo
 const char *stored_resource_of(enum stored_table table, const char *text)
 {
     bool is_old = text != NULL && stored_format_of(text) == STORED_FORMAT_0_10;
-    return stored_table_defs[is_old ? stored_0_10_host_of(table) : table].resource;
+    return stored_table_defs[is_old ? unversioned_row_host_of(table) : table].resource;
 }
 
 enum stored_table stored_table_of(struct wire_str resource, const char *key, const char *text)
@@ -300,5 +301,5 @@ enum stored_table stored_table_of(struct wire_str resource, const char *key, con
         return STORED_TABLE_COUNT;
     }
     bool is_old = text != NULL && stored_format_of(text) == STORED_FORMAT_0_10;
-    return is_old ? stored_0_10_table_of((enum stored_table)at, key) : (enum stored_table)at;
+    return is_old ? unversioned_row_table_of((enum stored_table)at, key) : (enum stored_table)at;
 }

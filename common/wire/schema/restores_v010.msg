@@ -1,5 +1,5 @@
 # How release 0.10.0 stored a restore or its progress: as a copy of that release's DescribeRestores response.
-# Only common/wire/stored_rows_0_10.c uses this file. Never change it.
+# Only common/wire/unversioned_rows.c uses this file. Never change it.
 data restores_v010 versions 0 flexible 0- key 20016
   throttle_time_ms int32 0-
   error_code int16 0-

@@ -6,7 +6,7 @@
 #include "common/wire/reflection.h"
 #include "common/wire/self_healing.h"
 #include "common/wire/codec_table.h"
-#include "common/wire/stored_rows_0_10.h"
+#include "common/wire/unversioned_rows.h"
 #include "common/wire/stored_text.h"
 
 #define LETTERS "abcdefghijklmnop"
@@ -50,12 +50,12 @@ static const struct old_format {
     {STORED_GROUP_CONFIG_RESERVE, AS_PATTERN, .pattern = "{number}"},
 };
 
-enum stored_table stored_0_10_host_of(enum stored_table table)
+enum stored_table unversioned_row_host_of(enum stored_table table)
 {
     return table == STORED_UNCLEAN_RESTARTS ? STORED_UNDELETED : table;
 }
 
-enum stored_table stored_0_10_table_of(enum stored_table host, const char *key)
+enum stored_table unversioned_row_table_of(enum stored_table host, const char *key)
 {
     int64_t id = 0;
     bool is_broker = stored_get_number(&key, 0, INT32_MAX, &id) && *key == '\0';
@@ -234,15 +234,15 @@ static bool read_as(const struct old_format *format, const struct wire_message *
                : read_response(schema, text, arena, value);
 }
 
-bool stored_0_10_decode(enum stored_table table, const struct wire_message *schema, const char *key,
-                        const char *text, struct arena *arena, void *value)
+bool unversioned_row_decode(enum stored_table table, const struct wire_message *schema,
+                            const char *key, const char *text, struct arena *arena, void *value)
 {
     return ARRAY_ANY(format, formats, ARRAY_LENGTH(formats),
                      applies(format, table, key) && read_as(format, schema, text, arena, value));
 }
 
-bool stored_0_10_encode(enum stored_table table, const struct wire_message *schema, const char *key,
-                        const void *value, struct bytes *out)
+bool unversioned_row_encode(enum stored_table table, const struct wire_message *schema,
+                            const char *key, const void *value, struct bytes *out)
 {
     const struct old_format *format =
         ARRAY_FIND(item, formats, ARRAY_LENGTH(formats), applies(item, table, key));
