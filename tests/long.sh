@@ -43,7 +43,7 @@
 #   HEALTHY_SECONDS  run time of the healthy suite (3600)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
-#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (2d7334c5, which is 0.10.0)
+#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (aa0217ae, which is 0.11.0)
 #   ROUNDS         rounds of the namespaces suite, about six minutes each (5)
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 for an unknown suite or missing packages.

@@ -22,8 +22,6 @@ struct remote_storage_config {
     struct remote_key_pair key_pairs[REMOTE_KEY_PAIRS_MAX];
     int key_pair_count;
     const char *encryption_key_pair_id; /* One of key_pairs, or NULL to write plain objects. */
-    /* Not a setting, and may be NULL. True while release 0.10.0 may have to read a backup. */
-    const _Atomic bool *needs_plain_descriptions;
 };
 
 /* Returns the parsed settings. Requires remote.log.storage.system.enable=true on a broker, and a

@@ -149,11 +149,9 @@ const struct setting_def table_cluster[] = {
     NUMBER("metadata.slice.max.items", INT, "500", 1, INT32_MAX, "", IMPLEMENTED, OURS | UNLISTED,
            "The number of records, partitions or elements of a request that the node handles for "
            "one metadata change before it serves other clients again."),
-    NUMBER("metadata.upgrade.delay.ms", LONG, "60000", 0, INT64_MAX / 2, "ms", IMPLEMENTED,
+    NUMBER("metadata.upgrade.delay.ms", LONG, "60000", 0, INT64_MAX / 2, "ms", IGNORED,
            SETTING_DYNAMIC_CLUSTER | OURS | UNLISTED,
-           "Specifies how long all nodes must have run this release before the controller stores "
-           "metadata that Barnabas 0.10.0 cannot read. Until then, nodes can go back to that "
-           "release."),
+           "Only release 0.11.0 uses this setting, to keep the way back to 0.10.0 open."),
     NUMBER("node.id", INT, "1", 0, INT32_MAX, "", IMPLEMENTED, 0,
            "The id of this node, which must be unique among all brokers and controllers of the "
            "cluster."),

@@ -180,12 +180,12 @@ static enum kafka_error check_purge(const struct controller *controller,
 {
     const struct image *image = controller->image;
     int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
-                                            BARNABAS_LEVEL_VERSIONED_ROWS);
+                                            BARNABAS_LEVEL_0_11);
     if (older >= 0) {
-        return ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
-                        "node %d runs Apache Kafka or a release without recovery points; upgrade "
-                        "or unregister it",
-                        (int)older);
+        return ERR_FAIL(
+            text, KAFKA_UNSUPPORTED_VERSION,
+            "node %d has not registered yet, or runs Apache Kafka; start, upgrade or unregister it",
+            (int)older);
     }
     if (backups_is_being_restored(image, &request->topic_id)) {
         return ERR_FAIL(text, KAFKA_INVALID_REQUEST,

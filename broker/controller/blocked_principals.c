@@ -131,7 +131,7 @@ static enum kafka_error check_block(const struct controller *controller, const c
                         PRINCIPAL_MAX_BYTES);
     }
     int32_t id = mixed_cluster_find_node(controller->image, &controller->writer,
-                                         controller->config.node_id, BARNABAS_LEVEL_SELF_HEALING);
+                                         controller->config.node_id, BARNABAS_LEVEL_0_11);
     if (id >= 0) {
         return ERR_FAIL(why, KAFKA_UNSUPPORTED_VERSION,
                         "node %d runs Apache Kafka or an older release, and would ignore a block; "

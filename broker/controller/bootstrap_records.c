@@ -1,4 +1,5 @@
-/* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868). */
+/* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868).
+ * A cluster that other software created gets only the row STORED_KEY_VERSIONED. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
@@ -20,6 +21,14 @@ static void abort_open_transaction(const struct controller *controller, struct r
              "controller: aborting a metadata transaction left open by the previous controller");
 }
 
+static void require_versioned_rows(const struct controller *controller, struct record_list *records)
+{
+    if (!stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED)) {
+        stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED,
+                                env_timestamp_ms(controller->env));
+    }
+}
+
 void bootstrap_records(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
@@ -27,6 +36,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         abort_open_transaction(controller, records);
     }
     if (image_feature_level(image, "metadata.version") > 0) {
+        require_versioned_rows(controller, records);
         return;
     }
     WIRE_MESSAGE(begin_transaction_record, begin);
@@ -52,6 +62,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
             record_list_add_framed(records, entry->record);
         }
     }
+    require_versioned_rows(controller, records);
     stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY,
                             0);
     stored_table_put(records, controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,

@@ -5,6 +5,7 @@
 #include "broker/controller/final_uploads.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/policies.h"
+#include "broker/metadata/stored_tables.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
  * eligible leader replicas (KIP-966) and cordoned directories. */
@@ -102,7 +103,6 @@ static void drop_active_state(struct controller *controller)
     delegation_tokens_stop(controller);
     healing_stop(controller);
     env_timer_cancel(controller->env, &controller->purge_timer);
-    row_review_stop(controller);
     drop_uncommitted(controller);
     RELEASE_AND_NULL(image_free, controller->image);
 }
@@ -168,6 +168,27 @@ void controller_restored(struct controller *controller, const struct image *imag
     controller->committed = image_clone(image);
 }
 
+/* Only other software writes an unreadable row, so a report at the start of a term misses none. */
+static void report_unreadable_rows(const struct controller *controller)
+{
+    enum { REPORTED_ROWS_MAX = 10 };
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        int count = 0;
+        FOR_EACH_UNREADABLE_ROW(row, controller->image, table) {
+            if (count++ == REPORTED_ROWS_MAX) {
+                break;
+            }
+            env_warn(controller->env,
+                     "controller: row %.200s of the stored table %s %s, and is kept unchanged; see "
+                     "\"Unreadable rows\" in stored-tables.md. Its value begins with: %.100s",
+                     row->key, stored_table_defs[table].name,
+                     row->status == STORED_LATER_VERSION ? "was written by a later release"
+                                                         : "is malformed",
+                     row->text);
+        }
+    }
+}
+
 void controller_activate(struct controller *controller, int32_t epoch)
 {
     ASSERT(controller->epoch == -1 && controller->image == NULL);
@@ -195,7 +216,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
         delegation_tokens_start(controller);
         healing_start(controller);
         deleted_topics_review(controller);
-        row_review_start(controller);
+        report_unreadable_rows(controller);
     }
 }
 

@@ -19,7 +19,6 @@
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/hash.h"
-#include "broker/controller/row_review.h"
 
 enum {
     /* The maximum number of metadata records per batch when a large change is split into several
@@ -140,7 +139,6 @@ struct controller {
     struct env_timer balance_timer;
     struct env_timer purge_timer;           /* See deleted_topics.h. */
     struct restore_sources restore_sources; /* A cache; update it before each use. */
-    struct row_review row_review;
     struct {
         struct final_upload *by_id;
         struct list waits;

@@ -58,7 +58,7 @@ static int32_t find_older_node(const struct controller *controller, bool include
 {
     return mixed_cluster_find_node(
         controller->image, includes_voters ? &controller->writer : &(struct controller_writer){0},
-        controller->config.node_id, BARNABAS_LEVEL_SELF_HEALING);
+        controller->config.node_id, BARNABAS_LEVEL_0_11);
 }
 
 /* Returns the longest time for which any topic may stay held. A setting that this controller merely
@@ -511,10 +511,8 @@ static void list_deleted(struct controller *controller, struct api_call *call)
     const struct image_topic *live =
         name != NULL ? image_topic_by_name(controller->image, name) : NULL;
     response->retention_ms = hold_time_ms(controller, live);
-    /* A broker of another release would delete the objects when the hold ends. */
-    bool is_mixed =
-        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_VERSIONED_ROWS) >= 0;
+    /* A broker of Apache Kafka would delete the objects when the hold ends. */
+    bool is_mixed = find_older_node(controller, true) >= 0;
     response->backup_history_ms =
         live != NULL && !is_mixed ? backup_rows_history_ms(controller, live) : 0;
     int64_t limit_ms = hold_limit_ms(controller);
@@ -769,8 +767,6 @@ static void undelete_as_requested(struct controller *controller, struct api_call
     struct held_topic renamed = *topic;
     renamed.name = ((const struct alter_deleted_topic_request *)call->request)->new_name;
     const char *name = wire_str_dup(call->arena, renamed.name);
-    int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
-                                            BARNABAS_LEVEL_VERSIONED_ROWS);
     struct err_text text;
     if (renamed.name.size <= 0 || wire_str_equal(renamed.name, topic->name)) {
         undelete_topic(controller, call, topic, records);
@@ -779,12 +775,6 @@ static void undelete_as_requested(struct controller *controller, struct api_call
     } else if (policy_topic_is_exempt(name) || strcmp(name, "__cluster_metadata") == 0) {
         REFUSE_UNDELETE(call, INVALID_REQUEST, "the topic name %s is reserved; choose another",
                         name);
-    } else if (older >= 0) {
-        REFUSE_UNDELETE(call, UNSUPPORTED_VERSION,
-                        "node %d cannot undelete a topic under another name; upgrade it",
-                        (int)older);
-    } else if (mixed_cluster_check_converted(image, &text) != KAFKA_NONE) {
-        REFUSE_UNDELETE(call, UNSUPPORTED_VERSION, "%s", text.text);
     } else if (stored_table_room(image, STORED_FORMER_NAMES) == 0) {
         REFUSE_UNDELETE(call, INVALID_REQUEST,
                         "too many topics were undeleted under other names; delete and purge one");

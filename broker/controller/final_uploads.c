@@ -148,7 +148,7 @@ void final_uploads_add(struct controller *controller, struct final_upload_wait *
     /* An older broker would not report, and an older controller would never delete the row. */
     if (wait->state != FINAL_WAIT_COLLECTING || !needs_final_upload(controller, topic) ||
         mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_VERSIONED_ROWS) >= 0) {
+                                BARNABAS_LEVEL_0_11) >= 0) {
         return;
     }
     struct final_upload *upload = find_upload(controller, &topic->id);

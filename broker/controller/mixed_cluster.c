@@ -1,7 +1,5 @@
 #include "broker/controller/mixed_cluster.h"
 
-#include "broker/metadata/stored_tables.h"
-
 static bool supports(const struct image_feature_range *features, int32_t count, int16_t level)
 {
     return release_level_of(features, count) >= level;
@@ -32,16 +30,4 @@ int32_t mixed_cluster_find_node(const struct image *image, const struct controll
         }
     }
     return -1;
-}
-
-enum kafka_error mixed_cluster_check_converted(const struct image *image, struct err_text *text)
-{
-    bool is_new_cluster = stored_table_has(image, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY);
-    if (is_new_cluster || stored_table_format(image) == STORED_FORMAT_VERSIONED) {
-        return KAFKA_NONE;
-    }
-    return ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
-                    "the cluster can still go back to release 0.10.0, which could not serve this "
-                    "topic; wait for metadata.upgrade.delay.ms, or set it to 0 with `barnabas "
-                    "cluster alter-config`");
 }

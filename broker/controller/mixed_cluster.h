@@ -14,6 +14,3 @@ int32_t mixed_cluster_find_node(const struct image *image, const struct controll
                                 int32_t own_id, int16_t level);
 /* Returns true if that controller has registered without support for `level`. */
 bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, int16_t level);
-/* Returns UNSUPPORTED_VERSION, with the remedy in `text`, if an older cluster has not converted its
- * stored tables yet. Call it before creating a topic that release 0.10.0 could not serve. */
-enum kafka_error mixed_cluster_check_converted(const struct image *image, struct err_text *text);

@@ -25,9 +25,8 @@ void describe_policies_handle(struct controller *controller, struct api_call *ca
     struct describe_policies_response *response = call->response;
     const struct policies *all = controller->policies;
     struct arena *arena = call->arena;
-    int32_t older =
-        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_SELF_HEALING);
+    int32_t older = mixed_cluster_find_node(controller->image, &controller->writer,
+                                            controller->config.node_id, BARNABAS_LEVEL_0_11);
     if (older >= 0) {
         response->warning = wire_str(arena_printf(
             arena,
@@ -106,9 +105,7 @@ static bool check_agreement(const struct policy_alteration *self,
         struct stored_text value = {request->rules.items[i].value};
         stored_table_apply(
             changed, wire_str(stored_table_defs[STORED_POLICIES].resource), self->keys[i],
-            value.text.size < 0 ? NULL
-                                : stored_row_encode(STORED_POLICIES, self->keys[i], &value,
-                                                    STORED_FORMAT_VERSIONED, call->arena));
+            value.text.size < 0 ? NULL : stored_row_encode(STORED_POLICIES, &value, call->arena));
     }
     bool agrees = ARRAY_ALL(rule, request->rules.items, request->rules.count,
                             policies_agree(changed, controller->config.settings,

@@ -1,6 +1,7 @@
 /* BrokerRegistration, UnregisterBroker and ControllerRegistration (KIP-631, 858, 919). */
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/deleted_topics.h"
+#include "broker/metadata/release_level.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/controller_registration.h"
@@ -10,8 +11,6 @@
 #include "common/wire/messages/unregister_broker_record.h"
 #include "common/wire/messages/unregister_controller.h"
 #include "common/wire/messages/unregister_controller_record.h"
-#include "broker/controller/mixed_cluster.h"
-#include "broker/metadata/stored_tables.h"
 
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };
@@ -108,6 +107,24 @@ static bool old_incarnation_is_live(struct controller *controller,
             !replaces_same_process(request, existing));
 }
 
+static enum kafka_error check_release(const struct broker_registration_request *request,
+                                      struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    struct image_feature_range *features =
+        arena_array(&arena, (size_t)request->features.count, sizeof *features);
+    int32_t count = 0;
+    FOR_EACH_ITEM(in, request->features) {
+        features[count++] = (struct image_feature_range){
+            wire_str_dup(&arena, in->name), in->min_supported_version, in->max_supported_version};
+    }
+    const char *release = release_level_name_if_obsolete(features, count);
+    return release == NULL
+               ? KAFKA_NONE
+               : ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
+                          "the broker runs Barnabas %s; " RELEASE_UPGRADE_REMEDY, release);
+}
+
 static enum kafka_error check_registration(struct controller *controller,
                                            const struct broker_registration_request *request,
                                            const struct image_broker *existing,
@@ -151,16 +168,7 @@ static enum kafka_error check_registration(struct controller *controller,
                 feature->name, feature->level);
         }
     }
-    /* Apache Kafka lacks the feature, and ignores the rows. */
-    if (stored_table_format(controller->image) == STORED_FORMAT_VERSIONED &&
-        ARRAY_ANY(feature, request->features.items, request->features.count,
-                  wire_str_is(feature->name, BARNABAS_FEATURE) &&
-                      feature->max_supported_version < BARNABAS_LEVEL_VERSIONED_ROWS)) {
-        return ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
-                        "the broker runs Barnabas 0.10.0, which cannot read the stored tables of "
-                        "this cluster since all nodes were upgraded; upgrade the broker");
-    }
-    return KAFKA_NONE;
+    return check_release(request, text);
 }
 
 /* The messages of brokers and controllers have the same fields, but in distinct types. */

@@ -28,12 +28,10 @@ struct restore_update {
     struct err_text text;
 };
 
-/* Release 0.10.0 cannot read a row with is_replicated. */
 static bool may_mark_replicated(const struct image *image, const restored_topic *row)
 {
     const struct image_topic *topic = image_topic_by_id(image, &row->topic_id);
     return row->state == RESTORE_DONE && topic != NULL &&
-           stored_table_format(image) == STORED_FORMAT_VERSIONED &&
            FIND_INDEX(i, topic->partition_count,
                       topic->partitions[i]->isr.count < topic->partitions[i]->replicas.count) < 0;
 }
@@ -90,20 +88,13 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
 {
     struct controller *controller = update->controller;
     int32_t count = row->partition_count;
-    const char *text =
-        stored_row_encode(STORED_RESTORES, "", row, STORED_FORMAT_0_10, update->call->arena);
-    bool has_new_options = stored_format_of(text) != STORED_FORMAT_0_10;
-    int32_t other = mixed_cluster_find_node(
-        controller->image, &controller->writer, controller->config.node_id,
-        has_new_options ? BARNABAS_LEVEL_VERSIONED_ROWS : BARNABAS_LEVEL_SELF_HEALING);
+    int32_t other = mixed_cluster_find_node(controller->image, &controller->writer,
+                                            controller->config.node_id, BARNABAS_LEVEL_0_11);
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
-                        "release; start, upgrade or unregister it%s",
-                        other, row->checkpoint_id != 0 ? ". Release 0.10.0 needs --no-groups" : "");
-    }
-    if (has_new_options) {
-        RETURN_IF_ERROR(mixed_cluster_check_converted(controller->image, &update->text));
+                        "release; start, upgrade or unregister it",
+                        other);
     }
     if (internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0) {
         return ERR_FAIL(&update->text, KAFKA_INVALID_TOPIC_EXCEPTION,

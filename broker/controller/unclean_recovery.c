@@ -15,7 +15,7 @@
  *   waits until the broker is fenced, or for REPORT_WAIT_MS.
  * - After an outage, the first broker to return may have the shortest log. The election waits for
  *   fenced replicas until no replica has returned for UNCLEAN_RETURN_WAIT_MS.
- * - Apache Kafka and Barnabas 0.9.0 report nothing. Such a replica ranks above an empty or offline
+ * - Apache Kafka reports nothing. Such a replica ranks above an empty or offline
  *   log, and rank_of() and the assignment order decide between it and the best reported log.
  * - Damage only breaks ties. A longer, damaged log is repaired from the shorter ones, whereas a
  *   shorter leader would discard intact records. */

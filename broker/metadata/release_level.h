@@ -5,14 +5,16 @@
 
 #define BARNABAS_FEATURE "barnabas.version"
 enum {
-    BARNABAS_LEVEL_SELF_HEALING = 1, /* Release 0.10.0, which also has all other stored tables. */
-    BARNABAS_LEVEL_VERSIONED_ROWS = 2,
-    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_VERSIONED_ROWS
+    BARNABAS_LEVEL_0_10 = 1,
+    BARNABAS_LEVEL_0_11 = 2,
+    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_11
 };
 
-/* Returns the node's level, or 0 for Apache Kafka. */
-static inline int release_level_of(const struct image_feature_range *features, int32_t count)
-{
-    int at = FIND_INDEX(i, count, strcmp(features[i].name, BARNABAS_FEATURE) == 0);
-    return at >= 0 ? features[at].max : 0;
-}
+#define RELEASE_UPGRADE_REMEDY "upgrade it to release 0.11.0 first, by one release at a time"
+
+/* Returns the level in a registration's features, or 0 for Apache Kafka. */
+int release_level_of(const struct image_feature_range *features, int32_t count);
+/* Returns the node's release, as a static text, if it is too old to share a cluster with this one
+ * or to hand over a directory. Otherwise, and for Apache Kafka, returns NULL. */
+const char *release_level_name_if_obsolete(const struct image_feature_range *features,
+                                           int32_t count);

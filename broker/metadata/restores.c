@@ -33,19 +33,6 @@ int64_t restores_min_producer_id(const struct image *image)
     return id >= 0 && id <= image_next_producer_id(image) ? id : 0;
 }
 
-const char *restores_format_topic(const struct image *image, restored_topic topic,
-                                  struct arena *arena)
-{
-    return stored_row_encode(STORED_RESTORES, "", &topic, stored_table_format(image), arena);
-}
-
-const char *restores_format_partition(const struct image *image, restored_partition partition,
-                                      struct arena *arena)
-{
-    return stored_row_encode(STORED_RESTORED_PARTITIONS, "", &partition, stored_table_format(image),
-                             arena);
-}
-
 static void *parse_request_row(enum stored_table table, const char *key, struct wire_str text,
                                struct arena *arena)
 {

@@ -20,12 +20,8 @@ int restores_state(const struct image *image, const struct uuid *id);
 bool restores_is_pending(const struct image *image, const struct uuid *id);
 int64_t restores_min_producer_id(const struct image *image);
 
-/* These encode and decode the rows in an UpdateRestore request. All results are in `arena`, and the
+/* These decode the rows in an UpdateRestore request. All results are in `arena`, and the
  * pointers to structs are NULL for a missing or unreadable row. */
-const char *restores_format_topic(const struct image *image, restored_topic topic,
-                                  struct arena *arena);
-const char *restores_format_partition(const struct image *image, restored_partition partition,
-                                      struct arena *arena);
 restored_topic *restores_parse_topic(struct wire_str text, struct arena *arena);
 restored_partition *restores_parse_partition(struct wire_str text, struct arena *arena);
 

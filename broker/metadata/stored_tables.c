@@ -39,8 +39,11 @@ bool stored_table_holds(const struct image *image, enum stored_table table, cons
         return row == NULL && value == NULL;
     }
     LOCAL_ARENA(arena);
-    const char *text = stored_row_encode(table, key, value, stored_format_of(row->text), &arena);
-    return strcmp(row->text, text) == 0;
+    /* The row may be unversioned, so its own text cannot be compared. */
+    void *held = arena_alloc(&arena, wire_message_size(stored_table_defs[table].schema));
+    return stored_row_read(row, &arena, held) &&
+           strcmp(stored_row_encode(table, held, &arena),
+                  stored_row_encode(table, value, &arena)) == 0;
 }
 
 size_t stored_table_count(const struct image *image, enum stored_table table)
@@ -70,12 +73,6 @@ struct image_iterator stored_table_iterate(const struct image *image, enum store
     return ITERATOR_OF(rows, KEY_TEXT(from, strlen(from)), row_node);
 }
 
-enum stored_format stored_table_format(const struct image *image)
-{
-    return stored_table_has(image, STORED_CLUSTER, STORED_KEY_VERSIONED) ? STORED_FORMAT_VERSIONED
-                                                                         : STORED_FORMAT_0_10;
-}
-
 static void add_record(struct record_list *records, const char *resource, const char *key,
                        const char *text)
 {
@@ -103,7 +100,7 @@ void stored_table_put(struct record_list *records, const struct image *image,
 {
     ASSERT(value != NULL);
     LOCAL_ARENA(arena);
-    const char *text = stored_row_encode(table, key, value, stored_table_format(image), &arena);
+    const char *text = stored_row_encode(table, value, &arena);
     stored_table_put_text(records, table, key, text);
     /* Apache Kafka would keep the row under both resources, and its snapshot could revive the old
      * value. */

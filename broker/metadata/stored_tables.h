@@ -45,10 +45,8 @@ struct image_iterator stored_table_iterate(const struct image *image, enum store
     for (int item##_pass = 0; item##_pass < 2; item##_pass++)                                      \
     IMAGE_LOOP(stored_row, item, stored_table_iterate(image, table, item##_pass == 0, ""))
 
-/* Returns the format in which the cluster writes rows. */
-enum stored_format stored_table_format(const struct image *image);
-/* Adds the records that set a row to `value`, a struct of the table's schema, in that format. They
- * are one record, or two when a row of STORED_UNCLEAN_RESTARTS is converted. */
+/* Adds the records that set a row to `value`, a struct of the table's schema. They are one record,
+ * or two when an unversioned row of STORED_UNCLEAN_RESTARTS is replaced. */
 void stored_table_put(struct record_list *records, const struct image *image,
                       enum stored_table table, const char *key, const void *value);
 /* Like stored_table_put, for a table of stored_number, or for the number of a stored_fact. */

@@ -6,7 +6,7 @@
  *
  * Failure modes: a node rejects a request from another history, and ignores such a response. It
  * keeps running without that leader and keeps asking, so it rejoins its own quorum when that
- * returns. The evidence is the log itself, which every start reads again. Kafka and 0.10.0 send no
+ * returns. The evidence is the log itself, which every start reads again. Apache Kafka sends no
  * mark. Their leader is refused if it would have a committed record truncated. */
 #pragma once
 

@@ -140,7 +140,8 @@ static void handle_superseded(const struct fetch_call *call, const struct client
     if (result->error != ERR_NONE) {
         cancel_fetch(fetcher); /* The lost response may have had offsets of any partition. */
     } else if (response->error_code != KAFKA_NONE) {
-        /* Barnabas 0.9.0 forgets the changes that it had collected for the failed request. */
+        /* The leader may have forgotten the changes that it had collected for the failed request.
+         */
         fetcher_session_requeue(fetcher, true);
     } else {
         (void)fetcher_session_apply(call, result);

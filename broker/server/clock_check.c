@@ -3,7 +3,7 @@
  * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the trusted time.
  *
  * Failure modes: a ping or a response that was delayed, as by a paused process, is ignored. Apache
- * Kafka and 0.10.0 send no clock, and while one of them leads the quorum, a node notices only its
+ * Apache Kafka sends no clock, and while it leads the quorum, a node notices only its
  * own jumps. If the file cannot be written, the node warns and tries again. */
 #include "broker/server/clock_check.h"
 

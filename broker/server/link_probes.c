@@ -4,7 +4,7 @@
  *
  * Failure modes: a failure counts once it has repeated for CONFIRM_MS. A probe during which this
  * node stalled is discarded, and so are the results for a peer that has restarted. A fenced broker
- * is not probed. With Apache Kafka and 0.10.0, a probe ends after the handshake. */
+ * is not probed. With Apache Kafka, a probe ends after the handshake. */
 #include "broker/server/link_probes.h"
 
 #include "broker/api/handlers.h"

@@ -1,6 +1,8 @@
 
 #include "broker/server/metadata_compatibility.h"
 
+#include "broker/metadata/release_level.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 
 /* An unknown feature is supported at level 0 only, which means disabled (KIP-584). */
@@ -67,6 +69,83 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
             ? ""
             : " while the controllers are reachable");
     return false;
+}
+
+struct obsolete_node {
+    int32_t id;
+    const char *release; /* NULL if there is no such node */
+};
+
+static struct obsolete_node check_broker(const struct image *image, int32_t id)
+{
+    const struct image_broker *node = image_broker(image, id);
+    return (struct obsolete_node){
+        id,
+        node != NULL ? release_level_name_if_obsolete(node->features, node->feature_count) : NULL};
+}
+
+static struct obsolete_node check_controller(const struct image *image, int32_t id)
+{
+    const struct image_controller *node = image_controller(image, id);
+    return (struct obsolete_node){
+        id,
+        node != NULL ? release_level_name_if_obsolete(node->features, node->feature_count) : NULL};
+}
+
+/* Only voters count among the controllers, because a removed one keeps its registration. */
+static struct obsolete_node find_obsolete_node(const struct image *image,
+                                               const struct quorum *quorum)
+{
+    struct obsolete_node found = {-1, NULL};
+    const struct quorum_voter_set *set = quorum_voters(quorum);
+    FOR_EACH_BROKER(node, image) {
+        found = found.release != NULL ? found : check_broker(image, node->id);
+    }
+    for (int32_t i = 0; found.release == NULL && i < set->count; i++) {
+        found = check_controller(image, set->voters[i].id);
+    }
+    return found;
+}
+
+bool metadata_require_upgraded_directory(struct broker *broker, const struct image *registrations,
+                                         const char *source)
+{
+    struct obsolete_node own = (broker->settings->roles & BROKER_ROLE_BROKER)
+                                   ? check_broker(registrations, broker->node_id)
+                                   : check_controller(registrations, broker->node_id);
+    if (own.release != NULL) {
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "%s shows that this node last ran Barnabas %s. Nothing was "
+                    "changed; " RELEASE_UPGRADE_REMEDY,
+                    source, own.release);
+    }
+    return own.release == NULL;
+}
+
+bool metadata_require_upgraded_cluster(struct broker *broker)
+{
+    struct obsolete_node node = find_obsolete_node(broker->image, broker->quorum);
+    if (node.release == NULL ||
+        stored_table_has(broker->image, STORED_CLUSTER, STORED_KEY_VERSIONED)) {
+        return true;
+    }
+    server_fail(broker, BROKER_EXIT_REFUSED,
+                "node %d is registered with Barnabas %s, which cannot share a cluster with this "
+                "release; " RELEASE_UPGRADE_REMEDY
+                ", or unregister it. Until then, run no later release than 0.11.0 on this node",
+                node.id, node.release);
+    return false;
+}
+
+void metadata_report_obsolete_node(struct broker *broker, const struct image *before)
+{
+    struct obsolete_node node = find_obsolete_node(broker->image, broker->quorum);
+    if (node.release != NULL && find_obsolete_node(before, broker->quorum).release == NULL) {
+        env_error(broker->env,
+                  "node %d has joined with Barnabas %s, which misreads the metadata of this "
+                  "cluster. Stop that node, and " RELEASE_UPGRADE_REMEDY,
+                  node.id, node.release);
+    }
 }
 
 void metadata_reject_record(struct broker *broker, const char *source, const char *cause)

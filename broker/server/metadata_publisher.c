@@ -186,12 +186,18 @@ static enum outcome switch_image(struct publication *p)
     p->next_image = NULL;
     client_quotas_apply(broker->api.quotas, &p->changes);
     api_statistics_apply(&broker->api, &p->changes);
+    bool was_caught_up = broker->has_caught_up;
     broker->has_caught_up |= quorum_caught_up(broker->quorum);
     broker->api.acls_loaded |= broker->has_caught_up;
     /* Check the feature levels only once the node has caught up with the metadata log, because a
      * later record may disable an unsupported feature. */
     if (quorum_caught_up(broker->quorum) &&
         !metadata_require_features(broker, broker->image, "the cluster")) {
+        return FAILED;
+    }
+    if (was_caught_up) {
+        metadata_report_obsolete_node(broker, p->old_image);
+    } else if (broker->has_caught_up && !metadata_require_upgraded_cluster(broker)) {
         return FAILED;
     }
     retire_startup_credentials(broker);
@@ -431,7 +437,8 @@ static void on_activated(void *ctx, int32_t epoch)
 {
     struct broker *broker = ctx;
     if (broker->exit_code != BROKER_EXIT_OK ||
-        !metadata_require_features(broker, broker->image, "the cluster")) {
+        !metadata_require_features(broker, broker->image, "the cluster") ||
+        !metadata_require_upgraded_cluster(broker)) {
         return; /* the controller must not append to metadata that it does not understand */
     }
     controller_activate(broker->controller, epoch);

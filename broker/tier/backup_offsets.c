@@ -327,7 +327,7 @@ void backup_offsets_fetch(struct backup_offsets *offsets)
     offsets->groups.has_overflowed = false;
     if (image_entry_count(image, IMAGE_ACL) > 0 &&
         image_topic_by_name(image, internal_topics[COORDINATOR_GROUP].name) != NULL) {
-        /* Apache Kafka and 0.9.0 apply the groups' ACLs to a broker. ListGroups then omits
+        /* Apache Kafka applies the groups' ACLs to a broker. ListGroups then omits
          * groups silently, but OffsetFetch fails. */
         struct uuid probe = env_random_uuid(tier->env);
         (void)saved_groups_get(&offsets->groups, wire_str(UUID_TEXT(&probe)), 0);

@@ -95,7 +95,7 @@ void backup_scrubber_review(struct tiered_partition *partition)
         return;
     }
     struct description_check *check = &description->check;
-    bool encrypts = backup_envelope_is_required(&partition->tier->storage);
+    bool encrypts = partition->tier->storage.encryption_key_pair_id != NULL;
     check->is_encrypted = description->is_loaded ? check->is_encrypted : encrypts;
     if (!is_at_rest(description)) {
         return;

@@ -190,7 +190,6 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->env = env;
     tier->config = *config;
     tier->storage = remote_storage_config_get(settings);
-    tier->storage.needs_plain_descriptions = &tier->needs_plain_descriptions;
     tier->store = object_store_open(env, &tier->storage.store);
     struct remote_metadata_config metadata = {.settings = settings,
                                               .image = config->image,
@@ -241,19 +240,13 @@ static void set_backup_id(struct tier *tier)
              row != NULL ? "_" : "", row != NULL ? 8 : 0, UUID_TEXT(&creation.id));
 }
 
-/* An upgraded cluster can go back to release 0.10.0 until its stored tables are converted. */
 static void note_releases(struct tier *tier)
 {
-    const struct image *image = tier->config.image;
-    bool may_run_0_10 = !stored_table_has(image, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY);
     tier->has_older_broker = false;
-    FOR_EACH_BROKER(broker, image) {
-        int level = release_level_of(broker->features, broker->feature_count);
-        tier->has_older_broker |= level < BARNABAS_LEVEL_VERSIONED_ROWS;
-        may_run_0_10 |= level == BARNABAS_LEVEL_SELF_HEALING;
+    FOR_EACH_BROKER(broker, tier->config.image) {
+        tier->has_older_broker |=
+            release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_11;
     }
-    tier->needs_plain_descriptions =
-        may_run_0_10 && stored_table_format(image) == STORED_FORMAT_0_10;
 }
 
 void tier_apply(struct tier *tier, const struct image_delta *delta)

@@ -193,9 +193,8 @@ struct tier {
     char backup_id[80];
     _Atomic int64_t default_target_ms; /* The image's, for jobs. */
     struct restore_sources restore_sources;
-    struct folder_search *folder_search;   /* Set while a purge searches the store. */
-    _Atomic bool needs_plain_descriptions; /* See this field in `storage`. */
-    bool has_older_broker; /* One of Apache Kafka or of release 0.10.0 is registered. */
+    struct folder_search *folder_search; /* Set while a purge searches the store. */
+    bool has_older_broker;               /* A broker of Apache Kafka is registered. */
     struct remote_metadata *metadata;
     struct list tasks; /* All unfinished jobs, as struct env_task. */
     struct tiered_partition *by_key;

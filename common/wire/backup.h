@@ -49,7 +49,7 @@ enum backup_config_origin {
 
 /* The access to a resource without ACLs. */
 enum backup_access {
-    BACKUP_ACCESS_UNKNOWN,   /* Release 0.10.0 does not tell. */
+    BACKUP_ACCESS_UNKNOWN,   /* A backup of release 0.10.0 does not tell. */
     BACKUP_ACCESS_UNCHECKED, /* There is no authorizer. */
     BACKUP_ACCESS_ALLOWED,   /* By allow.everyone.if.no.acl.found. */
     BACKUP_ACCESS_DENIED
@@ -57,7 +57,7 @@ enum backup_access {
 
 /* How a restored topic gets its segments by default. */
 enum backup_transfer {
-    BACKUP_TRANSFER_BORROW, /* With remote.log.copy.disable=true, and in release 0.10.0. */
+    BACKUP_TRANSFER_BORROW, /* With remote.log.copy.disable=true. */
     BACKUP_TRANSFER_TAKE_OVER,
     BACKUP_TRANSFER_DOWNLOAD
 };
@@ -65,7 +65,7 @@ enum backup_transfer {
 /* The result of a leader's periodic check of its backup, in DescribeStatistics. Later is worse. */
 enum backup_check_state {
     BACKUP_STATE_PASSED,
-    BACKUP_STATE_PENDING, /* The leader is new, or runs release 0.10.0. */
+    BACKUP_STATE_PENDING, /* The leader is new. */
     BACKUP_STATE_OVERDUE, /* The store has failed, or the last check is too old. */
     BACKUP_STATE_DAMAGED  /* An object that a recovery point needs is missing or damaged. */
 };

@@ -213,9 +213,9 @@ static bool parse_key(enum stored_key_kind kind, const char *key, struct stored_
     return is_valid && *at == '\0';
 }
 
-enum stored_format stored_format_of(const char *text)
+static bool is_unversioned(const char *text)
 {
-    return starts_with(text, VERSION_PREFIX) ? STORED_FORMAT_VERSIONED : STORED_FORMAT_0_10;
+    return text != NULL && !starts_with(text, VERSION_PREFIX);
 }
 
 static enum stored_status decode_value(const struct stored_row *row, struct arena *arena,
@@ -223,7 +223,7 @@ static enum stored_status decode_value(const struct stored_row *row, struct aren
 {
     const struct stored_table_def *def = &stored_table_defs[row->table];
     bool is_decoded = false;
-    if (stored_format_of(row->text) == STORED_FORMAT_0_10) {
+    if (is_unversioned(row->text)) {
         is_decoded =
             unversioned_row_decode(row->table, def->schema, row->key, row->text, arena, value);
     } else {
@@ -269,28 +269,20 @@ bool stored_row_read(const struct stored_row *row, struct arena *arena, void *va
     return true;
 }
 
-const char *stored_row_encode(enum stored_table table, const char *key, const void *value,
-                              enum stored_format format, struct arena *arena)
+const char *stored_row_encode(enum stored_table table, const void *value, struct arena *arena)
 {
     const struct wire_message *schema = stored_table_defs[table].schema;
     LOCAL_BYTES(text);
-    bool is_old =
-        format == STORED_FORMAT_0_10 && unversioned_row_encode(table, schema, key, value, &text);
+    bytes_printf(&text, VERSION_PREFIX "%d:", schema->max);
+    stored_put_message(&text, schema, value);
     bytes_append(&text, "", 1);
-    /* A bare text that begins like a versioned row would be read as one. */
-    if (!is_old || stored_format_of((const char *)text.data) != STORED_FORMAT_0_10) {
-        text.size = 0;
-        bytes_printf(&text, VERSION_PREFIX "%d:", schema->max);
-        stored_put_message(&text, STORED_HEX, schema, schema->max, value);
-        bytes_append(&text, "", 1);
-    }
     return arena_dup(arena, text.data, text.size);
 }
 
 const char *stored_resource_of(enum stored_table table, const char *text)
 {
-    bool is_old = text != NULL && stored_format_of(text) == STORED_FORMAT_0_10;
-    return stored_table_defs[is_old ? unversioned_row_host_of(table) : table].resource;
+    return stored_table_defs[is_unversioned(text) ? unversioned_row_host_of(table) : table]
+        .resource;
 }
 
 enum stored_table stored_table_of(struct wire_str resource, const char *key, const char *text)
@@ -300,6 +292,6 @@ enum stored_table stored_table_of(struct wire_str resource, const char *key, con
     if (at < 0) {
         return STORED_TABLE_COUNT;
     }
-    bool is_old = text != NULL && stored_format_of(text) == STORED_FORMAT_0_10;
-    return is_old ? unversioned_row_table_of((enum stored_table)at, key) : (enum stored_table)at;
+    return is_unversioned(text) ? unversioned_row_table_of((enum stored_table)at, key)
+                                : (enum stored_table)at;
 }

@@ -47,7 +47,8 @@ enum stored_table {
 #define STORED_KEY_OFFSETS_ADOPTED "offsets.adopted"
 /* The time since which self-healing has been paused. */
 #define STORED_KEY_PAUSED "self.healing.paused"
-/* The time since which rows have been written in STORED_FORMAT_VERSIONED. */
+/* The time since which the cluster has needed release 0.11.0 or later. Without this row, a node of
+ * 0.11.0 writes unversioned rows, and lets brokers of 0.10.0 register. */
 #define STORED_KEY_VERSIONED "rows.versioned"
 
 enum stored_key_kind {
@@ -98,8 +99,6 @@ enum stored_status {
     STORED_MALFORMED_KEY
 };
 
-enum stored_format { STORED_FORMAT_0_10, STORED_FORMAT_VERSIONED };
-
 struct stored_row {
     const char *key;
     const char *text; /* the encoded value */
@@ -115,11 +114,9 @@ struct stored_row stored_row_parse(enum stored_table table, const char *key, con
 /* Decodes a row into `value`, a struct of the table's schema, which then points only into `arena`.
  * Returns false, and leaves `value` as it is, if `row` is NULL or not readable. */
 bool stored_row_read(const struct stored_row *row, struct arena *arena, void *value);
-enum stored_format stored_format_of(const char *text);
 /* Returns the text of `value`, a struct of the table's schema, in `arena`. If a string is too long
  * for the schema, the text is malformed. */
-const char *stored_row_encode(enum stored_table table, const char *key, const void *value,
-                              enum stored_format format, struct arena *arena);
+const char *stored_row_encode(enum stored_table table, const void *value, struct arena *arena);
 
 /* These return the resource name of a row's ConfigRecord, and the table of a ConfigRecord or
  * STORED_TABLE_COUNT. `text` is NULL for a deletion. */

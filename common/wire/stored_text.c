@@ -1,13 +1,6 @@
 #include "common/wire/self_healing.h"
 #include "common/wire/stored_text.h"
 
-void stored_put_digits(struct bytes *out, const char *digits, const uint8_t *data, size_t size)
-{
-    for (size_t i = 0; i < size; i++) {
-        bytes_append(out, (char[]){digits[data[i] >> 4], digits[data[i] & 15]}, 2);
-    }
-}
-
 struct wire_bytes stored_get_digits(const char *text, const char *digits, struct arena *arena)
 {
     size_t length = strspn(text, digits);
@@ -21,12 +14,13 @@ struct wire_bytes stored_get_digits(const char *text, const char *digits, struct
     return (struct wire_bytes){data, (int32_t)(length / 2)};
 }
 
-void stored_put_message(struct bytes *out, const char *digits, const struct wire_message *schema,
-                        int16_t version, const void *message)
+void stored_put_message(struct bytes *out, const struct wire_message *schema, const void *message)
 {
     LOCAL_WIRE_OUT(encoded);
-    if (wire_encode(schema, version, message, &encoded) == ERR_NONE) {
-        stored_put_digits(out, digits, encoded.bytes.data, encoded.bytes.size);
+    if (wire_encode(schema, wire_message_max(schema), message, &encoded) == ERR_NONE) {
+        FOR_EACH(byte, encoded.bytes.data, encoded.bytes.size) {
+            bytes_append(out, (char[]){STORED_HEX[*byte >> 4], STORED_HEX[*byte & 15]}, 2);
+        }
     }
 }
 

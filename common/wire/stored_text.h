@@ -5,11 +5,10 @@
 #include "common/wire/wire.h"
 
 #define STORED_HEX "0123456789abcdef"
-void stored_put_digits(struct bytes *out, const char *digits, const uint8_t *data, size_t size);
 /* Returns a size of -1 unless all of `text` consists of pairs of digits. */
 struct wire_bytes stored_get_digits(const char *text, const char *digits, struct arena *arena);
-void stored_put_message(struct bytes *out, const char *digits, const struct wire_message *schema,
-                        int16_t version, const void *message);
+/* Appends the schema's latest version in STORED_HEX, or nothing if it cannot be encoded. */
+void stored_put_message(struct bytes *out, const struct wire_message *schema, const void *message);
 /* Returns false unless `text` is exactly one message. */
 bool stored_get_message(const char *text, const char *digits, const struct wire_message *schema,
                         int16_t version, struct arena *arena, void *message);

@@ -1,6 +1,6 @@
-/* The row formats of release 0.10.0. They are written until every node has been upgraded, and the
- * controller then converts the rows (broker/controller/row_review.c). The release that no longer
- * reads 0.10.0's data deletes this file, schema/restores_v010.msg and STORED_FORMAT_0_10. */
+/* Reads the rows that have no version prefix. Release 0.11.0 writes them in a cluster's first
+ * minute and for as long as the cluster has a node of Apache Kafka, and copies them into backups.
+ */
 #include "common/wire/messages/restores_v010.h"
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/reflection.h"
@@ -21,7 +21,7 @@ enum encoding {
     AS_RESPONSE
 };
 
-/* The first matching entry is written, and any of them is read. */
+/* A row may have the format of any matching entry. */
 static const struct old_format {
     enum stored_table table;
     enum encoding encoding;
@@ -121,28 +121,6 @@ static bool read_field(const struct wire_field *field, const char **at, struct a
     return true;
 }
 
-static void write_field(const struct wire_field *field, const void *at, struct bytes *out)
-{
-    if (field->flags & WIRE_ARRAY) {
-        const struct wire_array *ids = at;
-        for (int32_t i = 0; i < ids->count; i++) {
-            bytes_printf(out, "%s%" PRId32, i > 0 ? "," : "", ((const int32_t *)ids->items)[i]);
-        }
-    } else if (strcmp(field->name, "trigger") == 0) {
-        bytes_printf(out, "%s", healing_trigger_name(*(const int8_t *)at));
-    } else if (wire_field_is_integer(field)) {
-        bytes_printf(out, "%" PRId64, wire_field_integer(field, at));
-    } else if (field->kind == WIRE_KIND_UUID) {
-        bytes_printf(out, "%s", UUID_TEXT(at));
-    } else if (field->kind == WIRE_KIND_BYTES) {
-        const struct wire_bytes *bytes = at;
-        stored_put_digits(out, STORED_HEX, bytes->data, (size_t)bytes->size);
-    } else {
-        const struct wire_str *text = at;
-        bytes_append(out, text->data, (size_t)text->size);
-    }
-}
-
 static bool read_pattern(const struct wire_message *schema, const char *pattern, const char *text,
                          struct arena *arena, void *value)
 {
@@ -157,19 +135,6 @@ static bool read_pattern(const struct wire_message *schema, const char *pattern,
         }
     }
     return matches && *text == '\0';
-}
-
-static void write_pattern(const struct wire_message *schema, const char *pattern, const void *value,
-                          struct bytes *out)
-{
-    while (*pattern != '\0') {
-        if (*pattern == '{') {
-            const struct wire_field *field = next_field(schema, &pattern);
-            write_field(field, (const uint8_t *)value + field->offset, out);
-        } else {
-            bytes_append(out, pattern++, 1);
-        }
-    }
 }
 
 /* Returns the part of `response` that holds a value of `schema`. */
@@ -198,26 +163,6 @@ static bool read_response(const struct wire_message *schema, const char *text, s
     return true;
 }
 
-/* Returns false if the value uses a field that this format lacks. */
-static bool write_response(const struct wire_message *schema, const void *value, struct bytes *out)
-{
-    LOCAL_ARENA(arena);
-    struct restores_v010_partition partition = {0};
-    struct restores_v010_topic topic = {.partitions = {&partition, schema != &wire_stored_restore}};
-    struct restores_v010 response = {.topics = {&topic, 1}};
-    wire_value_copy(entry_of(schema, &response), wire_value_view(schema, 0, value), &arena);
-    bytes_printf(out, "%d", topic.state);
-    stored_put_message(out, LETTERS, &wire_restores_v010, 0, &response);
-    void *kept = arena_alloc(&arena, wire_message_size(schema));
-    wire_defaults(schema, kept);
-    wire_value_copy(wire_value_of(schema, 0, kept), entry_of(schema, &response), &arena);
-    LOCAL_BYTES(whole_text);
-    LOCAL_BYTES(kept_text);
-    stored_put_message(&whole_text, STORED_HEX, schema, 0, value);
-    stored_put_message(&kept_text, STORED_HEX, schema, 0, kept);
-    return whole_text.size == kept_text.size; /* A tagged field takes space only if it is set. */
-}
-
 static bool applies(const struct old_format *format, enum stored_table table, const char *key)
 {
     return format->table == table && (format->key == NULL || strcmp(format->key, key) == 0);
@@ -239,22 +184,4 @@ bool unversioned_row_decode(enum stored_table table, const struct wire_message *
 {
     return ARRAY_ANY(format, formats, ARRAY_LENGTH(formats),
                      applies(format, table, key) && read_as(format, schema, text, arena, value));
-}
-
-bool unversioned_row_encode(enum stored_table table, const struct wire_message *schema,
-                            const char *key, const void *value, struct bytes *out)
-{
-    const struct old_format *format =
-        ARRAY_FIND(item, formats, ARRAY_LENGTH(formats), applies(item, table, key));
-    if (format == NULL) {
-        return false;
-    }
-    if (format->encoding == AS_PATTERN) {
-        write_pattern(schema, format->pattern, value, out);
-    } else if (format->encoding == AS_HEX) {
-        stored_put_message(out, STORED_HEX, schema, 0, value);
-    } else {
-        return write_response(schema, value, out);
-    }
-    return true;
 }

@@ -237,8 +237,7 @@ groups:
 
       - alert: BarnabasDiskSpaceLow
         expr: |
-          (barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or barnabas_log_dir_free_bytes) /
-          barnabas_log_dir_size_bytes < 1 - 90 / 100
+          (barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes) / barnabas_log_dir_size_bytes < 1 - 90 / 100
         for: 5m
         labels: {severity: warning, condition: disk_space_low}
         annotations:

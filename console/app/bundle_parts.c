@@ -156,7 +156,7 @@ static int read_metrics(UNUSED void *ctx, const void *response)
         return report_refusal(r->error_code, r->error_message);
     }
     if (r->metrics.size <= 0) {
-        return BUNDLE_UNSUPPORTED; /* Release 0.10.0 ignores the section. */
+        return BUNDLE_UNSUPPORTED;
     }
     fwrite(r->metrics.data, 1, (size_t)r->metrics.size, stdout);
     return 0;

@@ -35,7 +35,7 @@ void admin_client_free(struct admin_client *a);
  * Otherwise a broker relays it to voter N, on a connection for that voter alone; if that fails, a
  * second broker tries. This needs DESCRIBE on the cluster, but no quorum. The broker section of
  * DescribeStatistics has the `voter_ids`. A relayed request fails with ERR_UNSUPPORTED if a node
- * runs Apache Kafka or 0.10.0. If `kafka_error` is set, the relaying broker has responded, and
+ * runs Apache Kafka. If `kafka_error` is set, the relaying broker has responded, and
  * ERR_TIMEOUT or ERR_UNREACHABLE means that it cannot reach N. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);

@@ -313,9 +313,8 @@ static void fail_report(const struct call *c, const char *error)
 
 static void on_set_aside_failed(struct call *c, enum err error)
 {
-    fail_report(c, error == ERR_UNSUPPORTED
-                       ? "lacks this feature, as Apache Kafka and Barnabas 0.10.0 do"
-                       : "did not answer DescribeSetAside");
+    fail_report(c, error == ERR_UNSUPPORTED ? "lacks this feature, as Apache Kafka does"
+                                            : "did not answer DescribeSetAside");
 }
 
 /* A page that arrives after its stage is not continued; the next poll starts again. */

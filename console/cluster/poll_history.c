@@ -40,7 +40,7 @@ static struct history_source *source_of(const struct call *c)
 static void on_failure(struct call *c, enum err error)
 {
     if (error == ERR_UNSUPPORTED) {
-        end_read(source_of(c), HISTORY_NOT_OFFERED, "Apache Kafka and Barnabas 0.10.0 keep none");
+        end_read(source_of(c), HISTORY_NOT_OFFERED, "Apache Kafka keeps none");
     } else if (error == ERR_ACCESS) {
         end_read(source_of(c), HISTORY_NOT_OFFERED, "it needs DESCRIBE on the cluster");
     } else {

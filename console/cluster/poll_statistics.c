@@ -139,7 +139,7 @@ static void note_versions(struct poll *p, struct statistics_source *s,
 static void note_voters(struct poll *p, const struct describe_statistics_response_broker *r)
 {
     if (r->voter_ids.count == 0) {
-        return; /* Release 0.10.0 does not list them. */
+        return; /* The broker does not know them. */
     }
     p->controller_only_count = 0;
     FOR_EACH_ITEM(id, r->voter_ids) {

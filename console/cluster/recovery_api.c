@@ -35,12 +35,10 @@ void recovery_explain_failure(int16_t api_key, const struct client_result *resul
     bool lacks_api = result->error == ERR_UNSUPPORTED && api_key >= WIRE_DESCRIBE_BACKUP;
     const char *remedy =
         api_key == WIRE_LIST_BLOCKED_PRINCIPALS
-            ? "; Apache Kafka and Barnabas 0.9.0 cannot block users; use `acl deny`"
-        : api_key == WIRE_LIST_ADOPTABLE
-            ? "; Apache Kafka and Barnabas 0.10.0 cannot adopt topics; upgrade that broker"
-        : api_key == WIRE_PURGE_BACKUP
-            ? "; Apache Kafka and Barnabas 0.10.0 cannot purge backups; upgrade every node"
-            : "; " BACKUP_UNSUPPORTED_TEXT;
+            ? "; Apache Kafka cannot block users; use `acl deny`"
+        : api_key == WIRE_LIST_ADOPTABLE ? "; Apache Kafka cannot adopt topics; upgrade that broker"
+        : api_key == WIRE_PURGE_BACKUP   ? "; Apache Kafka cannot purge backups; upgrade every node"
+                                         : "; " BACKUP_UNSUPPORTED_TEXT;
     err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
 }
 
@@ -111,10 +109,7 @@ static void collect_overrides(struct catalog *c, struct catalog_topic *t,
 
 static void collect_settings(struct catalog *c, const struct describe_backup_response *page)
 {
-    c->has_old_broker |= page->default_access == BACKUP_ACCESS_UNKNOWN;
-    if (page->default_access != BACKUP_ACCESS_UNKNOWN) {
-        c->default_access = (enum backup_access)page->default_access;
-    }
+    c->default_access = (enum backup_access)page->default_access;
     for (int i = 0; c->request.section == BACKUP_TOPICS && i < page->topics.count; i++) {
         collect_overrides(c, &c->topics.items[c->topics.count - 1 - i], page);
     }
@@ -269,7 +264,7 @@ static void select_catalog_topics(struct catalog *c)
 
 bool catalog_has_settings(const struct catalog *c)
 {
-    return !c->has_old_broker && c->source->default_access != BACKUP_ACCESS_UNKNOWN;
+    return c->source->default_access != BACKUP_ACCESS_UNKNOWN;
 }
 
 /* A preview needs the ACLs and blocks even if they are not restored, to tell who gains access. */
@@ -280,7 +275,7 @@ static enum backup_section next_cluster_section(const struct catalog *c)
         [BACKUP_QUOTAS] = c->options.with_quotas,
         [BACKUP_ROWS] = catalog_has_settings(c),
         [BACKUP_DYNAMIC_DEFAULTS] = catalog_has_settings(c) && c->options.with_defaults,
-        [BACKUP_CHECKPOINT] = !c->has_old_broker && !c->options.skips_groups};
+        [BACKUP_CHECKPOINT] = !c->options.skips_groups};
     int next = FIND_INDEX(i, BACKUP_SECTIONS, i > c->request.section && is_needed[i]);
     return c->previews_restore && next >= 0 ? (enum backup_section)next : BACKUP_SECTIONS;
 }
@@ -340,10 +335,6 @@ bool catalog_advance(struct catalog *c, const void *response)
         recovery_copy_response(WIRE_DESCRIBE_BACKUP, response, c->arena, &c->error);
     if (page == NULL) {
         return false;
-    }
-    if (!page->knows_points && (c->options.at_ms > 0 || c->options.lists_points)) {
-        return ERR_FAIL(&c->error, false,
-                        "a broker runs release 0.10.0, which has no recovery points; upgrade it");
     }
     collect_page(c, page);
     c->request.cursor = page->next_cursor < 0 ? 0 : page->next_cursor;

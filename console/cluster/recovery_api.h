@@ -101,7 +101,6 @@ struct catalog {
         int count;
     } defaults;
     enum backup_access default_access; /* In this cluster. */
-    bool has_old_broker;               /* A page is from release 0.10.0, which previews nothing. */
     /* The group offsets that fit the selected topics. limiting_cut counts their
      * partitions. */
     struct describe_backup_response_checkpoint checkpoint;

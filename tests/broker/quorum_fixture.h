@@ -12,10 +12,11 @@
 #define CLUSTER_ID "AAAAAAAAAAAAAAAAAAAAew"
 #define LOG_DIR    "/data/__cluster_metadata-0"
 #define STATE_FILE LOG_DIR "/quorum-state"
-/* Settings with which a node writes a snapshot and trims its log every few changes. */
+/* Settings with which a node writes a snapshot and trims its log every few changes. A segment must
+ * hold the batch of the bootstrap records, which has about 630 bytes. */
 #define TRIMMED                                                                                    \
     "metadata.log.max.record.bytes.between.snapshots=800\nmetadata.max.retention.bytes="           \
-    "1\ninternal.metadata.log.segment.bytes=600\n"
+    "1\ninternal.metadata.log.segment.bytes=700\n"
 
 enum { CLUSTER_CHANGES_MAX = 4096, CLUSTER_EPOCHS_MAX = 8192 };
 

@@ -15,7 +15,12 @@
 #include "common/wire/messages/produce.h"
 #include "tests/sim/env/sim.h"
 
-enum { UPGRADE_DELAY_MS = 60000 }; /* the default of metadata.upgrade.delay.ms */
+/* Returns the lowest level that Apache Kafka 4.4.0 supports of a feature whose lowest level here is
+ * `own`. They differ only for metadata.version. */
+static inline int16_t kafka_min_level(int16_t own)
+{
+    return own == 17 ? 7 : own;
+}
 
 struct one_broker {
     struct sim *sim;

@@ -81,7 +81,7 @@ static int64_t register_second(struct fixture *s)
     r->features.count = (int32_t)count;
     for (size_t i = 0; i < count; i++) {
         r->features.items[i].name = wire_str(features[i].name);
-        r->features.items[i].min_supported_version = features[i].min;
+        r->features.items[i].min_supported_version = kafka_min_level(features[i].min);
         r->features.items[i].max_supported_version = features[i].max;
     }
     r->log_dirs.items = &dir;

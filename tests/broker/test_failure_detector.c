@@ -303,7 +303,7 @@ static void test_stall_is_discounted_before_any_timer_fires(void **state)
         assert_true(nodes_await(nodes_add(t, id, id == 1 ? "controller" : "broker", NULL)));
     }
     const struct broker *active = node(t, 1)->broker;
-    sim_run_for(t->sim, UPGRADE_DELAY_MS + 15000); /* That appends records. */
+    sim_run_for(t->sim, 15000); /* The start appends records. */
     int64_t before = image_offset(active->image);
     for (int round = 0; round < 4; round++) {
         sim_run_for(t->sim,

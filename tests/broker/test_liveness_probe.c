@@ -151,7 +151,7 @@ static void register_and_unfence(struct fixture *f, struct raw_conn *c)
     r->features.items = arena_array(&f->arena, count, sizeof *r->features.items);
     for (size_t i = 0; i < count; i++) {
         r->features.items[i].name = wire_str(features[i].name);
-        r->features.items[i].min_supported_version = features[i].min;
+        r->features.items[i].min_supported_version = kafka_min_level(features[i].min);
         r->features.items[i].max_supported_version = features[i].max;
     }
     r->log_dirs.count = 1;

@@ -585,7 +585,7 @@ static void slow_repair_outlasts_news_of_a_dead_leader(void **state)
     sim_disk_latency(damaged->node, SIM_WRITE, (struct sim_latency){400000, 400000, 0, 0});
     cluster_run(&cluster, NULL, 5000);
     assert_true(damaged->quorum->repair.has_gap);
-    cluster_run(&cluster, NULL, 60000);
+    cluster_run(&cluster, NULL, 90000); /* The snapshot takes 400 ms for each 20 bytes. */
     assert_false(damaged->quorum->repair.has_gap);
     sim_disk_latency(damaged->node, SIM_WRITE, (struct sim_latency){100, 100, 0, 0});
     expect_repaired_and_destroy();

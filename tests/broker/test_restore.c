@@ -272,18 +272,6 @@ static void a_partition_saves_its_inherited_settings(void **state)
                           "2000000"));
 }
 
-static void restores_with_versioned_rows(void **state)
-{
-    (void)state;
-    brokers_produce(f.cluster, "t", END + 1);
-    replace_cluster(ONE_BROKER);
-    brokers_run(f.cluster, 70000);
-    assert_int_equal(stored_table_format(brokers_get(f.cluster, 1)->broker->image),
-                     STORED_FORMAT_VERSIONED);
-    assert_int_equal(restore()->partitions.items->borrowed_segment_count, 4);
-    assert_int_equal(read_from("t", 0), END);
-}
-
 static void borrows_segments_and_never_deletes_them(void **state)
 {
     (void)state;
@@ -490,8 +478,7 @@ static int16_t send_report(const topic_status *topic, int32_t epoch, restored_pa
         .topic_id = topic->topic_id,
         .partition = row.partition,
         .leader_epoch = epoch,
-        .partition_row = wire_str(
-            stored_row_encode(STORED_RESTORED_PARTITIONS, "", &row, STORED_FORMAT_0_10, &f.arena))};
+        .partition_row = wire_str(stored_row_encode(STORED_RESTORED_PARTITIONS, &row, &f.arena))};
     return send_update(&report);
 }
 
@@ -606,7 +593,7 @@ static void limit_disk(int32_t id)
 
 static void assert_waits_for_space(int32_t id)
 {
-    brokers_run(f.cluster, 70000); /* This exceeds metadata.upgrade.delay.ms. */
+    brokers_run(f.cluster, 70000);
     struct disk_account account = dir_account_of(brokers_replica(f.cluster, id, "t")->dir);
     assert_true(account.reclaimable_bytes >= (int64_t)LARGE_RECORDS * LARGE_RECORD_BYTES);
     assert_true(account.waiting_bytes > 0);
@@ -682,7 +669,7 @@ static void a_mixed_cluster_refuses(void **state)
     FOR_EACH(feature, own->features, own->feature_count) {
         if (strcmp(feature->name, "barnabas.version") != 0) {
             body->features.items[body->features.count++] = (__typeof__(*body->features.items)){
-                wire_str(feature->name), feature->min, feature->max};
+                wire_str(feature->name), kafka_min_level(feature->min), feature->max};
         }
     }
     struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
@@ -763,8 +750,8 @@ static void report_restored_offsets(struct uuid id)
     struct update_restore_request report = {
         .topic_id = id,
         .leader_epoch = image_partition_of(image, &id, 0)->leader_epoch,
-        .topic_row = wire_str(restores_format_topic(image, *topic, &f.arena)),
-        .partition_row = wire_str(restores_format_partition(image, first, &f.arena))};
+        .topic_row = wire_str(stored_row_encode(STORED_RESTORES, topic, &f.arena)),
+        .partition_row = wire_str(stored_row_encode(STORED_RESTORED_PARTITIONS, &first, &f.arena))};
     assert_int_equal(send_update(&report), KAFKA_NONE);
 }
 
@@ -1469,7 +1456,6 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),
-        RESTORE_TEST(restores_with_versioned_rows),
         RESTORE_TEST(takes_over_unless_copying_is_disabled),
         RESTORE_TEST(a_partition_saves_its_inherited_settings),
         RESTORE_TEST(borrows_segments_and_never_deletes_them),

@@ -474,7 +474,7 @@ static void test_says_once_that_no_broker_is_spare(void **state)
 {
     (void)state;
     start("aaa", "123 231", "");
-    run(UPGRADE_DELAY_MS + 15000); /* The conversion of the rows appends records. */
+    run(15000); /* The start appends records. */
     kill_broker(3);
     AWAIT(is_blocked(HEALING_REBUILD, 3, "no other broker"));
     int64_t offset = image_offset(image());

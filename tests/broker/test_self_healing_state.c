@@ -17,6 +17,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/partition_change_record.h"
 #include "common/wire/messages/produce.h"
+#include "common/wire/messages/stored_values.h"
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/unregister_broker_record.h"
@@ -191,8 +192,7 @@ static void assert_duration(int64_t start_ms, int64_t expected_ms)
 
 static int32_t find_old_node(int32_t own_id)
 {
-    return mixed_cluster_find_node(image(), &controller()->writer, own_id,
-                                   BARNABAS_LEVEL_SELF_HEALING);
+    return mixed_cluster_find_node(image(), &controller()->writer, own_id, BARNABAS_LEVEL_0_11);
 }
 
 static int set_up(void **state)
@@ -294,14 +294,15 @@ static void test_rows_are_not_configs(void **state)
 }
 
 /* Registers a new broker whose private feature has `level`, or that lacks it if `level` is 0. */
-static int16_t register_with_level(int32_t id, int16_t level)
+static int16_t register_with_level(int32_t id, int16_t level, bool is_kafka)
 {
     struct broker_registration_request *request = request_new(WIRE_BROKER_REGISTRATION, &arena);
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
     __auto_type out = ITEMS_NEW(&arena, request->features, count + (level > 0));
     FOR_EACH(in, features, count) {
-        *out++ = (__typeof__(*out)){wire_str(in->name), in->min, in->max};
+        *out++ = (__typeof__(*out)){wire_str(in->name),
+                                    is_kafka ? kafka_min_level(in->min) : in->min, in->max};
     }
     if (level > 0) {
         *out = (__typeof__(*out)){wire_str(BARNABAS_FEATURE), 0, level};
@@ -318,59 +319,37 @@ static int16_t register_with_level(int32_t id, int16_t level)
     return response->error_code;
 }
 
-static void put_unregistration(int32_t id)
-{
-    record_list_add(&records, RECORD_UNREGISTER_BROKER, 0,
-                    &(struct unregister_broker_record){id, image_broker(image(), id)->epoch});
-}
-
-static size_t count_rows_in(enum stored_format format)
-{
-    size_t count = 0;
-    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
-        FOR_EACH_ROW(row, image(), table, "") {
-            count += stored_format_of(row->text) == format;
-        }
-    }
-    return count;
-}
-
-static void test_rows_are_converted_after_the_last_upgrade(void **state)
+static void test_releases_before_0_11_cannot_register(void **state)
 {
     (void)state;
-    enum { PREVIOUS_BROKER = 10, ROWS = 450 };
-    assert_int_equal(register_with_level(PREVIOUS_BROKER, BARNABAS_LEVEL_SELF_HEALING), KAFKA_NONE);
-    put_unregistration(OLD_BROKER);
-    for (int32_t id = 0; id < ROWS; id++) {
-        stored_table_put_number(&records, image(), STORED_UNCLEAN_RESTARTS,
-                                stored_key_of_broker(id).text, 100 + id);
-    }
-    stored_table_put_text(&records, STORED_MAINTENANCE, "77", "soon");
-    commit();
-    sim_run_for(nodes->sim, UPGRADE_DELAY_MS + 15000);
-    assert_int_equal(count_rows_in(STORED_FORMAT_VERSIONED), 0);
-    put_unregistration(PREVIOUS_BROKER);
-    commit();
-    sim_run_for(nodes->sim, UPGRADE_DELAY_MS / 2);
-    assert_int_equal(count_rows_in(STORED_FORMAT_VERSIONED), 0);
+    assert_int_equal(register_with_level(10, 0, false), KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(register_with_level(11, BARNABAS_LEVEL_0_10, false),
+                     KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(register_with_level(12, BARNABAS_LEVEL_0_11, false), KAFKA_NONE);
+    assert_int_equal(register_with_level(13, 0, true), KAFKA_NONE);
+}
 
-    /* The next controller finishes the conversion. */
-    AWAIT(count_rows_in(STORED_FORMAT_VERSIONED) > 100, UPGRADE_DELAY_MS);
-    assert_true(count_rows_in(STORED_FORMAT_0_10) > 0);
+/* Release 0.11.0 leaves such metadata in a cluster that has a node of Apache Kafka. */
+static void test_a_controller_takes_over_unversioned_rows(void **state)
+{
+    (void)state;
+    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_VERSIONED);
+    stored_table_put_text(&records, STORED_UNCLEAN_RESTARTS, "7", "100");
+    commit();
     nodes_kill(&nodes->items[CONTROLLER - 1]);
     nodes_start(&nodes->items[CONTROLLER - 1]);
-    sim_run_for(nodes->sim, 15000);
-    assert_int_equal(count_rows_in(STORED_FORMAT_0_10), 0);
-    for (int32_t id = 0; id < ROWS; id++) {
-        assert_int_equal(
-            stored_table_number(image(), STORED_UNCLEAN_RESTARTS, stored_key_of_broker(id).text),
-            100 + id);
-    }
+    sim_run_for(nodes->sim, 5000);
+    assert_true(stored_table_has(image(), STORED_CLUSTER, STORED_KEY_VERSIONED));
+    assert_true(
+        stored_table_holds(image(), STORED_UNCLEAN_RESTARTS, "7", &(struct stored_number){100}));
+    assert_false(
+        stored_table_holds(image(), STORED_UNCLEAN_RESTARTS, "7", &(struct stored_number){101}));
+
+    stored_table_put_number(&records, image(), STORED_UNCLEAN_RESTARTS, "7", 101);
+    assert_int_equal(records.count, 2); /* The second deletes the row under its former resource. */
+    commit();
+    assert_int_equal(stored_table_number(image(), STORED_UNCLEAN_RESTARTS, "7"), 101);
     assert_int_equal(stored_table_count(image(), STORED_UNDELETED), 0);
-    assert_string_equal(stored_table_find(image(), STORED_MAINTENANCE, "77")->text, "soon");
-    assert_int_equal(register_with_level(11, BARNABAS_LEVEL_SELF_HEALING),
-                     KAFKA_UNSUPPORTED_VERSION);
-    assert_int_equal(register_with_level(12, 0), KAFKA_NONE);
 }
 
 static void test_settings(void **state)
@@ -585,7 +564,8 @@ TEST_MAIN()
         TEST(test_mixed_cluster),
         TEST(test_private_feature_is_not_advertised),
         TEST(test_rows_are_not_configs),
-        SLOW_TEST(TEST(test_rows_are_converted_after_the_last_upgrade)),
+        TEST(test_releases_before_0_11_cannot_register),
+        TEST(test_a_controller_takes_over_unversioned_rows),
         TEST(test_settings),
         TEST(test_sizes_are_collected_in_slices),
         TEST(test_heartbeats_report_space_and_progress),

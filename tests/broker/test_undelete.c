@@ -138,17 +138,13 @@ static void put_held_row(const char *text)
     record_list_free(&records);
 }
 
-static void test_a_hold_survives_its_conversion_and_an_unreadable_row(void **state)
+static void test_a_hold_survives_an_unreadable_row(void **state)
 {
     (void)state;
     start(ONE_BROKER);
     brokers_produce(t, "t", 10);
     delete_topic();
     const struct stored_row *row = stored_table_find(image(), STORED_HELD_TOPICS, UUID_TEXT(&id));
-    assert_int_equal(stored_format_of(row->text), STORED_FORMAT_0_10);
-    brokers_run(t, UPGRADE_DELAY_MS + 15000);
-    row = stored_table_find(image(), STORED_HELD_TOPICS, UUID_TEXT(&id));
-    assert_int_equal(stored_format_of(row->text), STORED_FORMAT_VERSIONED);
     const char *text = arena_strdup(&f->arena, row->text);
 
     put_held_row("@v9:00");
@@ -947,7 +943,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_brings_back_records_configs_and_offsets, stop),
-        cmocka_unit_test_teardown(test_a_hold_survives_its_conversion_and_an_unreadable_row, stop),
+        cmocka_unit_test_teardown(test_a_hold_survives_an_unreadable_row, stop),
         cmocka_unit_test_teardown(test_a_hold_outlasts_the_absence_of_its_only_replica, stop),
         cmocka_unit_test_teardown(test_a_missing_setting_shortens_no_hold, stop),
         cmocka_unit_test_teardown(test_replaces_a_newer_topic, stop),

@@ -3,9 +3,13 @@
  * Apache Kafka 4.4.0. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/metadata/release_level.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/register_controller_record.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -265,6 +269,101 @@ static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
     three_brokers_free(t);
 }
 
+/* What the releases register. Sources: commits 0c806e0e, 2d7334c5 and aa0217ae, and Kafka 4.4.0. */
+static const struct release {
+    int16_t min_metadata_version;
+    int16_t level;
+} release_0_9 = {17, 0}, release_0_10 = {17, 1}, release_0_11 = {17, 2}, kafka = {7, 0};
+
+static void put_registration(struct record_list *records, int32_t id, struct release release)
+{
+    struct register_broker_record_feature features[] = {
+        {wire_str("metadata.version"), release.min_metadata_version, 33},
+        {wire_str(BARNABAS_FEATURE), 0, release.level}};
+    WIRE_MESSAGE(register_broker_record, record);
+    record.broker_id = id;
+    record.features.items = features;
+    record.features.count = 1 + (release.level > 0);
+    record_list_add(records, RECORD_REGISTER_BROKER, 0, &record);
+}
+
+static void put_voter_of_0_10(struct record_list *records, int32_t id)
+{
+    struct register_controller_record_feature feature = {wire_str(BARNABAS_FEATURE), 0, 1};
+    WIRE_MESSAGE(register_controller_record, record);
+    record.controller_id = id;
+    record.features.items = &feature;
+    record.features.count = 1;
+    record_list_add(records, RECORD_REGISTER_CONTROLLER, 0, &record);
+}
+
+static void append_all(struct one_broker *b, struct record_list *records)
+{
+    for (size_t i = 0; i < records->count; i++) {
+        append_to_log(b, record_list_at(records, i));
+    }
+    record_list_free(records);
+}
+
+static void append_registration(struct one_broker *b, int32_t id, struct release release)
+{
+    struct record_list records = {0};
+    put_registration(&records, id, release);
+    append_all(b, &records);
+}
+
+static void a_directory_needs_release_0_11_or_kafka(void **state)
+{
+    (void)state;
+    const struct release successors[] = {release_0_11, kafka};
+    FOR_EACH(successor, successors, ARRAY_LENGTH(successors)) {
+        struct three_brokers *t = killed_node();
+        struct one_broker *b = brokers_get(t, 1);
+        append_registration(b, 1, release_0_9);
+        assert_start_rejected(t, 1, "last ran Barnabas 0.9.0 or earlier");
+        append_registration(b, 1, release_0_10);
+        assert_start_rejected(
+            t, 1,
+            "last ran Barnabas 0.10.0. Nothing was changed; upgrade it to release 0.11.0 first");
+        append_registration(b, 1, *successor);
+        brokers_start(t, 1);
+        assert_true(b->ready);
+        three_brokers_free(t);
+    }
+}
+
+static void an_unfinished_upgrade_stops_the_start(void **state)
+{
+    (void)state;
+    struct three_brokers *t = killed_node();
+    struct one_broker *b = brokers_get(t, 1);
+    struct record_list records = {0};
+    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_VERSIONED);
+    put_voter_of_0_10(&records, 8); /* A controller that has left the quorum does not count. */
+    put_registration(&records, 9, release_0_10);
+    append_all(b, &records);
+    for (int start = 0; start < 2; start++) {
+        brokers_start(t, 1);
+        assert_rejected(b, "node 9 is registered with Barnabas 0.10.0");
+        assert_false(stored_table_has(b->broker->image, STORED_CLUSTER, STORED_KEY_VERSIONED));
+        brokers_kill(t, 1);
+    }
+    append_registration(b, 9, release_0_11);
+    brokers_start(t, 1);
+    assert_true(b->ready);
+    three_brokers_free(t);
+}
+
+static void an_old_node_that_joins_stops_no_other(void **state)
+{
+    (void)state;
+    struct three_brokers *t = killed_node();
+    append_registration(brokers_get(t, 1), 9, release_0_10);
+    brokers_start(t, 1);
+    assert_true(brokers_get(t, 1)->ready);
+    three_brokers_free(t);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -275,6 +374,9 @@ TEST_MAIN()
         cmocka_unit_test(a_snapshot_supersedes_earlier_records),
         cmocka_unit_test(a_new_cluster_takes_its_levels_from_the_zero_snapshot),
         cmocka_unit_test(running_followers_stop),
+        cmocka_unit_test(a_directory_needs_release_0_11_or_kafka),
+        cmocka_unit_test(an_unfinished_upgrade_stops_the_start),
+        cmocka_unit_test(an_old_node_that_joins_stops_no_other),
         cmocka_unit_test(a_node_rejoins_after_the_cluster_disabled_the_feature),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

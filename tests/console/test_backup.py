@@ -245,7 +245,7 @@ class WithoutPrivateApis(unittest.TestCase):
                                  ('user block a', 1), ('user list-blocked', 3)]:
                 done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--timeout', '30', *line.split()], capture_output=True, text=True,
                                       timeout=60, env=dict(os.environ, XDG_STATE_HOME=state))
-                self.assertIn('Apache Kafka and Barnabas 0.9.0 cannot', done.stdout + done.stderr, line)
+                self.assertIn('Apache Kafka cannot', done.stdout + done.stderr, line)
                 self.assertEqual(done.returncode, status, line)
             done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--timeout', '30', 'cluster', 'export'], capture_output=True, text=True, timeout=60)
             self.assertIn('the export has no tenant policies', done.stderr)

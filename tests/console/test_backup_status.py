@@ -9,7 +9,6 @@ import pytest
 
 from tests.support.backup_fixture import TARGET, BackupCluster
 from tests.support.programs import ROOT
-from tests.support.software import THIS_BUILD, older_release
 
 pytestmark = pytest.mark.needs('kcat')
 KEY_FILE = ROOT / 'tests/unit/tier_format/plugin_objects/test_key.pem'
@@ -111,25 +110,3 @@ class Status(unittest.TestCase):
         new = self.start(*ENCRYPTION, prefix='b/')
         new.run('backup restore orders --source a/ --no-groups')
         self.assertEqual(len(new.read('orders')), 10)
-
-    @pytest.mark.long
-    @pytest.mark.upgrade
-    def test_descriptions_stay_plain_until_an_upgrade_is_final(self):
-        cluster = self.start(*ENCRYPTION)
-        node = cluster.broker(1)
-        node.stop()
-        shutil.rmtree(node.data)
-        node.software = older_release()
-        node.start()
-        cluster.run('topic create orders 1 1 ' + TARGET)
-        self.wait_for('unchecked')
-        node.stop()
-        node.software = THIS_BUILD
-        node.settings.append('metadata.upgrade.delay.ms=3600000')
-        node.start()
-        self.wait_for('ok')
-        self.assertEqual({data[:4] for data in self.descriptions().values()}, {b'BBKP'})
-        cluster.run('cluster alter-config metadata.upgrade.delay.ms=0 --confirm cluster')
-        # An earlier checkpoint is never changed.
-        cluster.until('encryption', lambda: {data[:4] for path, data in self.descriptions().items()
-                                             if path.parent.name != 'checkpoints'} == {b'BBKE'})

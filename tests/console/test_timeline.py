@@ -95,7 +95,7 @@ def test_a_loss_is_reported_until_it_is_acknowledged():
 def test_a_cluster_without_histories(tmp_path):
     with Mock() as mock:
         done = command(mock, str(tmp_path), 'cluster', 'list-events')
-    assert done.returncode == 0 and 'Apache Kafka and Barnabas 0.10.0 keep none' in done.stderr
+    assert done.returncode == 0 and 'Apache Kafka keeps none' in done.stderr
 
 
 @pytest.mark.long

@@ -1,5 +1,5 @@
 /* Fuzzes the codec of the stored tables. The input is a byte that selects the table, a key, a line
- * break and a value. A readable row must stay readable, and keep its value, in both formats. */
+ * break and a value. A readable row must keep its value when it is written again. */
 #include "common/wire/stored_rows.h"
 #include "common/wire/string_codec.h"
 
@@ -20,16 +20,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!stored_row_read(&row, &arena, value) || strlen(row.text) > INT16_MAX / 3) {
         return 0;
     }
-    const char *versioned = stored_row_encode(table, key, value, STORED_FORMAT_VERSIONED, &arena);
-    const char *old = stored_row_encode(table, key, value, STORED_FORMAT_0_10, &arena);
+    const char *versioned = stored_row_encode(table, value, &arena);
     struct stored_row copy = stored_row_parse(table, key, versioned);
     ASSERT(copy.number == row.number && stored_row_read(&copy, &arena, value));
-    ASSERT(strcmp(stored_row_encode(table, key, value, STORED_FORMAT_0_10, &arena), old) == 0);
-    copy = stored_row_parse(table, key, old);
-    ASSERT(stored_row_read(&copy, &arena, value));
-    /* The old format of a fact has only one of its two fields. */
-    ASSERT(table == STORED_CLUSTER ||
-           strcmp(stored_row_encode(table, key, value, STORED_FORMAT_VERSIONED, &arena),
-                  versioned) == 0);
+    ASSERT(strcmp(stored_row_encode(table, value, &arena), versioned) == 0);
     return 0;
 }

@@ -131,7 +131,7 @@ def test_a_restore_of_several_topics_must_fit_as_a_whole(start):
 
 @pytest.mark.long
 def test_held_topics_yield_to_a_follower_of_a_restored_topic(start):
-    cluster = start(2, 'metadata.upgrade.delay.ms=0', 'rlmm.config.remote.log.metadata.topic.replication.factor=2')
+    cluster = start(2, 'rlmm.config.remote.log.metadata.topic.replication.factor=2')
     cluster.back_up_orders([1, 2], 10)
     cluster.run(REHEARSAL + 'copy min.insync.replicas=1')
     cluster.write_and_delete('scratch', [2], 20)

@@ -16,7 +16,7 @@ from tests.support.java import java
 from tests.support.programs import BARNABAS, DISK_FAILURE_INJECTOR
 from tests.support.record_batch_builder import batch_of
 from tests.support.retrying_client import GROUP, TRANSACTION, Client, require_success, split_batches
-from tests.support.software import KAFKA, THIS_BUILD, older_release
+from tests.support.software import KAFKA, THIS_BUILD
 
 pytestmark = pytest.mark.needs('kcat')
 SETTINGS = ('offsets.topic.num.partitions=5', 'transaction.state.log.num.partitions=3', 'log.cleaner.backoff.ms=100')
@@ -390,15 +390,15 @@ def test_a_share_group_keeps_its_position():
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize('other', [older_release, pytest.param(lambda: KAFKA, id='kafka', marks=pytest.mark.interop)])
-def test_a_mixed_cluster_refuses(other):
+@pytest.mark.interop
+def test_a_mixed_cluster_refuses():
     cluster = Cluster(2, *SETTINGS, controllers=1)
     first, second = cluster.brokers
     first.format().start()
     run(first, 'topic', 'create', 'orders', '1', '1')
     produce(connect(first), 'orders', 'first')
     recreate(first)
-    second.software = other()
+    second.software = KAFKA
     second.format().start()
     wait_for('the second broker', lambda: len(first.console('brokers')) == 2)
     assert 'cannot adopt topics; upgrade that broker' in refusal(first, 'topic', 'adopt', '*')

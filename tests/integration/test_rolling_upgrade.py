@@ -1,8 +1,8 @@
 """Upgrades a three-node cluster, one node at a time, from an older barnabasd to this build, and goes back.
 
 The cluster uses TLS, SCRAM, ACLs and a quota. Two idempotent producers, a transactional producer and a group of two
-consumers run throughout. Both programs store rows. The test upgrades, goes back, upgrades again, and lets the controller
-convert the rows. It then raises the feature levels and restarts every node once more. Each record
+consumers run throughout. Both programs store rows. The test upgrades, goes back, and upgrades again.
+It then raises the feature levels and restarts every node once more. Each record
 must be stored and consumed once, and the users, ACLs, quotas, rows and the offsets of an idle group must be kept.
 """
 import json
@@ -77,9 +77,6 @@ class Upgrade(test_rolling_restart.Rolling):
         return (policies, sorted(topic['topic'] for topic in self.listing('topic', 'list-deleted')),
                 self.listing('user', 'list-blocked'))
 
-    def delay_conversion(self, delay):
-        self.servers.command('cluster', 'alter-config', 'metadata.upgrade.delay.ms=' + delay, '--confirm', 'cluster')
-
     def lower_features(self):
         return [feature for feature in self.listing('cluster', 'list-features')
                 if feature['level'] < feature['max_level'] and feature['name'] != 'kraft.version']  # The quorum is static.
@@ -101,7 +98,6 @@ class Upgrade(test_rolling_restart.Rolling):
         security = self.security()
         self.store_rows('first')
         self.restart_each_node(THIS_BUILD)
-        self.delay_conversion('1d')
         self.store_rows('second')
         rows = self.rows()
         self.assertEqual(rows[1], ['first', 'second'])
@@ -110,8 +106,6 @@ class Upgrade(test_rolling_restart.Rolling):
         self.assertEqual(self.security(), security)
         self.pass_note(b'back\n')
         self.restart_each_node(THIS_BUILD)
-        self.delay_conversion('0')
-        self.servers.until('the rows are converted', lambda: any('converting the stored' in broker.log() for broker in self.servers.brokers))
         levels = ['%(name)s=%(max_level)d' % feature for feature in self.lower_features()]
         if levels:
             self.servers.command('cluster', 'upgrade-feature', *levels, '--confirm', 'cluster')

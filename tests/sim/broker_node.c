@@ -159,7 +159,7 @@ static void set_snapshots(struct server *server)
     }
 }
 
-/* A follower with one request in flight behaves as Apache Kafka and release 0.10.0 do. */
+/* A follower with one request in flight behaves as Apache Kafka does. */
 static void set_fetchers(struct server *server)
 {
     uint64_t choice = server->simulation->seed + (uint64_t)server->id;
@@ -182,9 +182,6 @@ static void set_metadata(struct server *server)
 {
     uint64_t seed = server->simulation->seed;
     set_number(server, "metadata.slice.max.items", (int64_t[]){500, 1, 500, 4, 16}[seed % 5]);
-    /* The stored rows are converted at once, during the faults, or seldom. */
-    set_number(server, "metadata.upgrade.delay.ms",
-               (int64_t[]){0, 1500, 6000, 60000}[seed / 2 % 4]);
 }
 
 static void set_transactions(struct server *server)

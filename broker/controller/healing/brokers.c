@@ -82,9 +82,8 @@ static void observe_broker(struct healing *healing, struct healing_broker *broke
 static void decide_state(struct healing *healing, int32_t failed_count)
 {
     const struct controller *controller = healing->controller;
-    int32_t other_id =
-        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_SELF_HEALING);
+    int32_t other_id = mixed_cluster_find_node(controller->image, &controller->writer,
+                                               controller->config.node_id, BARNABAS_LEVEL_0_11);
     healing->state = HEALING_ACTIVE;
     if (other_id >= 0) {
         healing->state = HEALING_UNSUPPORTED;

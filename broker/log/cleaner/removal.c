@@ -75,7 +75,7 @@ static void encode_record(const struct removal_record *record, struct bytes *con
     wire_put_i64(&out, record->held.time_ms);
     wire_put_i64(&out, record->waiting.end_offset);
     wire_put_i64(&out, record->waiting.time_ms);
-    /* Release 0.9.0 takes the long form for corrupt, so only an unfinished pass leaves it. */
+    /* Only an unfinished pass needs the long form. */
     if (record->cleaned_offset != record->mapped_offset) {
         wire_put_i64(&out, record->cleaned_offset);
     }

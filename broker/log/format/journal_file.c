@@ -72,7 +72,7 @@ void journal_header_format(const struct journal_header *header, uint8_t block[EN
 
 void journal_commit_add(struct bytes *commit, const struct journal_entry *entry)
 {
-    /* The topic id is a part of the name field, where 0.10.0 ignores it. */
+    /* The topic id is a part of the name field. */
     size_t text_size = strlen(entry->partition) + 1;
     bool has_id = text_size + JOURNAL_TOPIC_ID_BYTES <= LOG_NAME_MAX;
     size_t name_size = text_size + (has_id ? JOURNAL_TOPIC_ID_BYTES : 0);

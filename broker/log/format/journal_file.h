@@ -29,7 +29,7 @@ struct journal_header {
 /* Bytes that were appended to a segment file. */
 struct journal_entry {
     const char *partition; /* TOPIC-PARTITION */
-    struct uuid topic_id;  /* zero if 0.10.0 wrote the entry, or the name is very long */
+    struct uuid topic_id;  /* zero if the name is very long */
     uint32_t marker;       /* See journal_marker_path(). */
     int64_t base_offset;   /* of the segment */
     int64_t position;

@@ -8,12 +8,6 @@
 
 enum { ENVELOPE_MAGIC = 0x42424b45, ENVELOPE_MAGIC_BYTES = 4, ENVELOPE_CRC_BYTES = 4 };
 
-bool backup_envelope_is_required(const struct remote_storage_config *config)
-{
-    return config->encryption_key_pair_id != NULL &&
-           (config->needs_plain_descriptions == NULL || !*config->needs_plain_descriptions);
-}
-
 enum err backup_envelope_encrypt(const struct remote_call *call, struct bytes *object,
                                  struct err_text *text)
 {

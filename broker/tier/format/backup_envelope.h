@@ -7,8 +7,6 @@
 
 #include "broker/tier/format/remote_objects.h"
 
-/* Returns true if new descriptions are to be encrypted. Any thread. */
-bool backup_envelope_is_required(const struct remote_storage_config *config);
 /* Replaces the plain `object` with its encrypted form. */
 enum err backup_envelope_encrypt(const struct remote_call *call, struct bytes *object,
                                  struct err_text *text);

@@ -233,7 +233,7 @@ static enum err put_description(const struct remote_call *call, const char *key,
     enum err e = ERR_INVALID;
     if (!is_valid) {
         err_set(text, "cannot write %s: its content is inconsistent; report this as a bug", key);
-    } else if (type != &wire_backup_owner && backup_envelope_is_required(call->config) &&
+    } else if (type != &wire_backup_owner && call->config->encryption_key_pair_id != NULL &&
                backup_envelope_encrypt(call, &out.bytes, text) != ERR_NONE) {
         err_wrap(text, "cannot encrypt %s", key);
     } else if (out.bytes.size > BACKUP_OBJECT_MAX_BYTES) {

@@ -133,16 +133,14 @@ static bool report_progress(struct partition_restore *r)
         stored->state == RESTORE_OFFSETS &&
         (r->topic.state == RESTORE_DONE || !wire_str_equal(error, stored->error_message));
     r->status.error_message = r->topic.error_message = error;
-    /* Release 0.10.0 cannot read this field, nor any restore that has a checkpoint. */
-    bool keeps_old_format =
-        stored_table_format(image) == STORED_FORMAT_0_10 && r->topic.checkpoint_id == 0;
-    if (restores_is_pending(image, &target->topic_id) && !keeps_old_format) {
+    if (restores_is_pending(image, &target->topic_id)) {
         r->status.leader_epoch = target->leader_epoch;
     }
-    const char *row = restores_format_partition(image, r->status, arena);
+    const char *row = stored_row_encode(STORED_RESTORED_PARTITIONS, &r->status, arena);
     restored_partition old =
         restores_get_partition(image, &target->topic_id, target->partition, arena);
-    if (!has_offsets && strcmp(row, restores_format_partition(image, old, arena)) == 0) {
+    if (!has_offsets &&
+        strcmp(row, stored_row_encode(STORED_RESTORED_PARTITIONS, &old, arena)) == 0) {
         arena_free(arena);
         return true;
     }
@@ -152,7 +150,7 @@ static bool report_progress(struct partition_restore *r)
         target->topic_id,
         target->partition,
         target->leader_epoch,
-        wire_str(has_offsets ? restores_format_topic(image, r->topic, arena) : ""),
+        wire_str(has_offsets ? stored_row_encode(STORED_RESTORES, &r->topic, arena) : ""),
         wire_str(row),
         .next_producer_id = r->next_producer_id};
     r->report_after_ms = env_now_ms(r->tier->env) + RESTORE_REPORT_MS;

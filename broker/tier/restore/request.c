@@ -4,6 +4,7 @@
  * jobs check the partitions, and the controller creates the topic.
  *
  * Failure modes: any error ends the request, and only the last step changes anything. */
+#include "broker/metadata/stored_tables.h"
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_checkpoints.h"
@@ -35,7 +36,6 @@ struct restore_request {
     struct restored_groups groups; /* Zeroed if none are restored. */
     struct update_restore_request update;
     struct controller_request call;
-    bool has_older_broker; /* It cannot read a row that has a checkpoint. */
     bool is_checked;
     bool downloads; /* The new topic is not tiered. */
     struct claim_prefix_response claim;
@@ -216,16 +216,11 @@ static enum err plan_offsets(struct restore_request *r, const struct remote_call
         return ERR_NONE;
     }
     r->topic.checkpoint_id = r->body.checkpoint_id;
-    bool is_old_release = newest->time_ms > 0 && newest->checkpoint_id == 0;
-    if (r->topic.checkpoint_id == 0 && (!is_old_release || r->topic.at_ms > 0)) {
+    bool is_old_backup = newest->time_ms > 0 && newest->checkpoint_id == 0;
+    if (r->topic.checkpoint_id == 0 && (!is_old_backup || r->topic.at_ms > 0)) {
         RETURN_IF_ERROR(choose_checkpoint(r, call, newest, text));
     }
-    RETURN_IF_ERROR(
-        restore_plan_groups(call, &r->topic, newest, NULL, &r->groups, &r->arena, text));
-    if (r->has_older_broker && r->groups.count == 0 && newest->time_ms > 0) {
-        r->topic.checkpoint_id = 0; /* Nodes of release 0.10.0 can then take part. */
-    }
-    return ERR_NONE;
+    return restore_plan_groups(call, &r->topic, newest, NULL, &r->groups, &r->arena, text);
 }
 
 /* This job has the request to itself. */
@@ -386,8 +381,7 @@ static void on_source_read(void *task)
         struct update_restore_request *update =
             controller_request_begin(&r->call, WIRE_UPDATE_RESTORE, NULL, r);
         *update = r->update;
-        update->topic_row =
-            wire_str(restores_format_topic(r->tier->config.image, r->topic, &r->arena));
+        update->topic_row = wire_str(stored_row_encode(STORED_RESTORES, &r->topic, &r->arena));
         update->validate_only = r->body.validate_only || !r->is_checked;
         controller_request_send(&r->call, r->tier->config.rpc, on_creation_response);
     }
@@ -444,7 +438,6 @@ struct restore_request *restore_request_start(struct tier *tier,
                         wire_value_view(&wire_restore_topic_request, 0, body), &r->arena);
     }
     r->settings = backup_settings_copy(tier->config.settings, &r->arena);
-    r->has_older_broker = tier->has_older_broker;
     r->update.replication_factor = r->body.replication_factor;
     r->topic = (restored_topic){.key_prefix = r->body.key_prefix.size >= 0
                                                   ? r->body.key_prefix

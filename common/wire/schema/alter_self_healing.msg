@@ -15,7 +15,7 @@ request alter_self_healing_request versions 0 flexible 0- key 20004
   max_bytes_per_second int64 0-
   validate_only bool 0-
   # If not 0, the request asks for the plan of one goal, and needs HEALING_START and validate_only. The
-  # client repeats it with the same id while the plan is pending. Release 0.10.0 only validates it.
+  # client repeats it with the same id while the plan is pending.
   preview_id int64 0- tag 10370 0-
 response alter_self_healing_response versions 0 flexible 0- key 20004
   throttle_time_ms int32 0-

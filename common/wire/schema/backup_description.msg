@@ -10,7 +10,7 @@ data backup_header versions 0 flexible 0- key 20000
   slot int32 0-
   sequence int64 0-
 
-# The untagged fields are the newest recovery point, which is all that release 0.10.0 reads.
+# The untagged fields are the newest recovery point, which is all that a backup of release 0.10.0 has.
 data backup_partition versions 0 flexible 0- key 20001
   time_ms int64 0-
   topic string 0-  # As in the keys of the segments.

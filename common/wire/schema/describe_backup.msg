@@ -133,7 +133,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     value string 0-
     default_value string 0- null 0-  # In the cluster that answers.
   transfer int8 0- tag 10004 0-  # BACKUP_PARTITIONS: enum backup_transfer
-  knows_points bool 0- tag 10010 0-  # False in release 0.10.0, which ignores the request's tagged fields.
+  knows_points bool 0- tag 10010 0-  # Always true. The console of release 0.11.0 requires it.
   # One entry: the newest group offsets with which no application skips a record of the cuts.
   checkpoints []checkpoint 0- tag 10050 0-
     checkpoint_id int64 0-  # For RestoreTopic. BACKUP_NO_CHECKPOINT, or 0 for the offsets of 0.10.0.

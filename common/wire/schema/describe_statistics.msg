@@ -102,7 +102,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     pauses []pause 0- tag 1 0-
       ended_ms int64 0-  # A value of uptime_ms.
       length_ms int64 0-
-    reports_pauses bool 0- tag 2 0-  # If false, as in 0.9.0, the list may lack pauses.
+    reports_pauses bool 0- tag 2 0-  # If false, the list may lack pauses.
     # Up to 8 brokers and controllers whose wall clocks are in doubt, as far as this broker knows.
     doubted_clocks []int32 0- tag 3 0-
     # The node has recently refused a controller, or a node's request, from another metadata history.
@@ -126,7 +126,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       count int64 0-
       first_age_ms int64 0-
       last_age_ms int64 0-
-    reports_client_failures bool 0- tag 10331 0-  # False in 0.10.0.
+    reports_client_failures bool 0- tag 10331 0-  # Always true.
     # The losses of records that no operator has acknowledged on this broker, or null. DescribeHistory lists them.
     losses losses 0- null 0- tag 10340 0- default null
       count int64 0-  # Of events. Several brokers can report the same unclean election.
@@ -196,7 +196,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         loss_point_ms int64 0- tag 5 0-
         loss_start_offset int64 0- tag 6 0-
         loss_end_offset int64 0- tag 7 0-
-        is_history_at_risk bool 0- tag 8 0-  # A broker of Apache Kafka or of release 0.10.0 is registered.
+        is_history_at_risk bool 0- tag 8 0-  # A broker of Apache Kafka is registered.
 
   # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
   # section is reset when that list changes, so a group that moves is not reported as deleted.

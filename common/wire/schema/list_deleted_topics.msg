@@ -35,10 +35,10 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     is_purged bool 0- tag 10222 0-  # See finished_purge_of.
     borrows bool 0- tag 10223 0-  # Some of its records are in objects of `source`, which its purge does not erase.
     # The further partitions that would be lost if leaving_broker_id and all drained brokers were
-    # removed, and of which that broker has a complete replica. Release 0.10.0 does not count them.
+    # removed, and of which that broker has a complete replica.
     stranded_partition_count int32 0- default -1 tag 10230 0-
     # With includes_backups: the partitions whose final upload was not confirmed before the deletion.
     incomplete_partition_count int32 0- tag 10240 0-
   backup_history_ms int64 0- tag 10000 0-  # How long the recovery points of the live topic `name` would be kept.
-  confirms_purges bool 0- tag 10220 0-  # includes_purges was understood, so a purge that is not listed has finished.
+  confirms_purges bool 0- tag 10220 0-  # includes_purges was understood, so a purge that is not listed has finished. The console of 0.11.0 requires it.
   renamed_tiered_count int32 0- tag 10230 0-  # The live tiered topics whose remote segments have another name.

@@ -12,7 +12,7 @@
 #   THROTTLING_QUOTA_EXCEEDED  the broker is busy with other such requests; try again
 #   UNSUPPORTED_VERSION        the cluster has a node of Apache Kafka or of an older release
 #   TOPIC_ALREADY_EXISTS, and the other errors of CreateTopics
-# Version 1 equals version 0. A client requires it to exclude release 0.10.0, which ignores the tagged fields.
+# Version 1 equals version 0. The console of release 0.11.0 requires it.
 request restore_topic_request versions 0-1 flexible 0- key 20006
   key_prefix string 0- null 0- default null  # Null selects this cluster's.
   cluster_id string 0-
@@ -25,7 +25,7 @@ request restore_topic_request versions 0-1 flexible 0- key 20006
   on_gap int8 0-  # enum restore_gap_policy
   skip_groups bool 0-  # Restores no committed offsets.
   validate_only bool 0-
-  borrow bool 0- tag 10000 0-  # Starts no take-over. Release 0.10.0 never starts one.
+  borrow bool 0- tag 10000 0-  # Starts no take-over.
   with_defaults bool 0- tag 10001 0-  # The sender has set the source's dynamic defaults that this cluster lacked.
   at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
   # The group offsets to restore, from DescribeBackup's BACKUP_CHECKPOINT for all topics of the applications.

@@ -1,4 +1,4 @@
-# How release 0.10.0 stored a restore or its progress: as a copy of that release's DescribeRestores response.
+# An unversioned row of a restore or its progress, which is a copy of the DescribeRestores response of release 0.10.0.
 # Only common/wire/unversioned_rows.c uses this file. Never change it.
 data restores_v010 versions 0 flexible 0- key 20016
   throttle_time_ms int32 0-

@@ -305,7 +305,7 @@ static const void *build_restore(struct admin_request *r, const struct backup_sp
     FOR_EACH_ITEM(config, c->request.configs) {
         *next++ = (struct restore_topic_request_config){config->name, config->value};
     }
-    /* The request may reach another broker than the preview did, such as one of release 0.10.0. */
+    /* The request may reach another broker than the preview did. */
     FOR_EACH_ITEM(config, t->overrides) {
         *next++ = (struct restore_topic_request_config){config->name, config->value};
     }
@@ -331,12 +331,7 @@ static void send_step(struct admin_request *r, struct step *s)
                               restores ? build_restore(r, s->spec->data, &rows[from])
                                        : arena_dup(&r->arena, &take_over, sizeof take_over));
     request.timeout_ms = RECOVERY_TIMEOUT_MS;
-    /* Release 0.10.0 would restore the newest records and offsets instead. */
-    const struct catalog *c = &((const struct backup_spec *)s->spec->data)->catalog;
-    if (restores && (c->options.at_ms > 0 ||
-                     (c->checkpoint.checkpoint_id != 0 && c->source->group_count > 0))) {
-        request.min_version = 1;
-    }
+    request.min_version = restores; /* A broker that has only version 0 ignores the options. */
     admin_client_send(r->client, cluster_any(), &request);
 }
 

@@ -14,7 +14,7 @@ struct controller_plan {
     enum healing_trigger trigger;
     int64_t asked_ms; /* The time of the first query, or 0. */
     bool is_pending;
-    /* NULL if the controller gave none: it is of release 0.10.0, is late, or has refused. */
+    /* NULL if the controller gave none: it is late, or has refused. */
     const struct alter_self_healing_response_preview *preview;
     const char *refusal; /* Why the controller would reject the goal, or NULL. */
 };

@@ -92,8 +92,7 @@ void held_topics_send_next(struct admin_request *r, const void *previous)
     if (r->result_count < r->plan->row_count) {
         body->topic_id = r->plan->rows[r->result_count].topic_id;
         struct client_request request = admin_request_prepare(r, WIRE_ALTER_DELETED_TOPIC, body);
-        /* A broker forwards the version as it is, and the controller may be of release 0.10.0. */
-        request.min_version = request.max_version = body->new_name.size > 0;
+        request.min_version = 1; /* A broker that has only version 0 ignores the options. */
         admin_client_send(r->client, cluster_any(), &request);
     }
 }

@@ -3,7 +3,7 @@
  * are reused.
  *
  * Happy path: the live replicas report their logs, and the most complete one is chosen. barnabasd's
- * controller makes the same choice, but Apache Kafka and Barnabas 0.9.0 elect the first live
+ * controller makes the same choice, but Apache Kafka elects the first live
  * replica. So the chosen replica is the first in the assignment while the election lasts. If the
  * object store has a better copy, the elected broker loads it (broker/tier/plan/comparison.c).
  *

@@ -70,7 +70,7 @@ bool restore_cluster_check(const struct catalog *c, struct err_text *text)
         return ERR_FAIL(
             text, false,
             "the description of the backup's cluster is damaged, or release 0.10.0 wrote "
-            "or read it; set the defaults and policies yourself, and omit --defaults and "
+            "it; set the defaults and policies yourself, and omit --defaults and "
             "--policies");
     }
     return true;

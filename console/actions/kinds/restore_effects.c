@@ -85,8 +85,7 @@ void restore_effects_add_topic(struct restore_effects *effects, struct action_pl
     effects->expired_offsets = model_sum(effects->expired_offsets, expired_offsets);
     if (t->transfer == BACKUP_TRANSFER_TAKE_OVER && !effects->catalog->options.borrows) {
         effects->copied_bytes = model_sum(effects->copied_bytes, kept_bytes);
-    } else if (t->transfer != BACKUP_TRANSFER_DOWNLOAD &&
-               (t->is.is_tiered || !effects->catalog->has_old_broker)) {
+    } else if (t->transfer != BACKUP_TRANSFER_DOWNLOAD) {
         effects->borrowed_bytes = model_sum(effects->borrowed_bytes, kept_bytes);
     }
     add_overrides(plan, t, effects->model);
@@ -127,19 +126,14 @@ void restore_effects_review(const struct restore_effects *effects, struct action
         PLAN_DETAIL(plan, "depends on", "%s of the source's objects, until `backup take-over`",
                     TEXT_SIZE(effects->borrowed_bytes));
     }
-    if (c->has_old_broker) {
-        PLAN_DETAIL(plan, "retention",
-                    "applies at once, and a broker of release 0.10.0 cannot count what it removes; "
-                    "add retention.ms=-1 retention.bytes=-1 to keep all records");
-    } else if (effects->expired_offsets > 0) {
+    if (effects->expired_offsets > 0) {
         PLAN_DETAIL(plan, "retention", "removes up to %s restored record%s (%s) at once",
                     TEXT_COUNT(effects->expired_offsets), text_plural(effects->expired_offsets),
                     TEXT_SIZE(effects->expired_bytes));
     }
     if (!catalog_has_settings(c) && c->source->time_ms >= 0) {
-        PLAN_NOTE(plan, "%s release 0.10.0, so inherited settings and blocks are missing.",
-                  c->has_old_broker ? "A broker of this cluster runs"
-                                    : "The backup was written by");
+        PLAN_NOTE(plan, "The backup was written by release 0.10.0, so inherited settings and "
+                        "blocks are missing.");
     }
     if (effects->widened_topic_count > 0) {
         PLAN_NOTE(plan, "More principals than in the source get access to %d topic%s; see above.",

@@ -79,7 +79,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
             add_deleted(plan, t);
         }
     }
-    if (plan->row_count == 0 && deleted->confirms_purges && spec->recovery.purges_unheld) {
+    if (plan->row_count == 0 && spec->recovery.purges_unheld) {
         struct uuid id;
         action_resource_row(plan, spec->topic, "whatever the brokers have left of it", NULL)
             ->topic_id = uuid_parse(spec->topic, &id) ? id : uuid_zero();
@@ -88,13 +88,12 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     }
     bool is_live = model_find_topic(m, spec->topic) != NULL;
     if (plan->row_count == 0) {
-        return ERR_FAIL(
-            text, false, "the cluster holds no deleted topic %s; %s%s", spec->topic,
-            is_live ? "the topic of this name exists, so delete it first"
-                    : "see `barnabas topic list-deleted`",
-            deleted->confirms_purges
-                ? ". To erase the remains of a deleted topic that is not listed, add --unheld"
-                : "");
+        return ERR_FAIL(text, false,
+                        "the cluster holds no deleted topic %s; %s. To erase the remains of a "
+                        "deleted topic that is not listed, add --unheld",
+                        spec->topic,
+                        is_live ? "the topic of this name exists, so delete it first"
+                                : "see `barnabas topic list-deleted`");
     }
     if (is_live) {
         PLAN_NOTE(plan, "The existing topic of this name keeps its records.");
@@ -123,15 +122,11 @@ static const struct list_deleted_topics_response_topic *find_unfinished(const st
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct list_deleted_topics_response *deleted = a->spec.queried;
     const struct list_deleted_topics_response_topic *t = find_unfinished(a);
     const struct action_row *borrower =
         ARRAY_FIND(row, a->plan.rows, a->plan.row_count, row->data != NULL);
     LOCAL_ARENA(arena);
-    if (!deleted->confirms_purges) {
-        text_add(now, "the purge was accepted and cannot be undone, but Barnabas 0.10.0 cannot "
-                      "confirm the erasure; after the upgrade, repeat the command with --unheld");
-    } else if (t == NULL && borrower != NULL) {
+    if (t == NULL && borrower != NULL) {
         text_add(now,
                  "the topic's own data is gone, but its borrowed segments were not erased; they "
                  "stay until you purge %s, or delete its objects",
@@ -152,7 +147,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         }
         text_add(now, "%s", TEXT_SAFE(wire_str_dup(&arena, t->purge_status)));
     }
-    return deleted->confirms_purges && t == NULL && borrower == NULL;
+    return t == NULL && borrower == NULL;
 }
 
 static enum batch_step await_brokers(struct action *a, const struct model *m, char why[TEXT_MAX])

@@ -64,8 +64,8 @@ int backup_health_describe(const struct model_topic *t, struct model_cause out[B
     }
     if (sum.is_history_at_risk) {
         *c = NOTICE;
-        text_add(c++->what, "the history is not guaranteed while a broker of Apache Kafka or "
-                            "Barnabas 0.10.0 is registered");
+        text_add(c++->what,
+                 "the history is not guaranteed while a broker of Apache Kafka is registered");
     }
     if (sum.unknown_objects > 0) {
         *c = NOTICE;

@@ -617,9 +617,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "log-dirs", .name = "nearly full",
         .of_dir = is_nearly_full, .is_symptom = true,
         .alerts[0] = {.name = "BarnabasDiskSpaceLow", .duration = "5m",
-            /* Release 0.10.0 has only the free bytes. */
-            .expr = "(barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or "
-                "barnabas_log_dir_free_bytes) / barnabas_log_dir_size_bytes "
+            .expr = "(barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes) / "
+                "barnabas_log_dir_size_bytes "
                 "< 1 - " NUMBER(HEALTH_DISK_PERCENT) " / 100",
             .summary = "{{ $labels.path }} on {{ $labels.instance }} has "
                 "{{ $value | humanizePercentage }} free or reclaimable space.",

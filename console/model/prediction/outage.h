@@ -76,7 +76,7 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
 /* Judges the loss of one broker from the totals in the snapshot. */
 struct outage_verdict outage_judge_broker(const struct model *m, const struct model_broker *b);
 
-/* Returns what to append to a safe verdict if a node runs Apache Kafka or 0.10.0, or "". */
+/* Returns what to append to a safe verdict if a node runs Apache Kafka, or "". */
 const char *outage_link_remark(const struct model *m);
 
 /* Returns a name for screens and JSON, such as "offline" or "under-min-isr". */

@@ -5,7 +5,7 @@
 #include "console/model/snapshot/backup_health.h"
 #include "console/model/snapshot/field_value.h"
 
-#define BACKUP_UNSUPPORTED_TEXT "Apache Kafka and Barnabas 0.9.0 cannot restore or undelete topics"
+#define BACKUP_UNSUPPORTED_TEXT "Apache Kafka cannot restore or undelete topics"
 
 /* The leader's view of a partition that is tiered or has remote.backup.target.ms. */
 struct partition_backup {

@@ -45,7 +45,7 @@ static void head(const struct view *v, struct view_head *h)
     if (ARRAY_ANY(b, v->model->brokers, v->model->broker_count,
                   !broker_status_of(b)->reports_client_failures)) {
         HEAD_LINE(h, STYLE_DIM,
-                  "not all brokers report failures; that needs barnabasd 0.11.0 and Describe on "
+                  "not all brokers report failures; that needs barnabasd and Describe on "
                   "the cluster");
     }
 }

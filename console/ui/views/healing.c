@@ -41,7 +41,7 @@ static void head(const struct view *v, struct view_head *out)
     if (h == NULL) {
         view_head_text(out, STYLE_NORMAL,
                        v->model->parts[MODEL_HEALING].is_unsupported
-                           ? "Self-healing needs a barnabasd newer than 0.9.0 on every node."
+                           ? "Self-healing needs barnabasd on every node."
                            : NULL);
         return;
     }

@@ -138,7 +138,7 @@ static void draw(struct view *v, struct screen *s, struct area area)
     const struct row *row = table_selected(&v->table);
     if (row == NULL) {
         panel_draw_text(s, area, STYLE_DIM,
-                        "No links to show. A single node, Apache Kafka and 0.10.0 report none.");
+                        "No links to show. A single node and Apache Kafka report none.");
         return;
     }
     const struct model_link *link = row->item;

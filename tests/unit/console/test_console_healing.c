@@ -166,7 +166,7 @@ static void test_drain_names_stranded_topics(void **state UNUSED)
     char *headline = TEXT_BUFFER;
     action_drain.done(&action, headline);
     assert_true(strstr(headline, "single") != NULL && strstr(headline, "switched off") == NULL);
-    topics[0].stranded_partition_count = -1; /* Release 0.10.0 does not count them. */
+    topics[0].stranded_partition_count = -1; /* The response does not count them. */
     preview(&action_drain, 1, (struct action_copy_options){0});
     assert_non_null(strstr(action.plan.notice, "Held topics may need broker 1"));
 }

@@ -157,7 +157,7 @@ static void broker_without_elr_support_is_rejected(void **state)
     (void)state;
     struct fixture fixture;
     fixture_start(&fixture, NULL, true);
-    const struct broker_release older = {4, 17, 30, false};
+    const struct broker_release older = {4, 7, 30, false};
     assert_int_equal(fixture_register_release(&fixture, 1, &older, NULL),
                      KAFKA_UNSUPPORTED_VERSION);
     fixture_stop(&fixture);

@@ -57,7 +57,7 @@ static void upgrades_and_lossless_downgrades_succeed(void **state)
     (void)state;
     struct fixture fixture;
     fixture_start_at(&fixture, 20);
-    fixture_add_broker(&fixture, 1, NULL); /* The broker supports metadata.version 17 to 33. */
+    fixture_add_broker(&fixture, 1, NULL); /* The broker supports metadata.version 7 to 33. */
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP, .validate_only = true), 0);
     assert_int_equal(level(&fixture, "metadata.version"), 20);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP), 0);

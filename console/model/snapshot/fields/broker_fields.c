@@ -163,7 +163,7 @@ struct field_table dir_fields = TABLE(
     {DERIVED(get_dir_full_in),
         OUTPUT("full_in_ms", ESTIMATE, "full in", "Time until the disk is full, if within a year")},
     {20, AT(account), FIELD_OPTIONAL, .of = &account_fields,
-        JSON("account", SECTION, "The whole disk; `null` for Apache Kafka and release 0.10.0")},
+        JSON("account", SECTION, "The whole disk; `null` for Apache Kafka")},
     {21, AT(load), FIELD_OPTIONAL, .of = &load_fields,
         JSON("load", SECTION, "The device in the last 10 s; also `null` without block statistics")},
     {0, LIST(contents, content_count), .of = &dir_replica_fields},
