@@ -16,9 +16,9 @@ program(sim
     checkers/exemptions.c checkers/disk_account.c checkers/hung_disk.c checkers/elections.c checkers/store_recovery.c workloads/offline_partitions.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
-    checkers/lost_records.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
+    checkers/lost_records.c checkers/excused_losses.c workloads/loss_operator.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
     workloads/operator_mistakes.c workloads/backup_purge.c checkers/recovery_points.c checkers/stored_points.c
-    faults/object_damage.c faults/object_store.c
+    faults/segment_backup.c faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c checkers/restored_offsets.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c

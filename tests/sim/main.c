@@ -240,13 +240,17 @@ static bool report_healing_coverage(const struct run_stats *t)
 
 static void print_summary(const struct run_stats *t, uint64_t failures)
 {
-    printf("%llu seeds, %llu failed; %llu multi-node runs, %llu quorum elections, %llu partition "
+    printf("%" PRIu64 " seeds, %" PRIu64 " failed, %" PRIu64
+           " ended before the final checks (%.1f %%), %" PRIu64 " with an excused loss; ",
+           t->seeds, failures, t->early_seeds,
+           100.0 * (double)t->early_seeds / (double)MAX(t->seeds, 1), t->excused_seeds);
+    printf("%llu multi-node runs, %llu quorum elections, %llu partition "
            "leaders, %llu metadata snapshots, %llu fetched snapshots, %llu preferred elections, "
            "%llu unclean elections by the operator, %llu reassignments, %llu voter changes of "
            "%llu requested; %llu events, %llu server starts, %llu records acknowledged, %llu "
            "reads, %llu reads from followers, %llu timestamp lookups, %llu full rereads, %llu "
            "commits, %llu rebalances, %llu topics, %llu damaged batches repaired; faults:",
-           (unsigned long long)t->seeds, (unsigned long long)failures,
+
            (unsigned long long)t->clusters, (unsigned long long)t->elections,
            (unsigned long long)t->leader_changes, (unsigned long long)t->snapshots,
            (unsigned long long)t->fetched_snapshots, (unsigned long long)t->preferred,
@@ -320,6 +324,8 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     simulation_run(&options, stats, &result);
     if (result.failed) {
         printf("seed %llu FAILED %s [%s]\n", (unsigned long long)seed, result.why, result.checker);
+    } else if (result.has_ended_early) {
+        printf("seed %llu ended before the final checks\n", (unsigned long long)seed);
     }
     if (a->twice) {
         struct simulation_result again;

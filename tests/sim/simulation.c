@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "tests/sim/checkers/disk_account.h"
 #include "tests/sim/checkers/elections.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/pipelining.h"
@@ -14,6 +15,7 @@
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/faults/restore.h"
+#include "tests/sim/faults/segment_backup.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/operator_mistakes.h"
@@ -258,7 +260,7 @@ static void make_servers(struct simulation *run, const struct simulation_options
     }
 }
 
-static void add(struct simulation *run, struct actor *actor)
+void simulation_add_actor(struct simulation *run, struct actor *actor)
 {
     ASSERT(run->actor_count < ACTORS_MAX);
     run->actors[run->actor_count++] = actor;
@@ -267,28 +269,28 @@ static void add(struct simulation *run, struct actor *actor)
 static void add_transaction_actors(struct simulation *run)
 {
     int16_t version = (int16_t)(random_chance(run, 80) ? 2 : random_below(run, 2));
-    add(run, txn_admin_new(run, version));
+    simulation_add_actor(run, txn_admin_new(run, version));
     for (int i = 0; i < TXN_PRODUCERS; i++) {
-        add(run, txn_producer_new(run, i, version));
+        simulation_add_actor(run, txn_producer_new(run, i, version));
     }
-    add(run, txn_consumer_new(run));
-    add(run, key_deleter_new(run));
+    simulation_add_actor(run, txn_consumer_new(run));
+    simulation_add_actor(run, key_deleter_new(run));
 }
 
 static void add_restore_actors(struct simulation *run)
 {
     FOR_EACH_MUTABLE(plan, run->disaster->plans, run->disaster->plan_count) {
-        add(run, restore_operator_new(run, plan));
-        add(run, restore_consumer_new(run, plan));
+        simulation_add_actor(run, restore_operator_new(run, plan));
+        simulation_add_actor(run, restore_consumer_new(run, plan));
     }
-    add(run, restore_producer_new(run));
-    add(run, tiering_admin_new(run));
-    add(run, backup_purger_new(run));
+    simulation_add_actor(run, restore_producer_new(run));
+    simulation_add_actor(run, tiering_admin_new(run));
+    simulation_add_actor(run, backup_purger_new(run));
     if (run->server_count > 1) {
-        add(run, offline_partitions_new(run));
+        simulation_add_actor(run, offline_partitions_new(run));
     }
     if (run->dir_moves) {
-        add(run, dir_move_workload_new(run));
+        simulation_add_actor(run, dir_move_workload_new(run));
     }
 }
 
@@ -297,67 +299,67 @@ static void make_actors(struct simulation *run)
     if (run->quorum_only) {
         return;
     }
-    add(run, admin_new(run));
+    simulation_add_actor(run, admin_new(run));
     for (int i = 0; i < 3; i++) {
-        add(run, producer_new(run, i));
+        simulation_add_actor(run, producer_new(run, i));
     }
-    add(run, consumer_new(run, 0, false));
-    add(run, consumer_new(run, 0, true));
+    simulation_add_actor(run, consumer_new(run, 0, false));
+    simulation_add_actor(run, consumer_new(run, 0, true));
     for (int i = 0; i < GROUP_MEMBERS; i++) {
-        add(run, member_new(run, i));
+        simulation_add_actor(run, member_new(run, i));
     }
     if (run->link_faults) {
         return; /* The checker attributes every change of a leader or an ISR to its fault. */
     }
     if (run->server_count > 1) {
-        add(run, preferred_election_new(run));
+        simulation_add_actor(run, preferred_election_new(run));
     }
     if (run->server_count > 1 || run->undeletes) {
-        add(run, offline_partitions_new(run));
+        simulation_add_actor(run, offline_partitions_new(run));
     }
     if (run->undeletes) {
-        add(run, undelete_workload_new(run));
+        simulation_add_actor(run, undelete_workload_new(run));
     }
     /* These workloads change ISRs, which the checker of hung disks could not tell apart. */
     bool changes_isrs = run->broker_count > 1 && !run->hung_disk;
     if (changes_isrs && random_chance(run, 60)) {
         run->reassigns = true;
-        add(run, reassignment_workload_new(run));
+        simulation_add_actor(run, reassignment_workload_new(run));
     }
     if (changes_isrs && random_chance(run, 40)) {
-        add(run, min_isr_workload_new(run));
+        simulation_add_actor(run, min_isr_workload_new(run));
     }
     if (changes_isrs && random_chance(run, run->tiering != NULL ? 75 : 50)) {
         run->elects_uncleanly = true;
-        add(run, unclean_election_new(run));
+        simulation_add_actor(run, unclean_election_new(run));
     }
     if (run->dir_moves) {
-        add(run, dir_move_workload_new(run));
+        simulation_add_actor(run, dir_move_workload_new(run));
     }
     if (run->transactions != NULL) {
         add_transaction_actors(run);
     } else if (random_chance(run, 75)) {
         for (int i = 0; i < REBALANCERS; i++) {
-            add(run, rebalancer_new(run, i));
+            simulation_add_actor(run, rebalancer_new(run, i));
         }
     }
-    add(run, coordinator_lister_new(run));
+    simulation_add_actor(run, coordinator_lister_new(run));
     if (run->shares != NULL) {
-        add(run, share_admin_new(run));
+        simulation_add_actor(run, share_admin_new(run));
         for (int i = 0; i < SHARE_MEMBERS; i++) {
-            add(run, share_member_new(run, i));
+            simulation_add_actor(run, share_member_new(run, i));
         }
     }
     if (run->tiering != NULL) {
-        add(run, tiering_admin_new(run));
-        add(run, backup_purger_new(run));
-        add(run, tiering_producer_new(run));
-        add(run, tiering_consumer_new(run));
-        add(run, operator_mistakes_new(run));
+        simulation_add_actor(run, tiering_admin_new(run));
+        simulation_add_actor(run, backup_purger_new(run));
+        simulation_add_actor(run, tiering_producer_new(run));
+        simulation_add_actor(run, tiering_consumer_new(run));
+        simulation_add_actor(run, operator_mistakes_new(run));
     }
     if (run->healing != NULL) {
         run->reassigns = true;
-        add(run, healing_operator_new(run));
+        simulation_add_actor(run, healing_operator_new(run));
     }
 }
 
@@ -424,6 +426,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         disaster_begin(run);
     }
     make_servers(run, options);
+    excused_losses_begin(run);
     election_checker_begin(run);
     run->checker = checker_new(run);
     (generation > 0 ? add_restore_actors : make_actors)(run);
@@ -447,6 +450,8 @@ static void simulation_fini(struct simulation *run)
     sim_free(run->sim);
     checker_free(run->checker);
     lost_records_free(run);
+    excused_losses_free(run);
+    segment_backup_free(run);
     healing_scenario_free(run->healing);
     voters_end(run);
     faults_restores_free(run);
@@ -465,8 +470,7 @@ static bool event_limit_reached(const struct simulation *run)
 
 static bool has_ended(const struct simulation *run)
 {
-    return run->status.failed || event_limit_reached(run) || lost_records_end_run(run) ||
-           election_checker_has_loss(run);
+    return run->status.failed || event_limit_reached(run) || excused_losses_end_run(run);
 }
 
 /* Checks the invariants. Runs after every simulated event. */
@@ -474,7 +478,7 @@ static bool check_invariants(void *ctx)
 {
     struct simulation *run = ctx;
     lost_records_step(run);
-    if (lost_records_end_run(run)) {
+    if (excused_losses_end_run(run)) {
         return true;
     }
     clocks_step(run);
@@ -616,7 +620,13 @@ static int64_t begin_clock_faults(struct simulation *run)
     return clocks_begin(run);
 }
 
-static void run_phases(struct simulation *run)
+/* A further fault could destroy the records that late replicas must keep. */
+static bool must_end_faults(void *ctx)
+{
+    return check_invariants(ctx) || lost_records_await_replicas(ctx);
+}
+
+static void run_fault_phase(struct simulation *run)
 {
     if (run->full_follower) {
         full_follower_run(run, check_invariants);
@@ -647,11 +657,12 @@ static void run_phases(struct simulation *run)
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
         int64_t for_ms = 2000 + random_below(run, max_ms);
         for_ms += healing_scenario_begin(run);
-        sim_run_until(run->sim, check_invariants, run, for_ms > min_ms ? for_ms : min_ms, 0);
+        sim_run_until(run->sim, must_end_faults, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
-    if (has_ended(run) || (run->disaster != NULL && run->disaster->ends_amid_faults)) {
-        return;
-    }
+}
+
+static void run_recovery_phase(struct simulation *run)
+{
     run->recovering = true;
     faults_end(run);
     if (run->healing != NULL) {
@@ -672,6 +683,22 @@ static void run_phases(struct simulation *run)
     }
 }
 
+/* Returns the next cluster's part of the disaster, or NULL. */
+static struct disaster *run_phases(struct simulation *run)
+{
+    run_fault_phase(run);
+    if (!has_ended(run) && run->disaster != NULL && run->disaster->ends_amid_faults) {
+        struct disaster *next = disaster_strike(run);
+        if (next != NULL) {
+            return next;
+        }
+    }
+    if (!has_ended(run)) {
+        run_recovery_phase(run);
+    }
+    return run->disaster != NULL && !has_ended(run) ? disaster_strike(run) : NULL;
+}
+
 /* Frees `disaster`, which may be NULL. Returns that of the next cluster, or NULL. */
 static struct disaster *run_cluster(const struct simulation_options *options,
                                     struct disaster *disaster, struct run_stats *stats,
@@ -681,13 +708,16 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     simulation_init(run, options, disaster, stats);
     lost_records_begin(run);
     pipelining_observe(run);
-    run_phases(run);
-    struct disaster *next = disaster != NULL && !has_ended(run) ? disaster_strike(run) : NULL;
+    struct disaster *next = run_phases(run);
+    bool has_ended_early = has_ended(run);
     healing_scenario_end(run);
     lost_records_finish(run);
     election_checker_finish(run);
     *result = (struct simulation_result){.failed = run->status.failed,
                                          .checker = run->status.checker,
+                                         .has_excused_loss =
+                                             result->has_excused_loss || run->has_excused_loss,
+                                         .has_ended_early = has_ended_early && !run->status.failed,
                                          .hash = result->hash ^ sim_hash(run->sim),
                                          .events = result->events + sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",
@@ -720,5 +750,7 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
         disaster = run_cluster(options, disaster, stats, result);
     } while (disaster != NULL);
     stats->seeds++;
+    stats->excused_seeds += result->has_excused_loss;
+    stats->early_seeds += result->has_ended_early;
     stats->events += result->events;
 }

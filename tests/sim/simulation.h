@@ -32,6 +32,7 @@ struct disk_faults {
     int64_t full_us;          /* The disk is full until this time; 0 if it is not full. */
     bool was_full;            /* The disk was full at some point since the process started. */
     bool lost_syncs;          /* An fsync failed, so cached data may be missing from the disk. */
+    uint64_t fills;           /* How often the disk has been filled. */
     uint64_t failed;          /* Number of I/O errors at the last check. */
     uint64_t refused;         /* Number of out-of-space errors at the last check. */
     uint64_t failed_at_start; /* Number of I/O errors when the process started. */
@@ -305,7 +306,10 @@ struct simulation {
     int flip_count;
     int64_t flips_ended_us;
     bool always_damages;
+    struct segment_backup *segment_backup; /* NULL until __remote_log_metadata is damaged. */
     struct loss_checker *losses;
+    struct excused_losses *excused;
+    bool has_excused_loss;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
     uint64_t starts;     /* Server starts so far. */
@@ -319,7 +323,9 @@ struct simulation {
 struct simulation_result {
     bool failed;
     char why[1024];
-    const char *checker; /* As in struct run_status. */
+    const char *checker;   /* As in struct run_status. */
+    bool has_excused_loss; /* Some checks of a partition were left out. */
+    bool has_ended_early;  /* The last cluster passed without reaching its final checks. */
     uint64_t hash;
     uint64_t events;
 };
@@ -351,6 +357,8 @@ struct simulation_options {
 void simulation_run(const struct simulation_options *options, struct run_stats *stats,
                     struct simulation_result *result);
 
+/* Adds a workload, which the run then owns. */
+void simulation_add_actor(struct simulation *run, struct actor *actor);
 /* Maps a partition index from the client history to its topic and partition number. */
 const struct topic_plan *simulation_topic_of(const struct simulation *run, int part,
                                              int32_t *partition);
@@ -401,6 +409,8 @@ unsigned faults_choose_hung_operations(struct simulation *run);
 void faults_disk_on_start(struct server *server);
 /* Counts disk faults that took effect and schedules repairs. Call after every event. */
 void faults_disk_watch(struct simulation *run);
+/* Returns true while a disk of the server is full, nearly full, offline or unmounted. */
+bool faults_disk_is_impaired(const struct server *server);
 /* Returns true if a disk fault explains an unexpected exit or a failed shutdown. */
 bool faults_disk_explains_exit(const struct server *server);
 void faults_disk_end(struct simulation *run); /* Repairs all disks and lifts their size limits. */

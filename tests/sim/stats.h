@@ -151,14 +151,16 @@ struct pipelining_stats {
 
 struct run_stats {
     uint64_t seeds;
-    uint64_t clusters; /* Runs with more than one server. */
+    uint64_t excused_seeds; /* Seeds with an excused loss. */
+    uint64_t early_seeds;   /* Seeds that passed without reaching their final checks. */
+    uint64_t clusters;      /* Runs with more than one server. */
     uint64_t elections;
     uint64_t leader_changes;
     uint64_t snapshots;         /* Metadata snapshots verified. */
     uint64_t fetched_snapshots; /* Metadata snapshots fetched from a leader and loaded. */
     uint64_t preferred;         /* Preferred leader election requests that got a response. */
     uint64_t unclean;           /* Unclean elections that the operator had to request. */
-    uint64_t lossy_elections;   /* Runs in which an election could not avoid a loss. */
+    uint64_t lossy_elections;   /* Elections that could not avoid a loss. */
     uint64_t voter_requests;
     uint64_t voter_changes;
     uint64_t reassignments; /* Reassignments started or cancelled. */
@@ -189,7 +191,7 @@ struct run_stats {
     uint64_t rebalances;
     /* Injected damage to .log files that a broker has repaired. */
     uint64_t flips_found;
-    uint64_t reported_losses;
+    uint64_t reported_losses; /* Ranges and log starts that no replica had. */
     uint64_t metadata_damage; /* Damaged places in metadata files. */
     uint64_t faults[FAULTS];
     uint64_t faults_by_phase[FAULTS][PHASES];

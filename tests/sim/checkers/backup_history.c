@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
@@ -64,9 +65,11 @@ uint32_t known_record_hash(const struct record *record)
     return crc32c(fields, sizeof fields);
 }
 
-static bool is_unclean(const struct known_topic *topic)
+/* Returns true if an offset of the partition may have had several committed records. */
+static bool is_unclean(const struct simulation *run, const struct known_topic *topic, int32_t index)
 {
-    return strcmp(topic->name, UNCLEAN_TOPIC) == 0;
+    return strcmp(topic->name, UNCLEAN_TOPIC) == 0 ||
+           excused_losses_divergence(run, topic->name, index) < INT64_MAX;
 }
 
 struct scan {
@@ -144,7 +147,7 @@ static void note_records(const struct server *server, struct known_topic *topic,
     const struct log *log = replica_log(replica);
     struct scan scan = {known,
                         log,
-                        is_unclean(topic),
+                        is_unclean(server->simulation, topic, index),
                         known->seen_end,
                         replica_high_watermark(replica),
                         sim_now_us(server->simulation->sim)};
@@ -301,6 +304,10 @@ static void check_outcomes(struct simulation *run, const struct known_topic *top
                            const struct backup_partition *description)
 {
     const struct known_partition *known = &topic->partitions[index];
+    if (description->open_transactions.count > 0 &&
+        exempt(EXEMPT_LOST_TXN_RECORDS, excused_losses_affect(run, topic->name, index))) {
+        return;
+    }
     FOR_EACH_ITEM(open, description->open_transactions) {
         const struct known_record *first = known_record_find(known, open->first_offset, -1);
         const struct known_record *marker =
@@ -365,7 +372,7 @@ static void check_report(const struct server *server, struct known_topic *topic,
     struct known_partition *known = &topic->partitions[index];
     const struct log *log = replica_log(leader);
     struct backup_status status = tiered_partition_backup(leader->backup);
-    if (is_unclean(topic) && leader->leader_epoch > known->reported_leader_epoch &&
+    if (is_unclean(run, topic, index) && leader->leader_epoch > known->reported_leader_epoch &&
         (log_end(log) < known->reported_end ||
          log_epoch_at(log, known->reported_end - 1) != known->reported_record_epoch)) {
         if (known->reported_end > 0) {
@@ -509,7 +516,9 @@ static void check_cluster_description(struct simulation *run, const struct sim_n
             if (image_topic_by_id(checker_committed_image(run->checker), &offset->topic_id) !=
                     NULL &&
                 described_offset(&newest, group->group_id, &offset->topic_id, offset->partition) <
-                    0) {
+                    0 &&
+                !exempt(EXEMPT_LOST_GROUP_STATE,
+                        excused_losses_affect_group(run, wire_str_dup(&arena, group->group_id)))) {
                 report_violation(&run->status,
                                  "the cluster's description has lost an offset of group %.*s",
                                  group->group_id.size, group->group_id.data);
@@ -672,9 +681,10 @@ void backup_history_select(struct simulation *run, const struct known_topic *top
     for (int64_t offset = description->log_start_offset; offset < description->end_offset;
          offset++) {
         const struct known_record *record = known_record_find(
-            known, offset, is_unclean(topic) ? described_epoch(description, offset) : -1);
+            known, offset,
+            is_unclean(run, topic, index) ? described_epoch(description, offset) : -1);
         if (record == NULL ||
-            (is_unclean(topic) && previous_epoch >= 0 && record->previous_epoch >= 0 &&
+            (is_unclean(run, topic, index) && previous_epoch >= 0 && record->previous_epoch >= 0 &&
              record->previous_epoch != previous_epoch)) {
             report_violation(&run->status, "the backup of %s-%d has offset %lld, which %s",
                              topic->name, index, (long long)offset,

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/prelude.h"
 #include "tests/sim/checkers/client_history_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 
@@ -34,6 +35,7 @@ int history_add_part(struct client_history *history, const char *topic, int32_t 
     ASSERT(history->part_count < HISTORY_PARTS_MAX);
     struct history_part *part = &history->parts[history->part_count];
     snprintf(part->name, sizeof part->name, "%s-%d", topic, partition);
+    part->divergence = INT64_MAX;
     /* Model the initial state, no committed offset, as an acknowledged commit of -1. */
     struct history_commit *none =
         MEM_PUSH(part->commits, part->commit_count, part->commit_capacity);
@@ -136,6 +138,9 @@ static void record_offset(struct client_history *history, int part, int64_t offs
     if (offset < 0 || offset >= OFFSETS_MAX) {
         report_violation(history->status, "%s reported the impossible offset %lld for %s", source,
                          (long long)offset, p->name);
+        return;
+    }
+    if (exempt(EXEMPT_LOST_OFFSETS, offset >= p->divergence)) {
         return;
     }
     while (p->count <= (size_t)offset) {
@@ -262,6 +267,18 @@ void history_lost(struct client_history *history, const char *name, int64_t firs
     }
 }
 
+void history_on_loss(struct client_history *history, const char *name, int64_t first, int64_t next)
+{
+    history_lost(history, name, first, next);
+    FOR_EACH_MUTABLE(part, history->parts, history->part_count) {
+        if (strcmp(part->name, name) == 0) {
+            part->has_loss = true;
+            part->divergence = next == INT64_MAX ? MIN(part->divergence, first) : part->divergence;
+            part->high = MIN(part->high, part->divergence);
+        }
+    }
+}
+
 int64_t history_end_offset(const struct client_history *history, int part)
 {
     return history->parts[part].high;
@@ -274,7 +291,8 @@ void history_check_end(struct client_history *history)
             const struct history_stream *stream = &history->parts[i].streams[checker];
             for (size_t n = 0; n < stream->count; n++) {
                 if (stream->numbers[n].acked && stream->numbers[n].offset < 0 &&
-                    !exempt(EXEMPT_ACKS_ONE_LOSS, history->losable[checker])) {
+                    !exempt(EXEMPT_ACKS_ONE_LOSS, history->losable[checker]) &&
+                    !exempt(EXEMPT_LOST_OFFSETS, history->parts[i].has_loss)) {
                     report_violation(history->status,
                                      "data loss: record %zu of producer %d was acknowledged but is "
                                      "missing from %s",

@@ -53,6 +53,9 @@ void history_read(struct client_history *history, int part, int64_t offset, cons
 /* Allows a retry to store the records at the offsets [first, next) of the partition `name` again,
  * because no replica has them any more. */
 void history_lost(struct client_history *history, const char *name, int64_t first, int64_t next);
+/* Notes an excused loss of those offsets. A record without a known offset may have been among them.
+ * If `next` is INT64_MAX, the partition has diverged, and later offsets are ignored from now on. */
+void history_on_loss(struct client_history *history, const char *name, int64_t first, int64_t next);
 /* Returns the offset after the highest one that was acknowledged or consumed. */
 int64_t history_end_offset(const struct client_history *history, int part);
 /* Checks that every acknowledged record was found. Call after the final read of all partitions. */

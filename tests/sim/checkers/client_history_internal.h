@@ -40,6 +40,8 @@ struct history_part {
     size_t count;
     size_t capacity;
     int64_t high;
+    bool has_loss;      /* See history_on_loss. */
+    int64_t divergence; /* The offsets from this one on identify no record; INT64_MAX for none. */
     struct history_stream streams[HISTORY_WRITERS_MAX];
     struct history_commit *commits;
     size_t commit_count;

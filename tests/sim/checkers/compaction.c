@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
@@ -21,11 +22,24 @@ struct table {
     size_t capacity;
 };
 
+/* No replica had more than the offsets below `end_offset` before this expiry time. */
+struct end_sample {
+    int64_t end_offset;
+    int64_t since_ms;
+};
+
 struct compaction_history {
     struct table markers;                /* By offset: the producer ID plus 1. */
     struct table tombstones;             /* By the number of a deleted key: the offset. */
     int64_t highest_offset[SERVERS_MAX]; /* The most that each server could have reported. */
     int64_t next_scan_us[SERVERS_MAX];
+    /* The log's end when a leader may last have lacked each server among its replicas. */
+    int64_t unassigned_end[SERVERS_MAX];
+    struct end_sample *ends; /* By offset. */
+    size_t end_count;
+    size_t end_capacity;
+    int64_t expiry_ms[SERVERS_MAX]; /* Each server's last expiry time, or 0. */
+    int64_t max_expiry_ms;
 };
 
 struct scan {
@@ -56,6 +70,7 @@ void compaction_history_free(struct compaction_history *history)
     if (history != NULL) {
         mem_free(history->markers.items);
         mem_free(history->tombstones.items);
+        mem_free(history->ends);
         mem_free(history);
     }
 }
@@ -107,7 +122,9 @@ static void scan_file(void *ctx, const char *path, const uint8_t *data, size_t s
 static void require(const struct scan *scan, const struct tracked_log *tracked,
                     const struct server *server, int64_t record, int64_t offset, const char *what)
 {
-    if (offset < scan->high_watermark && !table_get(&scan->present, offset)) {
+    if (offset < scan->high_watermark && !table_get(&scan->present, offset) &&
+        !excused_losses_overlap(server->simulation, tracked->topic, tracked->partition, offset,
+                                offset + 1)) {
         report_violation(&server->simulation->status,
                          "server %d has the record at offset %lld of %s, but not its %s at offset "
                          "%lld",
@@ -136,7 +153,20 @@ static void check_scan(const struct scan *scan, const struct tracked_log *tracke
     }
 }
 
-/* Without a timeout or a reassignment, nothing may be removed beyond the end of any replica. */
+/* Returns true if a cleaner can have waited for the whole timeout since the log reached `offset`.
+ */
+static bool has_timed_out(const struct simulation *run, const struct compaction_history *history,
+                          int64_t offset)
+{
+    int64_t timeout_ms = run->config.compaction_timeout_ms;
+    return timeout_ms >= 0 &&
+           ARRAY_ANY(sample, history->ends, history->end_count,
+                     sample->end_offset >= offset &&
+                         history->max_expiry_ms - sample->since_ms >= timeout_ms);
+}
+
+/* Nothing may be removed beyond the end of a replica, except for what the log had before that
+ * replica was assigned, or before the timeout began. */
 static void check_removed_offset(const struct tracked_log *tracked, const struct server *server,
                                  const struct replica *replica)
 {
@@ -144,18 +174,50 @@ static void check_removed_offset(const struct tracked_log *tracked, const struct
     int64_t removed = log_removed_offset(replica_log(replica));
     const struct image_partition *partition =
         image_partition_of(server->broker->image, replica_topic_id(replica), tracked->partition);
-    bool may_pass = run->reassigns || run->config.compaction_timeout_ms >= 0;
+
     if (partition == NULL) {
         return;
     }
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         int32_t id = partition->replicas.ids[i];
         int64_t reached = tracked->compaction->highest_offset[id - 1];
-        if (removed > reached && removed > 1 && !exempt(EXEMPT_COMPACTION_PAST_REPLICA, may_pass)) {
+        if (removed > reached && removed > 1 &&
+            !exempt(EXEMPT_COMPACTION_PAST_REPLICA,
+                    removed <= tracked->compaction->unassigned_end[id - 1] ||
+                        has_timed_out(run, tracked->compaction, removed))) {
             report_violation(&run->status,
                              "server %d has removed tombstones or markers of %s up to offset %lld, "
                              "but server %d has only reached offset %lld",
                              server->id, tracked->name, (long long)removed, id, (long long)reached);
+        }
+    }
+}
+
+/* The log may have grown at any time since the server was last noted. */
+static int64_t note_end(struct compaction_history *history, const struct server *server,
+                        const struct log *log)
+{
+    int64_t now_ms = env_expiry_ms(server->broker->env);
+    int64_t *before_ms = &history->expiry_ms[server->id - 1];
+    if (history->end_count == 0 ||
+        log_assigned_end(log) > history->ends[history->end_count - 1].end_offset) {
+        *MEM_PUSH(history->ends, history->end_count, history->end_capacity) =
+            (struct end_sample){log_assigned_end(log), *before_ms > 0 ? *before_ms : now_ms};
+    }
+    struct end_sample *last = &history->ends[history->end_count - 1];
+    last->since_ms = MIN(last->since_ms, now_ms);
+    history->max_expiry_ms = MAX(history->max_expiry_ms, now_ms);
+    *before_ms = now_ms;
+    return last->end_offset;
+}
+
+static void note_unassigned(struct tracked_log *tracked, const struct server *server,
+                            int64_t end_offset)
+{
+    const struct image_topic *topic = image_topic_by_name(server->broker->image, tracked->topic);
+    for (int i = 0; topic != NULL && i < server->simulation->broker_count; i++) {
+        if (!ids_contain(topic->partitions[tracked->partition]->replicas, i + 1)) {
+            tracked->compaction->unassigned_end[i] = end_offset;
         }
     }
 }
@@ -169,6 +231,7 @@ void compaction_note_replica(struct tracked_log *tracked, const struct server *s
     int64_t *highest = &tracked->compaction->highest_offset[server->id - 1];
     *highest = log_end(log) > *highest ? log_end(log) : *highest;
     *highest = log_clean_offset(log) > *highest ? log_clean_offset(log) : *highest;
+    note_unassigned(tracked, server, note_end(tracked->compaction, server, log));
 }
 
 void compaction_check_replica(struct tracked_log *tracked, const struct server *server,
@@ -176,6 +239,7 @@ void compaction_check_replica(struct tracked_log *tracked, const struct server *
 {
     int64_t now_us = sim_now_us(server->simulation->sim);
     struct compaction_history *history = tracked->compaction;
+    check_removed_offset(tracked, server, replica);
     if (now_us < history->next_scan_us[server->id - 1]) {
         return;
     }
@@ -199,5 +263,4 @@ void compaction_check_replica(struct tracked_log *tracked, const struct server *
     mem_free(scan.present.items);
     mem_free(scan.txn_data.items);
     mem_free(scan.key_values.items);
-    check_removed_offset(tracked, server, replica);
 }

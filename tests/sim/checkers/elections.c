@@ -7,7 +7,8 @@
  * - After such a loss, every partition gets a leader, and each replica rejoins the ISR or reports
  *   why it cannot.
  * - Before the winner of an unclean election leads, a broker's history reports a loss for an
- *   operator to acknowledge. No history reports a loss in a topic that had no such election.
+ *   operator to acknowledge. No history reports a loss in a topic that had no such election,
+ *   and no other excused loss.
  *
  * An offset and its leader epoch identify a record, so the logs are compared by their epochs. */
 #include "tests/sim/checkers/elections.h"
@@ -22,6 +23,7 @@
 #include "broker/replica/leader_recovery.h"
 #include "broker/replica/log_position_query.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/remote_segments.h"
@@ -41,7 +43,6 @@ struct committed_log {
     int32_t leader_epoch;      /* The latest one in which a replica extended `epochs`. */
     int32_t reported_epoch;    /* That of the last election that was reported as unclean. */
     int64_t held[SERVERS_MAX]; /* How many of the records each running replica last had. */
-    bool is_lost;
 };
 
 struct reported_election {
@@ -66,10 +67,11 @@ struct election_checker {
     uint64_t disk_failures[SERVERS_MAX];
     int64_t watch_until_us; /* Until then, the logs are checked after every event. */
     int64_t next_recovery_check_us;
-    struct backup_reports backups;
+
     int64_t checked_sequences[SERVERS_MAX]; /* In each running server's history. */
-    bool has_loss;
-    struct err_text pending; /* What has not recovered from the loss yet. */
+    bool has_new_loss;                      /* A loss was excused since the previous event. */
+    bool has_final_loss;                    /* An election has caused the loss that ends the run. */
+    struct err_text pending;                /* What has not recovered from the loss yet. */
 };
 
 static int64_t unclean_count(const struct server *server)
@@ -195,6 +197,12 @@ static void check_loss_event(struct election_checker *self, const struct server 
             election->needs_event &= event->loss == 0;
         }
     }
+    for (int i = 1; i < checker_log_count(self->run->checker); i++) {
+        const struct tracked_log *log = checker_log(self->run->checker, i);
+        has_cause |= event_summary_covers(event, wire_str(log->topic)) &&
+                     (event->partition < 0 || event->partition == log->partition) &&
+                     excused_losses_affect(self->run, log->topic, log->partition);
+    }
     if (!has_cause) {
         report_violation(&self->status,
                          "server %d reports a loss without an unclean election: %.*s", server->id,
@@ -268,10 +276,7 @@ static struct committed_log *committed_log_of(struct election_checker *self,
     int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
     bool is_pending =
         restores_is_pending(checker_committed_image(self->run->checker), &replica->key.topic_id);
-    return tracked > 0 && !exempt(EXEMPT_PENDING_RESTORE, is_pending) &&
-                   !self->logs[tracked].is_lost
-               ? &self->logs[tracked]
-               : NULL;
+    return tracked > 0 && !exempt(EXEMPT_PENDING_RESTORE, is_pending) ? &self->logs[tracked] : NULL;
 }
 
 /* The simulated operator elects only while all replicas run. The last known leader asks the others
@@ -290,7 +295,7 @@ static void check_leader(void *ctx, struct replica *replica)
 {
     struct election_checker *self = ctx;
     struct committed_log *committed = committed_log_of(self, replica);
-    store_recovery_check(self->run, &self->backups, replica, &self->status);
+    store_recovery_check(self->run, replica, &self->status);
     if (committed == NULL || replica->role != REPLICA_LEADER || replica_log(replica) == NULL ||
         replica->leader_epoch < committed->leader_epoch ||
         !faults_explain_loss(self->run, (int)(committed - self->logs))) {
@@ -304,8 +309,11 @@ static void check_leader(void *ctx, struct replica *replica)
     sim_note(self->run->sim, "%s-%d has lost the committed offsets %lld to %zu", replica->topic,
              replica->key.partition, (long long)end, committed->count - 1);
     exemption_count(EXEMPT_UNCLEAN_ELECTION_LOSS);
-    committed->is_lost = true;
-    self->has_loss = true;
+    self->run->stats->lossy_elections++;
+    excused_losses_add(self->run, (int)(committed - self->logs), end, DIVERGED_END);
+    committed->count = (size_t)end;
+    self->has_new_loss = true;
+    self->has_final_loss |= excused_losses_end_run(self->run);
     for (int i = 0; i < self->run->broker_count; i++) {
         if (committed->held[i] > end &&
             !exempt(EXEMPT_UNCONSULTED_REPLICA, !was_consulted(replica, i + 1))) {
@@ -327,7 +335,11 @@ static void note_replica(void *ctx, struct replica *replica)
     }
     /* A leader can commit records and begin to close its log in the same event. */
     const struct log *source = replica->state == REPLICA_CLOSING ? replica->log : log;
-    while (source != NULL && (int64_t)committed->count < replica->high_watermark) {
+    const struct election_checker *self = ctx;
+    int64_t divergence =
+        excused_losses_divergence(self->run, replica->topic, replica->key.partition);
+    committed->count = (size_t)MIN((int64_t)committed->count, divergence);
+    while (source != NULL && (int64_t)committed->count < MIN(replica->high_watermark, divergence)) {
         int64_t offset = (int64_t)committed->count;
         *MEM_PUSH(committed->epochs, committed->count, committed->capacity) =
             offset >= log_start(source) ? log_epoch_at(source, offset) : -1;
@@ -385,13 +397,15 @@ void election_checker_step(struct simulation *run)
             self->next_poll_us = 0;
         }
     }
-    if ((run->status.failed && !self->has_loss) || sim_now_us(run->sim) >= self->next_poll_us) {
+    if ((run->status.failed && !self->has_final_loss) ||
+        sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;
         check_logs(self);
     }
-    if (self->has_loss || self->status.failed) {
+    if (self->has_new_loss || self->has_final_loss || self->status.failed) {
         run->status = self->status;
     }
+    self->has_new_loss = false;
 }
 
 void election_checker_on_server_exit(struct simulation *run, const struct server *server)
@@ -405,9 +419,10 @@ void election_checker_on_server_exit(struct simulation *run, const struct server
     run->elections->images[server->id - 1] = NULL;
 }
 
-bool election_checker_has_loss(const struct simulation *run)
+int64_t election_checker_shared_end(const struct simulation *run, int tracked,
+                                    const struct log *log)
 {
-    return run->elections->has_loss;
+    return held_end(&run->elections->logs[tracked], log);
 }
 
 static void check_recovered(void *ctx, struct replica *replica)
@@ -457,8 +472,7 @@ static bool has_recovered(void *ctx)
 void election_checker_finish(struct simulation *run)
 {
     struct election_checker *self = run->elections;
-    if (self->has_loss && !run->status.failed) {
-        run->stats->lossy_elections++;
+    if (self->has_final_loss && !run->status.failed) {
         if (!run->recovering) {
             run->recovering = true;
             faults_end(run);
@@ -474,7 +488,7 @@ void election_checker_finish(struct simulation *run)
     for (int i = 0; i < SERVERS_MAX; i++) {
         image_free(self->images[i]);
     }
-    mem_free(self->backups.items);
+
     mem_free(self->reported);
     mem_free(self);
 }

@@ -9,10 +9,12 @@ void election_checker_begin(struct simulation *run);
 void election_checker_step(struct simulation *run);
 /* Call before the server's broker is freed. */
 void election_checker_on_server_exit(struct simulation *run, const struct server *server);
-/* Returns true once a leader lacks committed records, so that the other checks no longer apply. */
-bool election_checker_has_loss(const struct simulation *run);
+/* Returns the end of the prefix that `log` shares with the committed records of a tracked log. */
+int64_t election_checker_shared_end(const struct simulation *run, int tracked,
+                                    const struct log *log);
 /* Returns true if a controller has reported an election after that leader epoch as unclean. */
 bool election_checker_reported_after(const struct simulation *run, const struct uuid *topic_id,
                                      int32_t partition, int32_t epoch);
-/* After such a loss, runs until the cluster has recovered. Frees the checker. */
+/* If an election has ended the run early, runs until the cluster has recovered. Frees the checker.
+ */
 void election_checker_finish(struct simulation *run);

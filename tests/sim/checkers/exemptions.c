@@ -7,9 +7,12 @@ static const struct {
     const char *name;
     enum { EXCUSED, SKIPPED } effect;
     const char *reason;
+    const char *guide; /* NULL unless the row is a limit of the product. */
 } rows[EXEMPTIONS] = {
-#define X(name, effect, reason) {#name, effect, reason},
-    EXEMPTION_TABLE(X)
+#define X(name, effect, reason)            {#name, effect, reason, NULL},
+#define LIMIT(name, effect, guide, reason) {#name, effect, reason, guide},
+    EXEMPTION_TABLE(X, LIMIT)
+#undef LIMIT
 #undef X
 };
 
@@ -37,7 +40,11 @@ void exemptions_print_counts(void)
 void exemptions_print_table(void)
 {
     for (int i = 0; i < EXEMPTIONS; i++) {
-        printf("%-26s %10" PRIu64 " %s  %s\n", rows[i].name, counts[i],
+        printf("%-26s %10" PRIu64 " %s  %s", rows[i].name, counts[i],
                rows[i].effect == EXCUSED ? "excused" : "skipped", rows[i].reason);
+        if (rows[i].guide != NULL) {
+            printf(" LIMIT: broker/docs/%s", rows[i].guide);
+        }
+        putchar('\n');
     }
 }

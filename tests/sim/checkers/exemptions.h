@@ -5,12 +5,15 @@
  * SKIPPED counts checks that were left out or weakened, whether or not they would have failed. A
  * periodic check counts each time that it runs.
  *
+ * Most rows state what no system could promise. A LIMIT row excuses a limit of this product, and
+ * links to the line in broker/docs that tells users of it. test_exemptions.py checks those links.
+ *
  * What an invariant itself allows, such as a retriable error or a time limit, is no exemption. */
 #pragma once
 
 #include <stdbool.h>
 
-#define EXEMPTION_TABLE(X)                                                                         \
+#define EXEMPTION_TABLE(X, LIMIT)                                                                  \
     /* Records, offsets and groups */                                                              \
     X(ACKS_ONE_OFFSET, SKIPPED,                                                                    \
       "A change of leader may give the offset of an acks=1 record to another record.")             \
@@ -92,8 +95,9 @@
       "Replicas are compacted or pruned independently, so only batch headers are compared.")       \
     X(SEGMENT_SWAP, SKIPPED,                                                                       \
       "The files of a log are inconsistent while the cleaner swaps segments.")                     \
-    X(COMPACTION_PAST_REPLICA, EXCUSED,                                                            \
-      "The cleaner waits neither for a new replica nor beyond log.cleaner.replica.timeout.ms.")    \
+    LIMIT(                                                                                         \
+        COMPACTION_PAST_REPLICA, EXCUSED, "operations.md#limit-compaction-past-replica",           \
+        "The cleaner waits neither for a new replica nor beyond log.cleaner.replica.timeout.ms.")  \
     X(DEFERRED_STATISTICS, SKIPPED,                                                                \
       "A deferred callback may still have to mark a replica or group as changed.")                 \
     /* Servers and the quorum */                                                                   \
@@ -115,31 +119,35 @@
       "No replica has to leave the ISR if all disks hang, or if a disk is only slow.")             \
     /* Unavoidable losses */                                                                       \
     X(UNCLEAN_ELECTION_LOSS, EXCUSED,                                                              \
-      "A reported unclean election after a loss of data may lose records. The other checks end.")  \
-    X(UNCONSULTED_REPLICA, EXCUSED,                                                                \
-      "A leader cannot recover records from a replica that did not answer.")                       \
-    X(UNCONSULTED_STORE, EXCUSED,                                                                  \
-      "A leader does without the object store after remote.backup.election.timeout.ms.")           \
+      "A reported unclean election after a loss of data may lose records.")                        \
+    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "operations.md#limit-unconsulted-replica",                 \
+          "A leader cannot recover records from a replica that did not answer.")                   \
+    LIMIT(UNCONSULTED_STORE, EXCUSED, "backup.md#limit-unconsulted-store",                         \
+          "A leader that a fault keeps from its backup waits for "                                 \
+          "remote.backup.election.timeout.ms.")                                                    \
     X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
       "A leader cannot recover while the replica that it copies has irreparable damage.")          \
     X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \
       "A follower that reports a conflict keeps its records and stays out of the ISR.")            \
     X(DAMAGED_LEADER, EXCUSED, "A follower cannot fetch past damage in the log of its leader.")    \
-    X(UNDECIDED_LOST_START, EXCUSED,                                                               \
-      "Without its remote log metadata, a lost first segment looks like an uploaded one.")         \
-    X(BLOCKED_RESTORE, EXCUSED, "A restore waits while remote log metadata is reported as lost.")  \
-    X(LOST_REMOTE_STATE, EXCUSED,                                                                  \
-      "A follower cannot start after a remote segment that is lost, or whose metadata is lost.")   \
+    LIMIT(UNDECIDED_LOST_START, EXCUSED, "tiered-storage.md#limit-undecided-lost-start",           \
+          "Without its remote log metadata, a lost first segment looks like an uploaded one.")     \
+    LIMIT(BLOCKED_RESTORE, EXCUSED, "tiered-storage.md#limit-blocked-restore",                     \
+          "A restore waits while remote log metadata is reported as lost.")                        \
+    LIMIT(                                                                                         \
+        LOST_REMOTE_STATE, EXCUSED, "tiered-storage.md#limit-lost-remote-state",                   \
+        "A follower cannot start after a remote segment that is lost, or whose metadata is lost.") \
     X(IRREPARABLE_DAMAGE, EXCUSED,                                                                 \
-      "Reported damage remains if no replica has usable records. The run ends.")                   \
-    X(DIFFERENT_COMPACTION, EXCUSED,                                                               \
-      "Intact batches cannot repair a replica that was compacted to a different offset.")          \
-    X(LATE_REPLICAS, EXCUSED,                                                                      \
-      "A restored leader waits only for leader.recovery.timeout.ms. The other checks end.")        \
-    X(COMPACTED_CONFLICT, EXCUSED,                                                                 \
-      "A new replica of a compacted log has no epoch to compare before its first batch.")          \
-    X(LOST_LOG_START, EXCUSED,                                                                     \
-      "If no replica has its first segments, a log starts after them. The run ends.")              \
+      "Reported damage remains if no replica has usable records, until the operator skips it.")    \
+    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "damage.md#limit-different-compaction",                   \
+          "Intact batches cannot repair a replica that was compacted to a different offset.")      \
+    LIMIT(LATE_REPLICAS, EXCUSED, "operations.md#limit-late-replicas",                             \
+          "A restored leader waits only for leader.recovery.timeout.ms.")                          \
+    LIMIT(COMPACTED_CONFLICT, EXCUSED, "operations.md#limit-compacted-conflict",                   \
+          "A new replica of a compacted log has no epoch to compare before its first batch.")      \
+    X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
+    X(RESTORED_SEGMENT, EXCUSED,                                                                   \
+      "The operator restores damage in __remote_log_metadata that no replica can repair.")         \
     X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
       "A replica whose segments were all removed has not given up its records by choice.")         \
     X(LOST_COMMITTED_SEGMENTS, SKIPPED,                                                            \
@@ -149,7 +157,22 @@
     X(UNDELETE_UNCLEAN_ELECTION, SKIPPED,                                                          \
       "An unclean election may lose records, offsets or outcomes of the undeleted topic.")         \
     X(UNDELETE_DISK_FAULT, EXCUSED,                                                                \
-      "A deleted topic is not replicated, so a disk fault may cost it records.")                   \
+      "A deleted topic is not replicated, so a fault of its disks may cost it records.")           \
+    /* The consequences of such a loss (excused_losses.h) */                                       \
+    X(LOST_OFFSETS, SKIPPED, "The offsets of an excused loss have no records, or other ones.")     \
+    X(LOST_GROUP_STATE, SKIPPED,                                                                   \
+      "A group returns to an older state if its partition of __consumer_offsets has had a loss.")  \
+    X(LOST_TXN_STATE, SKIPPED,                                                                     \
+      "A transactional ID loses its epoch and outcomes with its partition of "                     \
+      "__transaction_state.")                                                                      \
+    X(LOST_TXN_RECORDS, SKIPPED,                                                                   \
+      "A partition that may have lost markers does not show the outcomes of its transactions.")    \
+    X(LOST_SHARE_STATE, SKIPPED,                                                                   \
+      "A share group's progress does not survive a loss of its state, or a diverged partition.")   \
+    X(HANGING_TRANSACTION, EXCUSED,                                                                \
+      "The operator aborts a transaction whose marker or coordinator state was lost.")             \
+    X(BACKUP_OF_LOSS, SKIPPED,                                                                     \
+      "A topic with an excused loss is not restored, because the result is unknown.")              \
     /* Tiered storage and backups */                                                               \
     X(UNSEEN_REMOTE_METADATA, SKIPPED,                                                             \
       "A broker may have read remote log metadata that the checker has not seen yet.")             \
@@ -171,8 +194,8 @@
       "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
     X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
       "A delayed record could finish an upload, so it stays until another one replaces it.")       \
-    X(LATE_OBJECT, EXCUSED,                                                                        \
-      "No broker can know of an object that arrives after its request has failed.")                \
+    LIMIT(LATE_OBJECT, EXCUSED, "tiered-storage.md#limit-late-object",                             \
+          "No broker can know of an object that arrives after its request has failed.")            \
     X(SILENT_OBJECT_DAMAGE, EXCUSED,                                                               \
       "A broker cannot report a flipped bit in an object that it has not read.")                   \
     X(REPORTED_OBJECT_LOSS, EXCUSED,                                                               \
@@ -188,11 +211,13 @@
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up recovery points before they expire.")               \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
-    X(BORROWED_HISTORY, SKIPPED, "Earlier recovery points do not protect borrowed segments.")      \
-    X(EMPTY_DESCRIPTION, EXCUSED,                                                                  \
-      "Brokers may not find a deleted topic's description if it has no segment.")                  \
-    X(OVERTAKEN_DESCRIPTION, EXCUSED,                                                              \
-      "A new writer cannot take over what its predecessor stores between its read and its write.") \
+    LIMIT(BORROWED_HISTORY, SKIPPED, "backup.md#limit-borrowed-history",                           \
+          "Earlier recovery points do not protect borrowed segments.")                             \
+    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "backup.md#limit-empty-description",                         \
+          "Brokers may not find a deleted topic's description if it has no segment.")              \
+    LIMIT(OVERTAKEN_DESCRIPTION, EXCUSED, "backup.md#limit-overtaken-description",                 \
+          "A new writer cannot take over what its predecessor stores between its read and its "    \
+          "write.")                                                                                \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier recovery point may have reported records.")      \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \
@@ -214,8 +239,8 @@
       "An undeleted replica returns where its files are, and is then drained again.")
 
 enum exemption {
-#define X(name, effect, reason) EXEMPT_##name,
-    EXEMPTION_TABLE(X)
+#define X(name, ...) EXEMPT_##name,
+    EXEMPTION_TABLE(X, X)
 #undef X
         EXEMPTIONS
 };
@@ -235,5 +260,5 @@ static inline bool exempt(enum exemption exemption, bool applies)
 
 /* Prints one line with the count of each exemption that was used. */
 void exemptions_print_counts(void);
-/* Prints a line for every exemption, with its count, effect and reason. */
+/* Prints a line for every exemption, with its count, effect, reason and any link. */
 void exemptions_print_table(void);

@@ -5,8 +5,8 @@
  * no replica may have given up a copy that it had.
  *
  * The other replicas may return to a restored leader after leader.recovery.timeout.ms. The leader
- * must have waited that long, and must know of no better log. Two histories then exist, so the
- * other checks end. A replica that knows the missing records to be committed must keep them, and
+ * must have waited that long, and must know of no better log. Two histories then exist, and the
+ * faults end. A replica that knows the missing records to be committed must keep them, and
  * must report the conflict unless the leader has copied them. */
 #include "tests/sim/checkers/lost_records.h"
 
@@ -17,12 +17,25 @@
 #include "broker/replica/follower.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/elections.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/faults/segment_backup.h"
 #include "tests/support/image_visitors.h"
+#include "tests/support/replica_access.h"
 
-enum { POLL_US = 20000, REPAIR_US = 30000000, DEADLINE_US = 170000000, RETURN_MS = 30000 };
+enum { POLL_US = 20000, REPAIR_US = 30000000, DEADLINE_US = 170000000, RETURN_US = 30000000 };
+
+/* A partition whose restored leader lacks the committed offset `missing_offset`. */
+struct late_replicas {
+    int64_t since_us; /* 0 unless the replicas have yet to be judged. */
+    int64_t missing_offset;
+    int32_t missing_epochs[SERVERS_MAX]; /* Its epoch on the replicas that must keep it, or -1. */
+    int32_t leader_epoch;
+    struct err_text objection;
+};
 
 struct loss_checker {
     struct simulation *run;
@@ -32,15 +45,11 @@ struct loss_checker {
     uint64_t disk_failures[SERVERS_MAX];
     bool is_listed[TRACKED_LOGS_MAX];
     struct log_damage missing_start[SERVERS_MAX][TRACKED_LOGS_MAX]; /* as of the previous event */
-    bool has_ended;
     bool has_damage;           /* A leader or its source is damaged. */
     struct err_text objection; /* Why the damage is not acceptable yet, or empty. */
-    /* The partition whose restored leader lacks the committed offset `missing_offset`. */
-    char *topic;
-    int32_t partition;
-    int64_t missing_offset;
-    int32_t missing_epochs[SERVERS_MAX]; /* Its epoch on the replicas that must keep it, or -1. */
-    int32_t leader_epoch;
+    struct late_replicas late[TRACKED_LOGS_MAX];
+    int late_count; /* The logs whose replicas have yet to be judged. */
+    struct run_status late_status;
 };
 
 static const struct replica *find_online(const struct server *server, const char *topic,
@@ -176,6 +185,49 @@ static bool check_topic(void *ctx, const struct image_topic *topic)
     return true;
 }
 
+/* Returns true if only the replica's own damage keeps the partition from being read. */
+static bool is_leader_or_source(const struct simulation *run, const struct replica *replica)
+{
+    const struct replica *leader = replica->leader_id > 0
+                                       ? find_online(&run->servers[replica->leader_id - 1],
+                                                     replica->topic, replica->key.partition)
+                                       : NULL;
+    return leader == replica ||
+           (lost_records_block_leader(run, leader) &&
+            leader->recovery->source->id == replica->manager->config.broker_id);
+}
+
+static void excuse_damage(void *ctx, struct replica *replica)
+{
+    struct simulation *run = ctx;
+    int tracked = checker_find_log(run->checker, replica->topic, replica->key.partition);
+    if (tracked <= 0 || replica_log(replica) == NULL || !is_leader_or_source(run, replica)) {
+        return;
+    }
+    if (log_damage_count(replica->log) > 0 &&
+        exempt(EXEMPT_RESTORED_SEGMENT, segment_backup_covers(run, replica))) {
+        segment_backup_restore(&run->servers[replica->manager->config.broker_id - 1]);
+        return;
+    }
+    for (size_t i = 0; i < log_damage_count(replica->log); i++) {
+        const struct log_damage *range = log_damage_at(replica->log, i);
+        if (exempt(EXEMPT_IRREPARABLE_DAMAGE, range->first_offset < range->next_offset &&
+                                                  !lost_records_may_skip(run, replica, range))) {
+            run->stats->reported_losses++;
+            excused_losses_add(run, tracked, range->first_offset, range->next_offset);
+        }
+    }
+}
+
+bool lost_records_may_skip(const struct simulation *run, const struct replica *replica,
+                           const struct log_damage *range)
+{
+    return range->state != LOG_DAMAGE_REPAIRING && run->losses->objection.text[0] == '\0' &&
+           is_repair_overdue(run) && is_leader_or_source(run, replica) &&
+           excused_losses_next_kept(run, replica->topic, replica->key.partition,
+                                    range->first_offset) >= range->next_offset;
+}
+
 static void check_damage(struct loss_checker *self)
 {
     struct simulation *run = self->run;
@@ -190,10 +242,13 @@ static void check_damage(struct loss_checker *self)
             sim_disk_failed(run->servers[i].node) + run->servers[i].data_losses;
         self->has_damage &= run->servers[i].ready || server_is_absent(&run->servers[i]);
     }
-    self->has_ended =
-        self->has_damage && exempt(EXEMPT_IRREPARABLE_DAMAGE, self->objection.text[0] == '\0');
-    if (self->has_damage && !self->has_ended &&
-        sim_now_us(run->sim) - run->flips_ended_us >= DEADLINE_US) {
+    if (self->has_damage && self->objection.text[0] == '\0') {
+        FOR_EACH(server, run->servers, run->broker_count) {
+            if (server->ready) {
+                replicas_each(server->broker->replicas, excuse_damage, run);
+            }
+        }
+    } else if (self->has_damage && sim_now_us(run->sim) - run->flips_ended_us >= DEADLINE_US) {
         report_violation(&run->status, "avoidable loss: %s", self->objection.text);
     }
 }
@@ -203,7 +258,7 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
 {
     const struct replica *replica = recovery->replica;
     const struct replica_manager *manager = replica->manager;
-    if (replica->role != REPLICA_LEADER || self->has_ended ||
+    if (replica->role != REPLICA_LEADER ||
         env_now_ms(manager->env) - recovery->started_ms <
             manager->config.replication.leader_recovery_timeout_ms) {
         return;
@@ -219,81 +274,103 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
             peer->state != PEER_KNOWN &&
             checker_high_watermark(self->run->checker, tracked) > log_assigned_end(replica->log);
     }
-    if (lacks_records) {
-        exemption_count(EXEMPT_LATE_REPLICAS);
-        sim_note(self->run->sim, "the replicas of %s-%d are too late for their restored leader",
-                 replica->topic, replica->key.partition);
-        self->has_ended = true;
-        self->topic = mem_strdup(replica->topic);
-        self->partition = replica->key.partition;
-        self->missing_offset = replica->epoch_start;
-        self->leader_epoch = replica->leader_epoch;
+    if (!lacks_records || self->late[tracked].since_us > 0) {
+        return;
     }
+    exemption_count(EXEMPT_LATE_REPLICAS);
+    sim_note(self->run->sim, "the replicas of %s-%d are too late for their restored leader",
+             replica->topic, replica->key.partition);
+    struct late_replicas *late = &self->late[tracked];
+    *late = (struct late_replicas){.since_us = sim_now_us(self->run->sim),
+                                   .missing_offset = replica->epoch_start,
+                                   .leader_epoch = replica->leader_epoch};
+    memset(late->missing_epochs, -1, sizeof late->missing_epochs);
+    self->late_count++;
+    int64_t shared_end = election_checker_shared_end(self->run, tracked, replica->log);
+    excused_losses_add(self->run, tracked, MIN(shared_end, replica->epoch_start), DIVERGED_END);
 }
 
 /* Returns the leader epoch of the missing offset if the replica has that offset, or else -1. */
-static int32_t epoch_of_missing(const struct loss_checker *self, const struct replica *replica)
+static int32_t epoch_of_missing(const struct late_replicas *late, const struct replica *replica)
 {
-    return log_end(replica->log) > self->missing_offset
-               ? log_epoch_at(replica->log, self->missing_offset)
+    return log_end(replica->log) > late->missing_offset
+               ? log_epoch_at(replica->log, late->missing_offset)
                : -1;
 }
 
-static bool watch_late_replicas(void *ctx)
+static void watch_late_replicas(const struct simulation *run, const struct tracked_log *log,
+                                struct late_replicas *late)
 {
-    struct loss_checker *self = ctx;
-    for (int i = 0; i < self->run->broker_count; i++) {
-        const struct replica *replica =
-            find_online(&self->run->servers[i], self->topic, self->partition);
-        if (replica == NULL || log_start(replica->log) > self->missing_offset) {
-            self->missing_epochs[i] = -1;
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct replica *replica = find_online(&run->servers[i], log->topic, log->partition);
+        if (replica == NULL || log_start(replica->log) > late->missing_offset) {
+            late->missing_epochs[i] = -1;
             continue;
         }
-        int32_t epoch = epoch_of_missing(self, replica);
-        if (self->missing_epochs[i] >= 0 && epoch != self->missing_epochs[i]) {
-            err_set(&self->objection, "server %d has truncated it", i + 1);
-        } else if (replica->high_watermark > self->missing_offset && epoch < self->leader_epoch) {
-            self->missing_epochs[i] = epoch;
+        int32_t epoch = epoch_of_missing(late, replica);
+        if (late->missing_epochs[i] >= 0 && epoch != late->missing_epochs[i]) {
+            err_set(&late->objection, "server %d has truncated it", i + 1);
+        } else if (replica->high_watermark > late->missing_offset && epoch < late->leader_epoch) {
+            late->missing_epochs[i] = epoch;
         }
     }
-    return false;
 }
 
-static void check_late_replicas(struct loss_checker *self)
+static void judge_late_replicas(struct loss_checker *self, const struct tracked_log *log,
+                                struct late_replicas *late)
 {
-    struct simulation *run = self->run;
-    self->objection.text[0] = '\0';
-    if (!run->recovering) {
-        run->recovering = true;
-        faults_end(run);
-    }
-    sim_run_until(run->sim, watch_late_replicas, self, RETURN_MS, 0);
-    run->status.failed = false; /* The workloads have noticed the loss. */
+    const struct simulation *run = self->run;
     for (int i = 0; i < run->broker_count; i++) {
-        const struct replica *replica = find_online(&run->servers[i], self->topic, self->partition);
-        if (self->missing_epochs[i] < 0 || replica->following == NULL) {
+        const struct replica *replica = find_online(&run->servers[i], log->topic, log->partition);
+        if (late->missing_epochs[i] < 0 || replica->following == NULL) {
             continue;
         }
         const struct replica *leader =
-            find_online(&run->servers[replica->leader_id - 1], self->topic, self->partition);
+            find_online(&run->servers[replica->leader_id - 1], log->topic, log->partition);
         /* A new copy of a compacted log has no epoch for the offsets before its first batch. */
-        bool is_compacted = leader != NULL && leader->epoch_start > self->missing_offset &&
-                            epoch_of_missing(self, leader) < 0;
-        if (leader != NULL && epoch_of_missing(self, leader) != self->missing_epochs[i] &&
+        bool is_compacted = leader != NULL && leader->epoch_start > late->missing_offset &&
+                            epoch_of_missing(late, leader) < 0;
+        if (leader != NULL && epoch_of_missing(late, leader) != late->missing_epochs[i] &&
             replica_statistics(replica).conflict_offset < 0 &&
             !exempt(EXEMPT_COMPACTED_CONFLICT, is_compacted)) {
-            err_set(&self->objection, "server %d reports no conflict", i + 1);
+            err_set(&late->objection, "server %d reports no conflict", i + 1);
         }
     }
-    if (self->objection.text[0] != '\0') {
-        report_violation(
-            &run->status, "the restored leader of %s-%d lacks the committed offset %lld, and %s",
-            self->topic, self->partition, (long long)self->missing_offset, self->objection.text);
+    if (late->objection.text[0] != '\0') {
+        report_violation(&self->late_status,
+                         "the restored leader of %s lacks the committed offset %lld, and %s",
+                         log->name, (long long)late->missing_offset, late->objection.text);
     }
 }
 
-/* If no replica has a log's first segments, the broker warns and starts the log after them. */
-static bool has_lost_start(const struct simulation *run, const struct replica *replica,
+/* Returns true once all late replicas have been judged. */
+static bool check_late_replicas(void *ctx)
+{
+    struct loss_checker *self = ctx;
+    struct simulation *run = self->run;
+    for (int i = 1; self->late_count > 0 && i < checker_log_count(run->checker); i++) {
+        struct late_replicas *late = &self->late[i];
+        if (late->since_us == 0) {
+            continue;
+        }
+        watch_late_replicas(run, checker_log(run->checker, i), late);
+        if (sim_now_us(run->sim) - late->since_us >= RETURN_US) {
+            judge_late_replicas(self, checker_log(run->checker, i), late);
+            late->since_us = 0;
+            self->late_count--;
+        }
+    }
+    return self->late_count == 0;
+}
+
+bool lost_records_await_replicas(const struct simulation *run)
+{
+    return run->losses->late_count > 0;
+}
+
+/* If no replica has a log's first segments, the broker warns and starts the local log after them.
+ */
+static bool has_lost_start(struct simulation *run, const struct replica *replica,
                            const struct log_damage *range)
 {
     bool is_lost = range->missing && log_local_start(replica->log) == range->next_offset;
@@ -304,7 +381,8 @@ static bool has_lost_start(const struct simulation *run, const struct replica *r
             other != NULL ? next_intact_offset(other->log, range->first_offset) : INT64_MAX;
         is_lost = other == NULL || intact >= range->next_offset || intact >= other->high_watermark;
     }
-    return is_lost;
+    return is_lost && (log_start(replica->log) >= range->next_offset ||
+                       (run->tiering != NULL && remote_history_missing_offset(run, replica) >= 0));
 }
 
 /* A tiered log opens without the first segments that a fault has removed. Retention never moves the
@@ -337,8 +415,11 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
         *held_end = 0;
     }
     struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
-    self->has_ended |=
-        replica != NULL && exempt(EXEMPT_LOST_LOG_START, has_lost_start(self->run, replica, start));
+    if (replica != NULL &&
+        exempt(EXEMPT_LOST_LOG_START, has_lost_start(self->run, replica, start))) {
+        self->run->stats->reported_losses++;
+        excused_losses_add(self->run, flip->tracked, 0, start->next_offset);
+    }
     *start = (struct log_damage){0};
     for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
         const struct log_damage *range = log_damage_at(replica->log, i);
@@ -355,9 +436,6 @@ void lost_records_begin(struct simulation *run)
 {
     run->losses = mem_zalloc(sizeof *run->losses);
     run->losses->run = run;
-    for (int i = 0; i < SERVERS_MAX; i++) {
-        run->losses->missing_epochs[i] = -1;
-    }
 }
 
 void lost_records_step(struct simulation *run)
@@ -373,29 +451,33 @@ void lost_records_step(struct simulation *run)
     for (int i = 0; i < run->flip_count; i++) {
         watch_damaged_replica(self, &run->flips[i]);
     }
-    /* A journal that is newer than the restored segments leaves damage too. */
-    if (!self->has_ended && (run->restoring || (run->fault_kinds & (1U << FAULT_FLIP))) &&
+    if (check_late_replicas(self) && self->late_status.failed) {
+        run->status = self->late_status;
+    }
+    /* A journal that is newer than the restored segments leaves damage too, and so can the loss of
+     * unsynced writes. */
+    if ((run->restoring || run->is_unsynced || (run->fault_kinds & (1U << FAULT_FLIP))) &&
         sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;
         check_damage(self);
     }
 }
 
-bool lost_records_end_run(const struct simulation *run)
-{
-    return run->losses->has_ended;
-}
-
 void lost_records_finish(struct simulation *run)
 {
-    if (run->losses->topic != NULL && !run->status.failed) {
-        check_late_replicas(run->losses);
+    if (!lost_records_await_replicas(run) || run->status.failed) {
+        return;
     }
-    run->stats->reported_losses += run->losses->has_ended;
+    if (!run->recovering) {
+        run->recovering = true;
+        faults_end(run);
+    }
+    sim_run_until(run->sim, check_late_replicas, run->losses, 2 * RETURN_US / 1000, 0);
+    run->status = run->losses->late_status; /* The other checks have ended. */
 }
 
 void lost_records_free(struct simulation *run)
 {
-    mem_free(run->losses->topic);
+
     mem_free(run->losses);
 }

@@ -1,16 +1,22 @@
-/* Checks the losses that no broker can avoid. Such a loss ends the run, which passes. */
+/* Checks the losses that no broker can avoid. Such a loss is excused (excused_losses.h). */
 #pragma once
 
 #include "tests/sim/simulation.h"
 
+struct log_damage;
+
 void lost_records_begin(struct simulation *run);
 /* Runs after every event, before the other checkers. */
 void lost_records_step(struct simulation *run);
-/* Returns true once an unavoidable loss keeps the workloads from finishing. */
-bool lost_records_end_run(const struct simulation *run);
+/* Returns true while replicas that were too late for a restored leader have yet to be judged. No
+ * fault or operator may change their logs meanwhile. */
+bool lost_records_await_replicas(const struct simulation *run);
+/* Returns true if the loss of a range is excused, and this is the replica on which to skip it. */
+bool lost_records_may_skip(const struct simulation *run, const struct replica *replica,
+                           const struct log_damage *range);
 /* Returns true if a broker has listed offsets of the partition as having no intact copy. */
 bool lost_records_are_listed(struct simulation *run, const char *topic, int32_t partition);
-/* Makes the last checks. */
+/* Judges the late replicas of a run that has ended without its recovery phase. */
 void lost_records_finish(struct simulation *run);
 void lost_records_free(struct simulation *run);
 

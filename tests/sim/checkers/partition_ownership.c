@@ -3,6 +3,7 @@
  *
  * A paused consumer may believe that it owns partitions after it has been expired. Its claim counts
  * only during a lease, which is shorter than its timeouts by more than any clock drift. */
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/rebalancer.h"
 
@@ -28,7 +29,8 @@ void ownership_confirm(struct rebalancer *r, int64_t sent_us)
                               ? tasks_in_any_role(p->owned) & tasks_in_any_role(q->owned)
                               : p->owned & q->owned & ACTIVE_MASK;
         if (shared != 0 &&
-            !exempt(EXEMPT_EXPIRED_OWNER, now_us >= p->lease_us || now_us >= q->lease_us)) {
+            !exempt(EXEMPT_EXPIRED_OWNER, now_us >= p->lease_us || now_us >= q->lease_us) &&
+            !exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(run, REBALANCER_GROUP))) {
             report_violation(
                 &run->status,
                 "consumer group: partitions %#x are owned by both %s (epoch %d) and %s (epoch %d)",

@@ -205,10 +205,10 @@ static void note_report(struct simulation *run, struct backed_up_partition *part
         reported->is_confirmed = true;
     }
     const struct stored_point *newest = partition->points.items;
-    if (exempt(EXEMPT_BORROWED_HISTORY, newest->has_borrowed_segments)) {
-        return;
-    }
     FOR_EACH(record, newest->records, newest->record_count) {
+        if (exempt(EXEMPT_BORROWED_HISTORY, record->is_borrowed)) {
+            continue;
+        }
         *find_or_add_record(run, partition, record) =
             (struct reported_record){.record = *record,
                                      .left_ms = INT64_MAX,
@@ -325,7 +325,7 @@ static bool is_restorable(const struct stored_points *points, const struct store
 {
     FOR_EACH_ITEM(point, *points) {
         const struct stored_record *found =
-            point->missing_offset < 0 ? stored_point_find(point, record->offset) : NULL;
+            !point->lacks_own_segment ? stored_point_find(point, record->offset) : NULL;
         if (found != NULL && found->hash == record->hash) {
             return true;
         }
@@ -434,10 +434,9 @@ static void check_points(struct simulation *run, struct backed_up_partition *par
     FOR_EACH_ITEM(point, partition->points) {
         const char *problem = check_content(partition, point);
         bool is_earlier = point != partition->points.items || partition->is_deleted;
-        if (point->missing_offset >= 0) {
-            problem = exempt(EXEMPT_BORROWED_HISTORY, is_earlier && point->has_borrowed_segments)
-                          ? NULL
-                          : "lacks a segment";
+        if (point->lacks_own_segment ||
+            (point->lacks_borrowed_segment && !exempt(EXEMPT_BORROWED_HISTORY, is_earlier))) {
+            problem = "lacks a segment";
         }
         if (problem != NULL) {
             report_violation(&run->status,

@@ -16,6 +16,7 @@
 #include "common/wire/messages/remote_log_segment_metadata_record.h"
 #include "common/wire/messages/remote_log_segment_metadata_update_record.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/disaster.h"
@@ -265,7 +266,8 @@ static void check_upload(struct simulation *run, const struct server *server, co
     int64_t end_offset = batch_next_offset(&batch);
     if (replica != NULL && end_offset > replica_high_watermark(replica) &&
         end_offset > checker_high_watermark(run->checker, tracked) &&
-        end_offset > restored_end(run, replica)) {
+        end_offset > restored_end(run, replica) &&
+        !excused_losses_overlap(run, topic, slash[1] - '0', end_offset - 1, end_offset)) {
         report_violation(&run->status, "server %d uploaded %s, but offset %lld is not committed",
                          server->id, key, (long long)end_offset - 1);
     }
@@ -488,7 +490,8 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
     }
     offset = log_start(log) > offset ? log_start(log) : offset;
     /* The other topics lose segments when they are deleted, or after an unclean election. */
-    bool is_tracked = checker_find_log(run->checker, topic, partition) >= 0;
+    bool is_tracked = checker_find_log(run->checker, topic, partition) >= 0 &&
+                      excused_losses_divergence(run, topic, partition) == INT64_MAX;
     const struct epochs *epochs = log_leader_epochs(log);
     if (!is_tracked) {
         /* A crash may undo an advance of the log start offset, but not that of the first epoch. */

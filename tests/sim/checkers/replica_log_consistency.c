@@ -7,6 +7,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
 #include "tests/sim/checkers/recovery_points.h"
@@ -118,7 +119,9 @@ void tracked_log_verify_segment(struct tracked_log *tracked, const struct server
     for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
          at += batch.size) {
         int64_t next = batch_next_offset(&batch);
-        if (next <= from || next > below) {
+        if (next <= from || next > below ||
+            excused_losses_overlap(server->simulation, tracked->topic, tracked->partition,
+                                   batch.base_offset, next)) {
             continue;
         }
         bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
@@ -194,6 +197,21 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
         cursor->next = batch_next_offset(&batch);
         cursor->at += batch.size;
     }
+}
+
+void tracked_log_allow_gaps(struct tracked_log *tracked)
+{
+    if (tracked->compacted || tracked->pruned) {
+        return;
+    }
+    AUTO_FREE struct committed_batch *batches = tracked->batches;
+    size_t count = tracked->count;
+    tracked->count = tracked->capacity = count > 0 ? (size_t)batches[count - 1].next_offset : 0;
+    tracked->batches = count > 0 ? mem_zalloc(tracked->count * sizeof *batches) : NULL;
+    FOR_EACH(batch, batches, count) {
+        tracked->batches[batch->base_offset] = *batch;
+    }
+    tracked->pruned = tracked->tiered = true;
 }
 
 void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,

@@ -1,4 +1,5 @@
 #include "broker/quorum/quorum_internal.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state.h"
 
@@ -179,6 +180,20 @@ void checker_on_server_exit(struct checker *checker, struct server *server)
     }
 }
 
+static int64_t divergence_of(const struct checker *checker, const struct tracked_log *tracked)
+{
+    return excused_losses_divergence(checker->u, tracked->topic, tracked->partition);
+}
+
+void checker_on_loss(struct checker *checker, int tracked)
+{
+    struct tracked_log *log = &checker->logs[tracked];
+    log->high = MIN(log->high, divergence_of(checker, log));
+    if (!excused_losses_end_run(checker->u)) {
+        tracked_log_allow_gaps(log);
+    }
+}
+
 static void check_quorum(struct checker *checker, struct server *server)
 {
     const struct quorum *quorum = server->broker->quorum;
@@ -231,7 +246,8 @@ static void check_epoch_cache(const struct tracked_log *tracked, const struct se
         int32_t earlier = -1;
         int64_t end = -1;
         log_end_of_epoch(log, epoch - 1, &earlier, &end);
-        if (end > offset) {
+        if (end > offset && !excused_losses_overlap(server->simulation, tracked->topic,
+                                                    tracked->partition, offset, end)) {
             report_violation(&server->simulation->status,
                              "server %d ends epoch %d of %s at offset %lld, but offset %lld was "
                              "committed in epoch %d",
@@ -297,8 +313,9 @@ static void check_replica(void *ctx, struct replica *replica)
         *cursor = (struct cursor){.replica = replica, .recreations = recreations};
     }
     int32_t epoch = replica_leader_epoch(replica);
-    int64_t high = replica_high_watermark(replica);
-    if (epoch == cursor->epoch && high < cursor->high) {
+    int64_t divergence = divergence_of(checker, tracked);
+    int64_t high = MIN(replica_high_watermark(replica), divergence);
+    if (epoch == cursor->epoch && high < MIN(cursor->high, divergence)) {
         report_violation(
             &checker->u->status,
             "high watermark of %s on server %d decreased from %lld to %lld in epoch %d",
@@ -412,7 +429,7 @@ struct convergence {
 };
 
 /* Returns true if every replica outside the ISR keeps records that a reported election has lost. On
- * a tracked log, such a loss ends the run instead (elections.c). */
+ * a tracked log, the operator resolves the conflict instead (workloads/loss_operator.c). */
 static bool lacks_only_conflicting_replicas(const struct convergence *converged,
                                             const struct image_topic *topic,
                                             const struct image_partition *partition)
@@ -458,6 +475,21 @@ static bool topic_converged(void *ctx, const struct image_topic *topic)
     return converged->ok;
 }
 
+/* Returns the offset at which every replica must end. After a divergence, only the leader knows it.
+ */
+static int64_t final_end_offset(const struct checker *checker, const struct tracked_log *tracked,
+                                const struct replica *replica)
+{
+    if (divergence_of(checker, tracked) == INT64_MAX) {
+        return tracked->high;
+    }
+    int32_t id = replica_leader_id(replica);
+    const struct replica *leader = id > 0 ? server_find_replica(&checker->u->servers[id - 1],
+                                                                tracked->topic, tracked->partition)
+                                          : NULL;
+    return leader != NULL ? MAX(replica_high_watermark(leader), tracked->high) : -1;
+}
+
 static void check_replica_converged(void *ctx, struct replica *replica)
 {
     struct convergence *converged = ctx;
@@ -466,7 +498,7 @@ static void check_replica_converged(void *ctx, struct replica *replica)
     if (at < 0 || !converged->ok) {
         return;
     }
-    int64_t high = converged->checker->logs[at].high;
+    int64_t high = final_end_offset(converged->checker, &converged->checker->logs[at], replica);
     const struct log *log = replica_log(replica);
     if (log == NULL || log_end(log) != high || replica_high_watermark(replica) != high) {
         converged->ok = false;

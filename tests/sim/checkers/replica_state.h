@@ -26,6 +26,8 @@ void checker_free(struct checker *checker);
 void checker_step(struct checker *checker);
 /* Does the part of that which concerns the metadata log. */
 void checker_step_metadata(struct checker *checker);
+/* Call when a loss in the tracked log has been excused. */
+void checker_on_loss(struct checker *checker, int tracked);
 /* Call when a server's process has exited, just before its broker is freed. */
 void checker_on_server_exit(struct checker *checker, struct server *server);
 

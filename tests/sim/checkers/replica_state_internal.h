@@ -70,6 +70,8 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
 /* Does the same for the batches in [from, below) of one segment of a compacted or pruned log. */
 void tracked_log_verify_segment(struct tracked_log *tracked, const struct server *server,
                                 const uint8_t *data, size_t size, int64_t from, int64_t below);
+/* From now on, treats the log like a tiered one, unless it is already indexed by offset. */
+void tracked_log_allow_gaps(struct tracked_log *tracked);
 /* Skips verification of a metadata log replica ahead to its new log start offset, `start`. A
  * metadata snapshot has replaced the skipped batches. */
 void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,

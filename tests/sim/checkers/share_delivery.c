@@ -37,6 +37,7 @@ struct share_history {
         size_t count;
         size_t capacity;
         int unanswered_fetches;
+        bool has_lost_state;
     } parts[SHARE_PARTS_MAX];
 };
 
@@ -66,6 +67,16 @@ static struct observed_record *record_at(struct share_history *history, int part
             (struct observed_record){0};
     }
     return &partition->records[offset];
+}
+
+void share_history_lose_state(struct share_history *history, int part)
+{
+    history->parts[part].has_lost_state = true;
+}
+
+bool share_history_has_lost_state(const struct share_history *history, int part)
+{
+    return exempt(EXEMPT_LOST_SHARE_STATE, history->parts[part].has_lost_state);
 }
 
 static bool is_held_by(const struct observed_lock *lock,
@@ -116,6 +127,9 @@ void share_history_delivered(struct share_history *history, const struct share_e
                          "limit is %d",
                          (long long)offset, exchange->part, delivery_count,
                          history->delivery_limit);
+    }
+    if (share_history_has_lost_state(history, exchange->part)) {
+        return;
     }
     if (delivery_count <= record->confirmed_count && exchange->sent_us >= record->confirmed_us &&
         !exempt(EXEMPT_STALE_SHARE_LEADER, exchange->min_leader_epoch < record->confirmed_epoch)) {

@@ -45,6 +45,11 @@ struct share_history *share_history_new(struct run_status *status, int64_t lock_
                                         int delivery_limit);
 void share_history_free(struct share_history *history); /* `history` may be NULL. */
 
+/* Notes that an excused loss has separated the group's state from the partition's records. Its
+ * deliveries and its progress are no longer checked. */
+void share_history_lose_state(struct share_history *history, int part);
+bool share_history_has_lost_state(const struct share_history *history, int part);
+
 /* Adds 1 when a fetch of the partition is sent, and -1 when its response arrives. */
 void share_history_count_fetch(struct share_history *history, int part, int change);
 /* `may_vanish` is true if compaction can remove the record. */

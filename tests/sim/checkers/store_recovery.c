@@ -2,23 +2,71 @@
 
 #include "broker/replica/replica_internal.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/workloads/tiering.h"
 
-enum { FASTEST_CLOCK_PERCENT = 112 };
+enum { FASTEST_CLOCK_PERCENT = 112, TOO_SHORT_TIMEOUT_MS = 1 };
 
 struct backup_report {
     struct replica_key key;
     int32_t leader_epoch;
-    int64_t end_offset; /* 0 without a report that is still valid. */
-    int32_t last_epoch; /* Of the record before that offset. */
-    int64_t seen_us;    /* No later leader had been elected by this time. */
+    int64_t end_offset;               /* 0 without a report that is still valid. */
+    int32_t last_epoch;               /* Of the record before that offset. */
+    int64_t seen_us;                  /* No later leader had been elected by this time. */
+    int64_t hindered_us[SERVERS_MAX]; /* When a fault last kept each server from the backup. */
+    int64_t listed_us[SERVERS_MAX];   /* When each server last looked for the description. */
 };
 
 /* With the shortest timeout, elections still discard records that are in the store. */
 int64_t store_recovery_timeout_ms(const struct simulation *run)
 {
-    static const int64_t timeouts_ms[] = {10000, 1, 10000, 1000};
+    static const int64_t timeouts_ms[] = {10000, TOO_SHORT_TIMEOUT_MS, 10000, 1000};
     return timeouts_ms[run->seed % ARRAY_LENGTH(timeouts_ms)];
+}
+
+static bool is_key_of(const struct backup_report *report, const struct uuid *topic_id,
+                      int32_t partition)
+{
+    return report->key.partition == partition && uuid_equal(&report->key.topic_id, topic_id);
+}
+
+/* A request that waits occupies a thread, and so also delays those of other partitions. */
+void store_recovery_on_fault(const struct server *server, const char *key, bool is_waiting)
+{
+    struct simulation *run = server->simulation;
+    struct uuid topic_id;
+    int32_t partition = -1;
+    bool has_partition = remote_history_parse_folder(key, &topic_id, &partition);
+    FOR_EACH_MUTABLE(report, run->tiering->reports.items, run->tiering->reports.count) {
+        if (is_waiting || (has_partition && is_key_of(report, &topic_id, partition))) {
+            report->hindered_us[server->id - 1] = sim_now_us(run->sim);
+        }
+    }
+}
+
+void store_recovery_on_listing(const struct server *server, const char *folder)
+{
+    struct simulation *run = server->simulation;
+    struct uuid topic_id;
+    int32_t partition = -1;
+    bool has_partition = remote_history_parse_folder(folder, &topic_id, &partition);
+    FOR_EACH_MUTABLE(report, run->tiering->reports.items, run->tiering->reports.count) {
+        if (has_partition && is_key_of(report, &topic_id, partition)) {
+            report->listed_us[server->id - 1] = sim_now_us(run->sim);
+        }
+    }
+}
+
+/* A tiered leader that has found the backup still needs __remote_log_metadata to load it, and gives
+ * up only if its topic accepts losses. */
+static bool has_timeout_cause(const struct simulation *run, const struct backup_report *report,
+                              const struct replica *leader)
+{
+    int at = leader->manager->config.broker_id - 1;
+    const struct log_config *config = &leader->settings->log;
+    return store_recovery_timeout_ms(run) == TOO_SHORT_TIMEOUT_MS ||
+           report->hindered_us[at] >= report->seen_us ||
+           (report->listed_us[at] >= report->seen_us && config->tiered && config->unclean_election);
 }
 
 static void check_new_leader(struct simulation *run, const struct backup_report *report,
@@ -28,7 +76,8 @@ static void check_new_leader(struct simulation *run, const struct backup_report 
     const char *topic_id = UUID_TEXT(&leader->key.topic_id);
     if (leader->epoch_start >= report->end_offset ||
         exempt(EXEMPT_UNCONSULTED_STORE,
-               waited_ms * FASTEST_CLOCK_PERCENT / 100 >= store_recovery_timeout_ms(run)) ||
+               waited_ms * FASTEST_CLOCK_PERCENT / 100 >= store_recovery_timeout_ms(run) &&
+                   has_timeout_cause(run, report, leader)) ||
         exempt(EXEMPT_OBJECT_REMOVED_BY_FAULT,
                ARRAY_ANY(object, run->tiering->damage.objects, run->tiering->damage.count,
                          strstr(object->key, topic_id) != NULL)) ||
@@ -44,20 +93,26 @@ static void check_new_leader(struct simulation *run, const struct backup_report 
         (long long)waited_ms, (long long)report->end_offset);
 }
 
-void store_recovery_check(struct simulation *run, struct backup_reports *reports,
-                          const struct replica *replica, struct run_status *status)
+void store_recovery_check(struct simulation *run, const struct replica *replica,
+                          struct run_status *status)
 {
     const struct image_partition *current = image_partition_of(
         checker_committed_image(run->checker), &replica->key.topic_id, replica->key.partition);
     if (replica->backup == NULL || current == NULL) {
         return;
     }
+    struct backup_reports *reports = &run->tiering->reports;
     struct backup_report *report =
         ARRAY_FIND(item, reports->items, reports->count,
                    memcmp(&item->key, &replica->key, sizeof item->key) == 0);
     if (report == NULL) {
         report = MEM_PUSH(reports->items, reports->count, reports->capacity);
         *report = (struct backup_report){.key = replica->key};
+    }
+    const struct server *server = &run->servers[replica->manager->config.broker_id - 1];
+    if (sim_node_stalled(server->node) || sim_disk_stalled(server->node) ||
+        server->disk.full_us > 0) {
+        report->hindered_us[server->id - 1] = sim_now_us(run->sim);
     }
     /* The other checkers judge a leader whose election claimed to be clean. */
     if (replica->role == REPLICA_LEADER && replica->leader_epoch > report->leader_epoch) {

@@ -1,5 +1,6 @@
 /* Checks that the object store counts as a replica: a new leader's log reaches the backed-up end
- * that its predecessor reported before the election, unless its wait for the store timed out. */
+ * that its predecessor reported before the election, unless a fault has kept that leader from
+ * reading the partition's backup until its wait timed out. */
 #pragma once
 
 #include "tests/sim/simulation.h"
@@ -14,5 +15,9 @@ struct backup_reports {
 /* Returns the run's remote.backup.election.timeout.ms. */
 int64_t store_recovery_timeout_ms(const struct simulation *run);
 /* Call this regularly for every replica. A violation goes to `status`. */
-void store_recovery_check(struct simulation *run, struct backup_reports *reports,
-                          const struct replica *replica, struct run_status *status);
+void store_recovery_check(struct simulation *run, const struct replica *replica,
+                          struct run_status *status);
+/* Call this when a fault of the store fails a server's request, or makes it wait. */
+void store_recovery_on_fault(const struct server *server, const char *key, bool is_waiting);
+/* Call this when a server has listed a folder. */
+void store_recovery_on_listing(const struct server *server, const char *folder);

@@ -118,6 +118,7 @@ static void add_part(struct stored_chain *chain, const struct backup_partition_s
     for (size_t i = 0; segment != NULL && i < segment->count; i++) {
         struct stored_record record = segment->items[i];
         record.epoch = -1;
+        record.is_borrowed = part.is_borrowed;
         FOR_EACH_ITEM(entry, named->epochs) {
             record.epoch = entry->offset <= record.offset ? entry->leader_epoch : record.epoch;
         }
@@ -136,11 +137,11 @@ static void add_point(struct stored_points *points, const struct stored_chain *c
     int64_t offset = point.start_offset;
     FOR_EACH(part, chain->parts, chain->part_count) {
         if (part->start_offset <= offset && offset < MIN(part->end_offset, point.end_offset)) {
-            point.has_borrowed_segments |= part->is_borrowed;
-            offset = part->is_complete ? part->end_offset : offset;
+            point.lacks_borrowed_segment |= part->is_borrowed && !part->is_complete;
+            offset = part->is_complete || part->is_borrowed ? part->end_offset : offset;
         }
     }
-    point.missing_offset = offset < point.end_offset ? offset : -1;
+    point.lacks_own_segment = offset < point.end_offset;
     *MEM_PUSH(points->items, points->count, points->capacity) = point;
 }
 

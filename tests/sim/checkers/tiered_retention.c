@@ -4,6 +4,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
@@ -21,7 +22,9 @@ void retention_history_read(struct simulation *run, int32_t partition, const str
 {
     const struct expiring_partition *known = &run->tiering->retention.partitions[partition];
     size_t i = (size_t)batch->base_offset / EXPIRING_BATCH_RECORDS;
-    if (i < known->count && known->acked[i].size > 0 && known->acked[i].crc != batch->crc) {
+    if (i < known->count && known->acked[i].size > 0 && known->acked[i].crc != batch->crc &&
+        !excused_losses_overlap(run, EXPIRING_TOPIC, partition, batch->base_offset,
+                                batch_next_offset(batch))) {
         report_violation(&run->status,
                          "data loss: offset %lld of " EXPIRING_TOPIC
                          "-%d does not hold the batch that was acknowledged there",
@@ -68,8 +71,8 @@ static int64_t first_offset_by_time(const struct retention_history *history,
     return known->max_end_offset + UNSEEN_RECORDS;
 }
 
-int64_t retention_history_first_offset(const struct simulation *run, const char *topic,
-                                       int32_t partition)
+static int64_t first_retained_offset(const struct simulation *run, const char *topic,
+                                     int32_t partition)
 {
     if (disaster_has_struck(run)) {
         const struct restore_plan *plan =
@@ -93,6 +96,15 @@ int64_t retention_history_first_offset(const struct simulation *run, const char 
         first = by_size > first ? by_size : first;
     }
     return first;
+}
+
+int64_t retention_history_first_offset(const struct simulation *run, const char *topic,
+                                       int32_t partition)
+{
+    int64_t first = first_retained_offset(run, topic, partition);
+    int64_t kept = excused_losses_next_kept(run, topic, partition, first);
+    return kept < DIVERGED_END ? kept
+                               : MAX(first, excused_losses_divergence(run, topic, partition));
 }
 
 static void check_partition(struct simulation *run, int32_t partition, bool may_be_disabled)

@@ -1,6 +1,8 @@
 #include "tests/sim/checkers/transactions.h"
 
 #include "common/base/mem.h"
+#include "common/base/prelude.h"
+#include "tests/sim/checkers/exemptions.h"
 
 struct instance {
     int id;
@@ -28,6 +30,8 @@ struct acked_log {
     struct acked_record *records; /* Indexed by offset. */
     size_t count;
     size_t capacity;
+    bool has_loss;
+    int64_t divergence; /* Valid if has_loss. */
 };
 
 struct txn_history {
@@ -39,6 +43,8 @@ struct txn_history {
     size_t txn_count;
     size_t txn_capacity;
     struct acked_log parts[TXN_PARTS];
+    bool has_lost_state[TXN_IDS];
+    bool has_lost_offsets[TXN_IDS];
 };
 
 struct txn_history *txn_history_new(struct run_status *status)
@@ -61,6 +67,32 @@ void txn_history_free(struct txn_history *history)
     mem_free(history);
 }
 
+void txn_history_lose_records(struct txn_history *history, int part, int64_t divergence)
+{
+    history->parts[part].has_loss = true;
+    history->parts[part].divergence = divergence;
+}
+
+void txn_history_lose_state(struct txn_history *history, int id)
+{
+    history->has_lost_state[id] = true;
+}
+
+void txn_history_lose_offsets(struct txn_history *history, int id)
+{
+    history->has_lost_offsets[id] = true;
+}
+
+static bool has_lost_state(const struct txn_history *history, int instance)
+{
+    return exempt(EXEMPT_LOST_TXN_STATE, history->has_lost_state[history->instances[instance].id]);
+}
+
+static bool has_lost_records(const struct txn_history *history, int part)
+{
+    return exempt(EXEMPT_LOST_TXN_RECORDS, history->parts[part].has_loss);
+}
+
 enum outcome { ABORTED, COMMITTED };
 
 static void observe(struct txn_history *history, int64_t number, enum outcome outcome,
@@ -75,7 +107,7 @@ static void observe(struct txn_history *history, int64_t number, enum outcome ou
     const char **first = outcome == COMMITTED ? &txn->committed : &txn->aborted;
     *first = *first != NULL ? *first : evidence;
     const char *aborted = txn->commit_sent ? txn->aborted : "its producer has not committed it";
-    if (txn->committed != NULL && aborted != NULL) {
+    if (txn->committed != NULL && aborted != NULL && !has_lost_state(history, txn->instance)) {
         report_violation(history->status, "transaction %lld (producer %lld, epoch %d): %s, but %s",
                          (long long)number,
                          (long long)history->instances[txn->instance].producer_id, txn->epoch,
@@ -108,7 +140,8 @@ void txn_history_epoch_granted(struct txn_history *history, int instance, int64_
                              ? epoch <= own->epoch
                              : other->first_epoch <= epoch && own->first_epoch <= other->epoch;
         if (other->id == own->id && other->producer_id >= 0 &&
-            (conflicts || other->producer_id != producer_id)) {
+            (conflicts || other->producer_id != producer_id) &&
+            !has_lost_state(history, instance)) {
             report_violation(history->status,
                              "fencing: instance %d received producer ID %lld and epoch %d, but "
                              "instance %zu has had producer ID %lld and epochs %d to %d",
@@ -133,10 +166,14 @@ void txn_history_record_acked(struct txn_history *history, int txn, int part, in
                               int key)
 {
     struct acked_log *log = &history->parts[part];
+    if (log->has_loss && exempt(EXEMPT_LOST_OFFSETS, offset >= log->divergence)) {
+        return;
+    }
     while ((int64_t)log->count <= offset) {
         *MEM_PUSH(log->records, log->count, log->capacity) = (struct acked_record){-1, -1};
     }
-    if (offset < 0 || log->records[offset].txn >= 0) {
+    if (offset < 0 ||
+        (log->records[offset].txn >= 0 && !has_lost_state(history, history->txns[txn].instance))) {
         report_violation(history->status,
                          "transaction %d: a record was acknowledged at offset %lld of partition "
                          "%d, which is invalid or belongs to another record",
@@ -170,9 +207,14 @@ void txn_history_commit_acked(struct txn_history *history, int txn)
 void txn_history_read(struct txn_history *history, int txn, int part, int64_t offset, int key)
 {
     const struct acked_log *log = &history->parts[part];
+    if (has_lost_records(history, part)) {
+        return;
+    }
     observe(history, txn, COMMITTED, "a read_committed consumer received one of its records");
-    if ((size_t)offset >= log->count || log->records[offset].txn != txn ||
-        log->records[offset].key != key) {
+    if (!history->status->failed &&
+        ((size_t)offset >= log->count || log->records[offset].txn != txn ||
+         log->records[offset].key != key) &&
+        !has_lost_state(history, history->txns[txn].instance)) {
         report_violation(history->status,
                          "transaction %d: the record at offset %lld of partition %d is a duplicate "
                          "or was acknowledged at another offset",
@@ -184,7 +226,7 @@ void txn_history_skipped(struct txn_history *history, int part, int64_t from, in
 {
     const struct acked_log *log = &history->parts[part];
     for (int64_t offset = from; offset < to && (size_t)offset < log->count; offset++) {
-        if (log->records[offset].key >= TXN_SHARED_KEYS) {
+        if (log->records[offset].key >= TXN_SHARED_KEYS && !has_lost_records(history, part)) {
             observe(history, log->records[offset].txn, ABORTED,
                     "a read_committed consumer skipped one of its records");
         }
@@ -193,7 +235,8 @@ void txn_history_skipped(struct txn_history *history, int part, int64_t from, in
 
 int64_t txn_history_end_offset(const struct txn_history *history, int part)
 {
-    return (int64_t)history->parts[part].count;
+    const struct acked_log *log = &history->parts[part];
+    return MIN((int64_t)log->count, log->has_loss ? log->divergence : INT64_MAX);
 }
 
 void txn_history_check_keys(struct txn_history *history, int part, const int64_t *latest)
@@ -201,7 +244,8 @@ void txn_history_check_keys(struct txn_history *history, int part, const int64_t
     const struct acked_log *log = &history->parts[part];
     for (int64_t offset = 0; (size_t)offset < log->count; offset++) {
         const struct acked_record *record = &log->records[offset];
-        if (record->txn >= 0 && record->key < TXN_SHARED_KEYS && offset > latest[record->key]) {
+        if (record->txn >= 0 && record->key < TXN_SHARED_KEYS && offset > latest[record->key] &&
+            !has_lost_records(history, part)) {
             observe(history, record->txn, ABORTED,
                     "the compacted topic lacks one of its records and any later one with that key");
         }
@@ -211,6 +255,9 @@ void txn_history_check_keys(struct txn_history *history, int part, const int64_t
 void txn_history_offset_fetched(struct txn_history *history, int id, int64_t offset,
                                 int64_t stable_us)
 {
+    if (exempt(EXEMPT_LOST_GROUP_STATE, history->has_lost_offsets[id])) {
+        return;
+    }
     if (offset != -1) {
         observe(history, offset, COMMITTED, "OffsetFetch returned its offset");
     }

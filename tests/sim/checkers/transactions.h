@@ -18,6 +18,13 @@ enum { TXN_IDS = 2, TXN_PARTS = 3, TXN_SHARED_KEYS = 3 };
 struct txn_history *txn_history_new(struct run_status *status);
 void txn_history_free(struct txn_history *history); /* `history` may be NULL. */
 
+/* These note an excused loss, after which some observations are no evidence: those in a data
+ * partition, those of a transactional ID, or its committed offsets. `divergence` is the first
+ * offset that a leader has used again, or INT64_MAX. */
+void txn_history_lose_records(struct txn_history *history, int part, int64_t divergence);
+void txn_history_lose_state(struct txn_history *history, int id);
+void txn_history_lose_offsets(struct txn_history *history, int id);
+
 /* Registers a new producer instance for the transactional ID `id`, and returns its number. */
 int txn_history_add_instance(struct txn_history *history, int id);
 /* Records an epoch that the instance received, and checks that the instance was not fenced. */

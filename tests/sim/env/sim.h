@@ -151,6 +151,8 @@ void sim_disk_set_subvolume(struct sim_node *node, const char *path);
 uint64_t sim_disk_enospc_count(const struct sim_node *node);
 /* Delays new file operations until for_us from now. */
 void sim_disk_stall(struct sim_node *node, int64_t for_us);
+/* Returns true while the disk is stalled, or some of its operations hang. */
+bool sim_disk_stalled(const struct sim_node *node);
 /* Does the same only for the operations that match, as in sim_disk_fail. It replaces the previous
  * such rule, and ends with a crash. */
 void sim_disk_hang(struct sim_node *node, unsigned op_mask, const char *path_part, int64_t for_us);

@@ -456,6 +456,11 @@ void sim_disk_hang(struct sim_node *node, unsigned op_mask, const char *path_par
     node->disk.hang.until_us = node->sim->now_us + for_us;
 }
 
+bool sim_disk_stalled(const struct sim_node *node)
+{
+    return sim_now_us(node->sim) < MAX(node->disk.stalled_until_us, node->disk.hang.until_us);
+}
+
 void sim_disk_stall(struct sim_node *node, int64_t for_us)
 {
     node->disk.stalled_until_us = node->sim->now_us + for_us;

@@ -45,6 +45,8 @@ struct sim_bucket {
     struct sim_store_fault fault;
     uint64_t fault_generation;
     struct sim_store_totals totals;
+    sim_store_hindered_fn *hindered;
+    void *hindered_ctx;
     void (*changed)(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key);
     void *changed_ctx;
     sim_store_listed_fn *listed;
@@ -143,6 +145,12 @@ void sim_store_set_fault(struct sim *sim, struct sim_store_fault fault)
     sim->bucket->fault_generation++;
 }
 
+void sim_store_watch_faults(struct sim *sim, sim_store_hindered_fn *hindered, void *ctx)
+{
+    sim->bucket->hindered = hindered;
+    sim->bucket->hindered_ctx = ctx;
+}
+
 void sim_store_watch(struct sim *sim,
                      void (*changed)(void *ctx, struct sim_node *node, enum sim_store_op op,
                                      const char *key),
@@ -219,6 +227,14 @@ static struct sim_store_fault choose_fault(const struct sim_node *node, enum sim
     return matches ? fault : (struct sim_store_fault){0};
 }
 
+static void report_fault(struct sim_node *node, const char *key, bool is_waiting)
+{
+    const struct sim_bucket *bucket = node->sim->bucket;
+    if (bucket->hindered != NULL) {
+        bucket->hindered(bucket->hindered_ctx, node, key, is_waiting);
+    }
+}
+
 /* Waits for one request. Returns its error, and sets *takes_effect if the store performs it. */
 static enum err request(const struct object_call *call, enum sim_store_op op, const char *key,
                         bool *takes_effect, struct err_text *text)
@@ -235,6 +251,9 @@ static enum err request(const struct object_call *call, enum sim_store_op op, co
            (left_us > 0 || (fault.hangs && sim->bucket->fault_generation == generation))) {
         int64_t step_us = left_us > 0 && left_us < CANCEL_POLL_US ? left_us : CANCEL_POLL_US;
         left_us -= step_us;
+        if (fault.hangs || fault.delay_max_us > 0) {
+            report_fault(node, key, true);
+        }
         is_cancelled = !sim_task_wait(task, step_us) || object_call_is_cancelled(call);
     }
     if (!is_cancelled && ++node->disk.ops == node->crash_at_op) {
@@ -250,6 +269,7 @@ static enum err request(const struct object_call *call, enum sim_store_op op, co
     *takes_effect = fault.error == ERR_NONE || fault.takes_effect;
     if (fault.error != ERR_NONE) {
         sim->bucket->totals.injected_errors++;
+        report_fault(node, key, false);
         err_set(text, "%s (injected)", err_name(fault.error));
     }
     return fault.error;

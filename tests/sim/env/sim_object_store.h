@@ -48,6 +48,12 @@ typedef void sim_store_listed_fn(void *ctx, struct sim_node *node, const char *f
 /* Calls `listed`, under the same rules, whenever a node has listed a folder. */
 void sim_store_watch_listings(struct sim *sim, sim_store_listed_fn *listed, void *ctx);
 
+typedef void sim_store_hindered_fn(void *ctx, struct sim_node *node, const char *key,
+                                   bool is_waiting);
+/* Calls `hindered`, under the same rules, when a fault fails a request, and repeatedly while a
+ * fault makes one wait. */
+void sim_store_watch_faults(struct sim *sim, sim_store_hindered_fn *hindered, void *ctx);
+
 struct sim_store_totals {
     uint64_t calls[SIM_STORE_OPS];
     uint64_t injected_errors;

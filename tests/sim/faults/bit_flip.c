@@ -17,6 +17,7 @@
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/faults/missing_disks.h"
+#include "tests/sim/faults/segment_backup.h"
 #include "tests/support/replica_access.h"
 
 enum {
@@ -218,6 +219,7 @@ static void damage_replica(struct simulation *run, struct server *server,
     sim_disk_walk(server->node, path, consider_file, &batch);
     if (batch.seen > 0 && !is_already_damaged(run, &batch.flip)) {
         protect_commit_points(server, server_replica_dir(server, replica));
+        segment_backup_save(server, replica);
         if (random_chance(run, LOST_SEGMENT_PERCENT)) {
             lose_segment(run, &batch, replica_log(replica));
         } else {

@@ -1,4 +1,5 @@
 /* Passes the bucket from a destroyed cluster to the next one, and plans the restores. */
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
@@ -274,6 +275,15 @@ static void plan_groups(struct simulation *run, const struct remote_call *call,
     }
 }
 
+/* lose_object() is the only damage that a restore meets, so that its result is known. */
+static void destroy_cluster(struct simulation *run)
+{
+    sim_note(run->sim, "the cluster loses all its disks");
+    FOR_EACH(object, run->tiering->damage.objects, run->tiering->damage.count) {
+        sim_store_put(run->sim, object->key, object->original.data, object->original.size);
+    }
+}
+
 static void plan_restore(struct simulation *run, const struct known_topic *topic,
                          struct disaster *next)
 {
@@ -297,6 +307,9 @@ static void plan_restore(struct simulation *run, const struct known_topic *topic
     }
     if (!has_segments) {
         return;
+    }
+    if (next->plan_count == 0) {
+        destroy_cluster(run);
     }
     plan.topic = backup_history_add_topic(
         &next->history, arena_printf(&next->arena, "%s_r", topic->name), topic->is_compacted);
@@ -346,6 +359,10 @@ static void keep_object(void *ctx, const char *key, struct bytes *content)
 static bool is_restorable(const struct simulation *run, int index)
 {
     const struct disaster *disaster = run->disaster;
+    if (exempt(EXEMPT_BACKUP_OF_LOSS,
+               excused_losses_affect_topic(run, disaster->history.topics[index].name))) {
+        return false;
+    }
     if (disaster->generation > 0) {
         return disaster->plans[index].is_done && !disaster->plans[index].is_deleted;
     }
@@ -359,12 +376,8 @@ struct disaster *disaster_strike(struct simulation *run)
     if (run->disaster->is_last) {
         return NULL;
     }
-    sim_note(run->sim, "the cluster loses all its disks");
+
     backup_history_poll(run);
-    /* lose_object() is the only damage that a restore meets, so that its result is known. */
-    FOR_EACH(object, run->tiering->damage.objects, run->tiering->damage.count) {
-        sim_store_put(run->sim, object->key, object->original.data, object->original.size);
-    }
     struct disaster *next = mem_zalloc(sizeof *next);
     next->generation = run->disaster->generation + 1;
     next->start_ms = sim_now_us(run->sim) / 1000 + 1;

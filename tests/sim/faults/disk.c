@@ -8,6 +8,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/simulation.h"
 
 enum { FULL_MAX_MS = 8000, LEFT_MAX_BYTES = 20000, FULL_EVERYWHERE_PERCENT = 20 };
@@ -78,6 +79,7 @@ static void fill(struct simulation *run, struct server *server, int64_t until_us
     server->disk.full_us = until_us;
     server->disk.was_full = true;
     server->disk.full_due = true;
+    server->disk.fills++;
     sim_disk_limit(server->node, sim_disk_used(server->node) + left);
     sim_at(run->sim, until_us, free_due, server);
 }
@@ -165,6 +167,18 @@ bool faults_disk_explains_exit(const struct server *server)
                   server->stopping && broker_has_abandoned_jobs(server->broker)) ||
            exempt(EXEMPT_EXIT_WITH_FULL_DISK,
                   disk->was_full && (server->stopping || !server->ready));
+}
+
+bool faults_disk_is_impaired(const struct server *server)
+{
+    const struct broker *broker = server->broker;
+    for (int i = 0; broker != NULL && i < broker->dir_count; i++) {
+        if (broker->dirs[i] != NULL && log_dir_failed(broker->dirs[i])) {
+            return true;
+        }
+    }
+    return server->disk.full_us > 0 || server->disk.capacity_bytes > 0 ||
+           (broker != NULL && missing_disks_is_unmounted(server, SERVER_SECOND_DIR));
 }
 
 static bool has_failed_directory(const struct server *server)

@@ -14,6 +14,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/object_store.h"
@@ -76,6 +77,29 @@ static struct run_status *status_of(struct consumer *consumer)
     return &consumer->actor.simulation->status;
 }
 
+/* Returns the first offset from `offset` on whose loss has not been excused. */
+static int64_t next_kept(const struct consumer *consumer, int part, int64_t offset)
+{
+    int32_t partition = 0;
+    const struct topic_plan *plan =
+        simulation_topic_of(consumer->actor.simulation, part, &partition);
+    return excused_losses_next_kept(consumer->actor.simulation, plan->name, partition, offset);
+}
+
+static bool has_diverged(const struct consumer *consumer, int part)
+{
+    return next_kept(consumer, part, INT64_MAX - 1) == DIVERGED_END;
+}
+
+/* Moves the position forward to `offset`, or as far towards it as the records are lost. */
+static void pass_lost_offsets(struct consumer *consumer, int part, int64_t offset)
+{
+    offset = MIN(offset, next_kept(consumer, part, consumer->position[part]));
+    if (exempt(EXEMPT_LOST_OFFSETS, offset > consumer->position[part])) {
+        consumer->position[part] = offset;
+    }
+}
+
 static void process_batch(struct consumer *consumer, int part, const uint8_t *data,
                           const struct batch *batch)
 {
@@ -100,6 +124,7 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
         if (record.offset < consumer->position[part]) {
             continue; /* The first batch may contain records before the fetch offset. */
         }
+        pass_lost_offsets(consumer, part, record.offset);
         if (record.offset > consumer->position[part]) {
             report_violation(
                 status_of(consumer), "offset gap: offset %lld of %s is followed by %lld",
@@ -115,6 +140,7 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
                          (long long)batch->base_offset, name);
     }
     record_iterator_free(&walk);
+    pass_lost_offsets(consumer, part, batch_next_offset(batch));
 }
 
 static void process_records(struct consumer *consumer, int part, const struct wire_records *records,
@@ -159,7 +185,7 @@ static void check_watermarks(struct consumer *consumer, int part,
     int64_t stable = result->last_stable_offset;
     bool back = watermarks->epoch == consumer->epochs[part] &&
                 (high < watermarks->high || stable < watermarks->stable);
-    if (back || stable > high) {
+    if ((back && !exempt(EXEMPT_LOST_OFFSETS, has_diverged(consumer, part))) || stable > high) {
         report_violation(status_of(consumer),
                          "%s reported high watermark %lld (last stable offset %lld) in epoch %d, "
                          "after %lld (%lld) in epoch %d",
@@ -182,6 +208,13 @@ static void process_part(struct consumer *consumer, int part,
     if (result->error_code != KAFKA_NONE) {
         sim_client_refresh_metadata(consumer->actor.client);
         consumer->read_replica[part] = NO_REPLICA;
+        int32_t partition = 0;
+        const char *topic = simulation_topic_of(run, part, &partition)->name;
+        if (excused_losses_explain_error(run, topic, partition, consumer->position[part],
+                                         result->error_code)) {
+            pass_lost_offsets(consumer, part, excused_losses_divergence(run, topic, partition));
+            return;
+        }
         /* OFFSET_OUT_OF_RANGE from a follower is not a violation, because the follower may lag
          * behind the replica that the consumer read from before. */
         bool behind = from_follower && result->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
@@ -210,7 +243,8 @@ static void process_part(struct consumer *consumer, int part,
     } else if (consumer->max_version >= EPOCHS_SINCE) {
         check_watermarks(consumer, part, result);
     }
-    if (result->high_watermark < consumer->high[part] &&
+    if (result->high_watermark <
+            MIN(consumer->high[part], history_end_offset(run->history, part)) &&
         !exempt(EXEMPT_STALE_HIGH_WATERMARK, run->server_count > 1)) {
         report_violation(
             &run->status,
@@ -218,7 +252,7 @@ static void process_part(struct consumer *consumer, int part,
             history_part_name(run->history, part), (long long)result->high_watermark,
             (long long)consumer->high[part]);
     }
-    if (result->log_start_offset > 0) {
+    if (result->log_start_offset > next_kept(consumer, part, 0)) {
         report_violation(
             &run->status, "%s has log start offset %lld although no records were deleted",
             history_part_name(run->history, part), (long long)result->log_start_offset);
@@ -311,6 +345,7 @@ static bool seen_enough(const struct consumer *consumer, int part)
 {
     const struct simulation *run = consumer->actor.simulation;
     bool over = run->server_count > 1 && run->producers_done;
+    over |= has_diverged(consumer, part);
     return (consumer->audit && consumer->position[part] >= consumer->goal[part]) ||
            (over && consumer->position[part] >= history_end_offset(run->history, part));
 }
@@ -367,6 +402,9 @@ static void check_offset(struct consumer *consumer,
     const char *name = history_part_name(run->history, consumer->lookup_part);
     const struct seen *seen = &consumer->seen[consumer->lookup_part];
     int64_t max_high = consumer->watermarks[consumer->lookup_part].max_high;
+    if (exempt(EXEMPT_LOST_OFFSETS, has_diverged(consumer, consumer->lookup_part))) {
+        return;
+    }
     if (consumer->lookup_timestamp == LATEST && found->offset < max_high) {
         report_violation(
             status_of(consumer),
@@ -377,7 +415,8 @@ static void check_offset(struct consumer *consumer,
     int32_t partition = 0;
     if (partition_name_parse(name, topic, sizeof topic, &partition) &&
         exempt(EXEMPT_TIMESTAMP_IN_LOST_RECORDS,
-               lost_records_are_listed(consumer->actor.simulation, topic, partition))) {
+               lost_records_are_listed(consumer->actor.simulation, topic, partition) ||
+                   excused_losses_affect(run, topic, partition))) {
         return; /* Only intact records match a timestamp. */
     }
     bool early = found->offset < 0 || found->timestamp < consumer->lookup_timestamp;
@@ -419,8 +458,11 @@ static void on_offset(struct call *call, const struct client_result *result)
         return;
     }
     sim_client_refresh_metadata(consumer->actor.client);
+    int32_t partition = 0;
+    const char *topic = simulation_topic_of(run, consumer->lookup_part, &partition)->name;
     if (!kafka_error_retriable(found->error_code) &&
-        !faults_store_explains(run, found->error_code)) {
+        !faults_store_explains(run, found->error_code) &&
+        !excused_losses_explain_error(run, topic, partition, 0, found->error_code)) {
         report_violation(&run->status, "ListOffsets for %s failed with %s",
                          history_part_name(run->history, consumer->lookup_part),
                          kafka_error_name(found->error_code));
@@ -473,7 +515,9 @@ static bool audit_complete(const struct consumer *consumer)
 {
     for (int part = 0; part < history_partition_count(consumer->actor.simulation->history);
          part++) {
-        if (consumer->position[part] < consumer->goal[part]) {
+        if (consumer->position[part] <
+            MIN(consumer->goal[part],
+                history_end_offset(consumer->actor.simulation->history, part))) {
             return false;
         }
     }

@@ -88,7 +88,8 @@ static inline bool disaster_has_struck(const struct simulation *run)
 
 /* Fills the bucket, and chooses the settings. Call this after planning the topics. */
 void disaster_begin(struct simulation *run);
-/* Returns the part of the next cluster, or NULL if there is none or nothing to restore. */
+/* Returns the part of the next cluster. If there is none or nothing to restore, it returns NULL,
+ * and this cluster can go on. */
 struct disaster *disaster_strike(struct simulation *run);
 void disaster_free(struct disaster *disaster); /* Accepts NULL. */
 /* Call this when a broker has stored or deleted an object. */

@@ -16,6 +16,8 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/sim/checkers/excused_losses.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/restored_offsets.h"
 #include "tests/sim/simulation.h"
 
@@ -120,7 +122,11 @@ static bool handle_error(struct member *m, const char *what, const struct client
         leave_phase(m);
         return false;
     default:
-        if (!kafka_error_retriable(error)) {
+        if (error == KAFKA_GROUP_ID_NOT_FOUND &&
+            exempt(EXEMPT_LOST_GROUP_STATE,
+                   excused_losses_affect_group(m->actor.simulation, group_id))) {
+            leave_phase(m);
+        } else if (!kafka_error_retriable(error)) {
             report_violation(&m->actor.simulation->status, "group: %s failed with %s", what,
                              kafka_error_name(error));
         }
@@ -229,7 +235,8 @@ static void on_synced(struct call *call, const struct client_result *result)
     run->group[m->index] = (struct group_view){.generation = m->generation, .parts = mask};
     for (int i = 0; i < GROUP_MEMBERS; i++) {
         if (i != m->index && run->group[i].generation == m->generation &&
-            (run->group[i].parts & mask) != 0) {
+            (run->group[i].parts & mask) != 0 &&
+            !exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(run, group_id))) {
             report_violation(&run->status, "group: generation %d gives a partition to two members",
                              m->generation);
         }
@@ -265,7 +272,9 @@ static void apply_fetched_offset(struct member *m, int part, int64_t offset, int
                                  bool agreed)
 {
     struct simulation *run = m->actor.simulation;
-    history_check_fetched_offset(run->history, part, offset, sent_us, !agreed);
+    if (!exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(run, group_id))) {
+        history_check_fetched_offset(run->history, part, offset, sent_us, !agreed);
+    }
     m->committed[part] = offset;
     if (m->phase == MEMBER_FETCHING_OFFSETS) {
         m->position[part] = offset < 0 ? 0 : offset;

@@ -14,6 +14,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
@@ -37,6 +38,7 @@ struct batch_queue {
     int32_t sequence;
     bool any_acked;   /* At least one batch has been acknowledged. */
     bool must_resend; /* Resend the queue once no batch is in flight. */
+    bool has_failed;  /* A loss has left a gap in the sequence numbers, so the producer gives up. */
     struct out_batch batches[QUEUE_BATCHES];
     int count;
 };
@@ -141,8 +143,12 @@ static void handle_result(struct producer *p, struct sent_part *part, int32_t br
         acked(p, part, error == KAFKA_NONE ? result->base_offset : -1);
         return;
     }
+    queue->has_failed |= exempt(
+        EXEMPT_SEQUENCE_AFTER_LOSS,
+        error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest &&
+            excused_losses_affect(p->actor.simulation, queue->topic->name, queue->partition));
     bool behind = error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-                  (!oldest ||
+                  (!oldest || queue->has_failed ||
                    exempt(EXEMPT_SEQUENCE_AFTER_LOSS,
                           lost_records_are_listed(p->actor.simulation, queue->topic->name,
                                                   queue->partition)) ||
@@ -245,7 +251,7 @@ static struct out_batch *next_batch(const struct producer *p, struct batch_queue
         in_flight += batch->in_flight;
         next = next == NULL && !batch->in_flight && !batch->acked ? batch : next;
     }
-    if (queue->must_resend && in_flight > 0) {
+    if (queue->has_failed || (queue->must_resend && in_flight > 0)) {
         return NULL;
     }
     queue->must_resend = false;
@@ -383,7 +389,7 @@ static bool finished(struct actor *actor)
 {
     const struct producer *p = CONTAINER_OF(actor, struct producer, actor);
     for (int i = 0; i < p->queue_count; i++) {
-        if (p->queues[i].count > 0) {
+        if (p->queues[i].count > 0 && !p->queues[i].has_failed) {
             return false;
         }
     }
@@ -394,7 +400,7 @@ static void describe(struct actor *actor, char *out, size_t size)
 {
     const struct producer *p = CONTAINER_OF(actor, struct producer, actor);
     for (int i = 0; i < p->queue_count; i++) {
-        if (p->queues[i].count > 0) {
+        if (p->queues[i].count > 0 && !p->queues[i].has_failed) {
             snprintf(out, size, "record %lld for %s has not been acknowledged",
                      (long long)p->queues[i].batches[0].first,
                      history_part_name(actor->simulation->history, p->queues[i].part));

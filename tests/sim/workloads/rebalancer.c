@@ -5,6 +5,8 @@
 
 #include "common/wire/messages/consumer_group_heartbeat.h"
 #include "common/wire/messages/offset_commit.h"
+#include "tests/sim/checkers/excused_losses.h"
+#include "tests/sim/checkers/exemptions.h"
 
 int32_t rebalancer_list_partitions(const struct topic_plan *topic, uint32_t mask,
                                    struct arena *arena, int32_t **partitions)
@@ -222,7 +224,9 @@ static void on_late_commit(struct call *call, const struct client_result *result
     const struct offset_commit_response *response = result->response;
     r->in_flight = false;
     if (result->error == ERR_NONE &&
-        response->topics.items->partitions.items->error_code == KAFKA_NONE) {
+        response->topics.items->partitions.items->error_code == KAFKA_NONE &&
+        !exempt(EXEMPT_LOST_GROUP_STATE,
+                excused_losses_affect_group(r->actor.simulation, REBALANCER_GROUP))) {
         report_violation(&r->actor.simulation->status,
                          "consumer group: %s, now at epoch %d, committed a partition at epoch %d, "
                          "in which it revoked it",

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
@@ -32,6 +33,12 @@ static void fail_at(struct restore_consumer *self, int64_t offset, const char *w
 {
     report_violation(&self->actor.simulation->status, "offset %lld of the restored %s-%d %s",
                      (long long)offset, self->plan->topic->name, self->partition, what);
+}
+
+static bool is_lost(const struct restore_consumer *self, int64_t offset)
+{
+    return excused_losses_overlap(self->actor.simulation, self->plan->topic->name, self->partition,
+                                  offset, offset + 1);
 }
 
 static void begin_partition(struct restore_consumer *self, int32_t index)
@@ -61,6 +68,19 @@ static bool is_compacted_away(const struct known_partition *known,
     return last->is_tombstone ? !has_value : last->was_read;
 }
 
+/* In a compacted or transactional log, a lost record also decides what else is visible. */
+static bool may_lack_records(const struct restore_consumer *self, int64_t offset)
+{
+    const struct known_topic *topic = self->plan->topic;
+    const struct known_record *record =
+        known_record_find(&topic->partitions[self->partition], offset, -1);
+    bool has_dependencies = topic->is_compacted || (record != NULL && record->is_transactional);
+    return is_lost(self, offset) ||
+           exempt(EXEMPT_LOST_TXN_RECORDS,
+                  has_dependencies &&
+                      excused_losses_affect(self->actor.simulation, topic->name, self->partition));
+}
+
 static void end_partition(struct restore_consumer *self)
 {
     const struct known_topic *topic = self->plan->topic;
@@ -68,7 +88,8 @@ static void end_partition(struct restore_consumer *self)
     FOR_EACH_ITEM(record, *known) {
         if (record->is_visible && !record->was_read && record->offset < self->position &&
             record->offset >= self->plan->partitions[self->partition].released_offset &&
-            !(topic->is_compacted && is_compacted_away(known, record))) {
+            !(topic->is_compacted && is_compacted_away(known, record)) &&
+            !may_lack_records(self, record->offset)) {
             fail_at(self, record->offset,
                     record->is_tombstone ? "lacks its tombstone" : "lacks its committed record");
         }
@@ -80,6 +101,9 @@ static void deliver(struct restore_consumer *self, const struct record *record)
 {
     struct known_record *known =
         known_record_find(&self->plan->topic->partitions[self->partition], record->offset, -1);
+    if (may_lack_records(self, record->offset)) {
+        return;
+    }
     if (known == NULL || known->hash != known_record_hash(record)) {
         fail_at(self, record->offset, "differs from the original");
     } else if (!known->is_visible) {
@@ -108,7 +132,8 @@ static void read_batches(struct restore_consumer *self, const struct fetch_respo
             return;
         }
         if (batch.base_offset >= self->plan->partitions[self->partition].end_offset &&
-            batch.partition_leader_epoch <= self->plan->max_epoch) {
+            batch.partition_leader_epoch <= self->plan->max_epoch &&
+            !is_lost(self, batch.base_offset)) {
             fail_at(self, batch.base_offset, "is new, but has a leader epoch of the source");
         }
         while (record_iterator_next(&iterator, &record)) {
@@ -134,9 +159,16 @@ static void on_fetched(struct call *call, const struct client_result *result)
         return;
     }
     const struct fetch_response_partition *in = response->responses.items->partitions.items;
+    const char *name = self->plan->topic->name;
     self->last_error = in->error_code;
     if (in->error_code == KAFKA_OFFSET_OUT_OF_RANGE && self->position < expected->released_offset) {
         self->position = expected->released_offset;
+    } else if (excused_losses_explain_error(run, name, self->partition, self->position,
+                                            in->error_code)) {
+        self->position = excused_losses_next_kept(run, name, self->partition, self->position);
+        if (self->position == DIVERGED_END) {
+            end_partition(self);
+        }
     } else if (in->error_code != KAFKA_NONE) {
         /* A follower or a former leader may not have the offset yet. */
         bool lags = in->error_code == KAFKA_OFFSET_OUT_OF_RANGE && run->broker_count > 1;
@@ -150,8 +182,9 @@ static void on_fetched(struct call *call, const struct client_result *result)
         self->has_fetched = true;
         backup_history_poll(run);
         read_batches(self, in, &call->arena);
-        if (self->position >=
-            MAX(in->high_watermark, self->plan->topic->partitions[self->partition].seen_end)) {
+        int64_t seen_end = MIN(self->plan->topic->partitions[self->partition].seen_end,
+                               excused_losses_divergence(run, name, self->partition));
+        if (self->position >= MAX(in->high_watermark, seen_end)) {
             end_partition(self);
         }
     }
@@ -201,7 +234,8 @@ static void on_offset_fetched(struct call *call, const struct client_result *res
     int64_t offset = response->topics.items->partitions.items->committed_offset;
     const struct restored_partition *log = &self->plan->partitions[source->partition];
     int64_t expected = MIN(MAX(source->offset, log->start_offset), log->end_offset);
-    if (offset != expected) {
+    if (offset != expected &&
+        !exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(run, source->group_id))) {
         report_violation(&run->status, "group %s resumes %s-%d at offset %lld; expected %lld",
                          source->group_id, self->plan->topic->name, source->partition,
                          (long long)offset, (long long)expected);

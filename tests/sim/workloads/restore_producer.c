@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 100, KEYS_PER_CLUSTER = 1 << 24, MIN_ACKED = 5 };
@@ -31,7 +32,9 @@ static void on_produced(struct call *call, const struct client_result *result)
         return;
     }
     self->acked_count++;
-    if (in->error_code != KAFKA_NONE || in->base_offset < plan->partitions[in->index].end_offset) {
+    int64_t end_offset = MIN(plan->partitions[in->index].end_offset,
+                             excused_losses_divergence(run, plan->topic->name, in->index));
+    if (in->error_code != KAFKA_NONE || in->base_offset < end_offset) {
         report_violation(
             &run->status,
             "a write to %s-%d, which is restored up to offset %lld, returned %s and offset %lld",

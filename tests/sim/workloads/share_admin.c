@@ -6,6 +6,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/workloads/share_group.h"
 
 enum { THINK_MS = 1000, FINAL_THINK_MS = 200, FINAL_FETCHES = 3, RESOURCE_GROUP = 32 };
@@ -60,6 +61,11 @@ bool share_group_is_configured(const struct server *server)
 
 void share_group_check_skipped(struct simulation *run, int part, int64_t offset, const char *how)
 {
+    const struct txn_part *data = &run->shares->parts[part];
+    if (share_history_has_lost_state(run->shares->history, part) ||
+        excused_losses_overlap(run, data->topic, data->partition, offset, offset + 1)) {
+        return;
+    }
     if (run->transactions != NULL) {
         sim_note(run->sim, "share group: offset %lld of partition %d %s", (long long)offset, part,
                  how);
@@ -178,8 +184,9 @@ static int unfinished_part(const struct share_admin *admin)
 {
     const struct simulation *run = admin->actor.simulation;
     for (int part = 0; part < run->shares->part_count; part++) {
-        if (admin->parts[part].drained_pass < 1 + run->final_crash_done ||
-            (run->final_crash_done && run->shares->final_fetches[part] < FINAL_FETCHES)) {
+        if ((admin->parts[part].drained_pass < 1 + run->final_crash_done ||
+             (run->final_crash_done && run->shares->final_fetches[part] < FINAL_FETCHES)) &&
+            !share_history_has_lost_state(run->shares->history, part)) {
             return part;
         }
     }

@@ -11,6 +11,8 @@
 #include "common/wire/messages/share_fetch.h"
 #include "common/wire/messages/share_group_heartbeat.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/excused_losses.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/object_store.h"
 #include "tests/sim/workloads/share_group.h"
 
@@ -77,7 +79,10 @@ static bool succeeded(struct share_member *member, const char *api, int16_t erro
 {
     if (error != KAFKA_NONE && !kafka_error_retriable(error) &&
         error != KAFKA_INVALID_RECORD_STATE && error != KAFKA_FENCED_STATE_EPOCH &&
-        !faults_store_explains(member->actor.simulation, error)) {
+        !faults_store_explains(member->actor.simulation, error) &&
+        !exempt(EXEMPT_LOST_SHARE_STATE,
+                error == KAFKA_UNKNOWN_SERVER_ERROR &&
+                    excused_losses_affect_topic(member->actor.simulation, SHARE_STATE_TOPIC))) {
         report_violation(&member->actor.simulation->status, "share group: %s of %s failed with %s",
                          api, member->actor.name, kafka_error_name(error));
     }
@@ -335,7 +340,10 @@ static void on_fetched(struct call *call, const struct client_result *result)
             struct share_exchange exchange = exchange_of(
                 session, call, find_part(session->member, &topic->topic_id, in->partition_index));
             complete_acks(session, &exchange, in->acknowledge_error_code);
-            if (succeeded(session->member, "ShareFetch", in->error_code)) {
+            const struct txn_part *data = &run_of(session)->shares->parts[exchange.part];
+            if (!excused_losses_explain_error(run_of(session), data->topic, data->partition, 0,
+                                              in->error_code) &&
+                succeeded(session->member, "ShareFetch", in->error_code)) {
                 receive_records(session, &exchange, in, &call->arena);
             } else {
                 fetched &= ~(1U << exchange.part);

@@ -23,6 +23,15 @@ struct tiering_admin {
     char unsettled[256];
 };
 
+static const struct server *server_of(const struct simulation *run, const struct sim_node *node)
+{
+    const struct server *server = run->servers;
+    while (server->node != node) {
+        server++;
+    }
+    return server;
+}
+
 static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key)
 {
     struct simulation *run = ctx;
@@ -35,10 +44,7 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
         remote_history_on_object(run, NULL, op, key);
         return;
     }
-    const struct server *server = run->servers;
-    while (server->node != node) {
-        server++;
-    }
+    const struct server *server = server_of(run, node);
     remote_history_on_object(run, server, op, key);
     if (op == SIM_STORE_PUT) {
         object_damage_on_upload(run, server, key);
@@ -52,6 +58,12 @@ static void on_store_listing(void *ctx, struct sim_node *node, const char *folde
     if (run->disaster != NULL) {
         backup_history_on_listing(run, node, folder);
     }
+    store_recovery_on_listing(server_of(run, node), folder);
+}
+
+static void on_store_fault(void *ctx, struct sim_node *node, const char *key, bool is_waiting)
+{
+    store_recovery_on_fault(server_of(ctx, node), key, is_waiting);
 }
 
 /* Only the week is long enough to be checked after a clock has jumped by minutes. */
@@ -85,6 +97,7 @@ struct tiering *tiering_new(struct simulation *run)
     tiering->damage.reads_back = random_chance(run, 40);
     sim_store_watch(run->sim, on_store_change, run);
     sim_store_watch_listings(run->sim, on_store_listing, run);
+    sim_store_watch_faults(run->sim, on_store_fault, run);
     return tiering;
 }
 
@@ -101,6 +114,7 @@ void tiering_free(struct simulation *run)
         recovery_points_free(run->tiering->points);
         object_damage_free(&run->tiering->damage);
         retention_history_free(&run->tiering->retention);
+        mem_free(run->tiering->reports.items);
         mem_free(run->tiering);
     }
 }

@@ -8,6 +8,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "tests/sim/checkers/recovery_points.h"
 #include "tests/sim/checkers/remote_segments.h"
+#include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/checkers/tiered_retention.h"
 #include "tests/sim/faults/object_damage.h"
 #include "tests/sim/faults/object_store.h"
@@ -22,6 +23,7 @@ struct tiering {
     struct recovery_points *points;
     int64_t history_ms; /* remote.backup.history.ms */
     struct retention_history retention;
+    struct backup_reports reports;
     struct store_faults store;
     struct object_damage damage;
 };

@@ -8,6 +8,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/fetch.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
@@ -66,13 +67,16 @@ static void read_batches(struct tiering_consumer *consumer, struct wire_records 
          at < records.size &&
          batch_parse(records.data + at, (size_t)(records.size - at), &batch, NULL) == ERR_NONE;
          at += batch.size) {
+        int64_t first = MAX(consumer->offset, batch.base_offset);
         if (!batch_crc_ok(records.data + at, &batch)) {
             fail(consumer, "returned a batch with a wrong CRC", "");
-        } else if (batch.base_offset > consumer->offset ||
+        } else if (batch.base_offset > excused_losses_next_kept(run, topic_of(consumer),
+                                                                partition_of(consumer),
+                                                                consumer->offset) ||
                    batch_last_offset(&batch) < consumer->offset) {
             fail(consumer, "returned a batch with other offsets", "");
-        } else if (log != NULL && log_epoch_at(log, consumer->offset) >= 0 &&
-                   batch.partition_leader_epoch != log_epoch_at(log, consumer->offset)) {
+        } else if (log != NULL && log_epoch_at(log, first) >= 0 &&
+                   batch.partition_leader_epoch != log_epoch_at(log, first)) {
             fail(consumer, "returned a batch that is not from the leader's log", "");
         } else if (strcmp(topic_of(consumer), EXPIRING_TOPIC) == 0) {
             retention_history_read(run, partition_of(consumer), &batch);
@@ -91,6 +95,8 @@ static void check_error(struct tiering_consumer *consumer, int16_t error)
     bool may_be_deleted =
         !expires || consumer->offset < retention_history_first_offset(run, topic_of(consumer),
                                                                       partition_of(consumer));
+    may_be_deleted |= excused_losses_overlap(run, topic_of(consumer), partition_of(consumer),
+                                             consumer->offset, consumer->offset + 1);
     bool is_expected = kafka_error_retriable(error) || faults_store_explains(run, error) ||
                        (error == KAFKA_UNKNOWN_SERVER_ERROR &&
                         exempt(EXEMPT_READ_OF_DELETED_OBJECT, may_be_deleted)) ||

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
@@ -134,7 +135,10 @@ static void read_batches(struct txn_consumer *c, int part,
         }
         bool is_last = batch_next_offset(&batch) >= in->last_stable_offset && batch.size == size;
         if (batch.records_count == 0 && batch.producer_id < 0 &&
-            !exempt(EXEMPT_LAST_PLACEHOLDER, is_last)) {
+            !exempt(EXEMPT_LAST_PLACEHOLDER, is_last) &&
+            !excused_losses_overlap(c->actor.simulation, txn_parts[part].topic,
+                                    txn_parts[part].partition, batch.base_offset,
+                                    batch_next_offset(&batch))) {
             report_violation(&c->actor.simulation->status,
                              "%s received the placeholder batch at offset %lld", c->actor.name,
                              (long long)batch.base_offset);
@@ -165,6 +169,14 @@ static void on_fetched(struct call *call, const struct client_result *result)
         return;
     }
     const struct fetch_response_partition *in = response->responses.items->partitions.items;
+    const struct txn_part *data = &txn_parts[tag->index];
+    if (excused_losses_explain_error(run, data->topic, data->partition, reader->position,
+                                     in->error_code)) {
+        int64_t kept =
+            excused_losses_next_kept(run, data->topic, data->partition, reader->position);
+        reader->position = MIN(kept, excused_losses_divergence(run, data->topic, data->partition));
+        return;
+    }
     /* A follower or a former leader may not have the offset yet. */
     bool lags = in->error_code == KAFKA_OFFSET_OUT_OF_RANGE && run->broker_count > 1;
     if (!succeeded(c, "Fetch", lags ? KAFKA_OFFSET_NOT_AVAILABLE : in->error_code)) {

@@ -16,6 +16,7 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/txn_offset_commit.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/restored_offsets.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
@@ -75,6 +76,13 @@ static void enter(struct txn_producer *p, enum producer_state state)
     p->in_flight = false;
 }
 
+static bool has_lost_state(const struct txn_producer *p)
+{
+    int32_t home = coordinator_partition_for(wire_str(txn_ids[p->id]), TXN_STATE_PARTITIONS);
+    return exempt(EXEMPT_LOST_TXN_STATE,
+                  excused_losses_affect(p->actor.simulation, TXN_STATE_TOPIC, home));
+}
+
 static void pause_producer(struct txn_producer *p)
 {
     struct simulation *run = p->actor.simulation;
@@ -126,7 +134,7 @@ static void on_written(struct txn_producer *p, int index, const void *response)
 {
     struct simulation *run = p->actor.simulation;
     struct target *target = &p->targets[index];
-    if (p->omits_partitions) {
+    if (p->omits_partitions && !has_lost_state(p)) {
         report_violation(&run->status, "transaction %d wrote to a partition that it had not added",
                          p->txn);
     }
@@ -188,12 +196,13 @@ static void on_rejected(struct txn_producer *p, int16_t error)
     bool may_be_stale = error == KAFKA_INVALID_PRODUCER_ID_MAPPING && run->broker_count > 1;
     bool reports_loss = false;
     for (int i = 0; error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && i < TXN_PARTS; i++) {
-        reports_loss |= lost_records_are_listed(run, txn_parts[i].topic, txn_parts[i].partition);
+        reports_loss |= lost_records_are_listed(run, txn_parts[i].topic, txn_parts[i].partition) ||
+                        excused_losses_affect(run, txn_parts[i].topic, txn_parts[i].partition);
     }
     if (error != KAFKA_PRODUCER_FENCED && error != KAFKA_INVALID_PRODUCER_EPOCH &&
         !exempt(EXEMPT_SEQUENCE_AFTER_LOSS, reports_loss) && error != KAFKA_INVALID_TXN_STATE &&
         error != KAFKA_TRANSACTION_ABORTABLE &&
-        !exempt(EXEMPT_STALE_TXN_COORDINATOR, may_be_stale)) {
+        !exempt(EXEMPT_STALE_TXN_COORDINATOR, may_be_stale) && !has_lost_state(p)) {
         report_violation(&run->status, "%s: transaction %d failed with %s", p->actor.name, p->txn,
                          kafka_error_name(error));
     }

@@ -278,43 +278,41 @@ static void produce(struct unclean_workload *workload)
     call_send(call, cluster_broker(route->leaders[partition]), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-/* Gets the contents of the server's first segment of a partition. Returns false if it has no
- * replica. */
+/* Appends all segments of the server's replica to `out`, because replicas roll them at different
+ * offsets. Returns false if it has no replica. */
 static bool read_replica(const struct server *server, const struct image_topic *topic,
-                         int32_t partition, const uint8_t **data, size_t *size)
+                         int32_t partition, struct bytes *out)
 {
     struct replica *replica = replicas_find(server->broker->replicas, &topic->id, partition);
-    char path[256];
-    if (replica == NULL || replica_log(replica) == NULL) {
-        return false;
+    const struct log *log = replica != NULL ? replica_log(replica) : NULL;
+    for (size_t i = 0; log != NULL && i < log->segment_count; i++) {
+        const uint8_t *data = NULL;
+        size_t size = 0;
+        AUTO_FREE char *path = segment_path(log->path, log->segments[i]->base_offset, ".log");
+        /* A missing file counts as an empty segment. */
+        if (sim_disk_peek(server->node, path, &data, &size) && size > 0) {
+            bytes_append(out, data, size);
+        }
     }
-    snprintf(path, sizeof path, "%s/%020d.log", replica_log(replica)->path, 0);
-    *data = NULL;
-    *size = 0;
-    /* A missing file counts as an empty log. */
-    (void)sim_disk_peek(server->node, path, data, size);
-    return true;
+    return log != NULL;
 }
 
 static bool replicas_match(struct simulation *run, const struct image_topic *topic,
                            int32_t partition)
 {
-    const uint8_t *first = NULL;
-    size_t first_size = 0;
+    LOCAL_BYTES(first);
     bool found = false;
     for (int i = 0; i < run->broker_count; i++) {
-        const uint8_t *data = NULL;
-        size_t size = 0;
+        LOCAL_BYTES(other);
         if (server_is_absent(&run->servers[i]) ||
-            !read_replica(&run->servers[i], topic, partition, &data, &size)) {
+            !read_replica(&run->servers[i], topic, partition, found ? &other : &first)) {
             continue;
         }
-        if (found && (size != first_size || (size > 0 && memcmp(data, first, size) != 0))) {
+        if (found && (other.size != first.size ||
+                      (first.size > 0 && memcmp(other.data, first.data, first.size) != 0))) {
             return false;
         }
         found = true;
-        first = data;
-        first_size = size;
     }
     return found;
 }

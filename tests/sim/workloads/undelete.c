@@ -7,7 +7,8 @@
  *   election has followed that record.
  * - A transaction has the outcome that its producer was told, in all topics, and does not hang.
  * - A topic has its own config and its own group offset, not those of another topic of that name.
- * - Records are reported as lost, or need an unclean election, only after a fault of a disk.
+ * - Records are reported as lost, or need an unclean election, only after a fault of one of their
+ *   disks, from which the partition has not recovered.
  * - A deleted topic's backup has those records too, unless it is listed as incomplete.
  * - Finally no broker keeps the files of a purged topic. */
 #include <inttypes.h>
@@ -32,8 +33,8 @@
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/erasure.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
-#include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
 #include "tests/support/image_visitors.h"
@@ -64,17 +65,21 @@ struct generation {
     int64_t ends[PARTITIONS];
     int32_t clean_since_epoch[PARTITIONS];
     int32_t sole_holder[PARTITIONS]; /* the only complete replica of the last hold, or 0 */
-    int last_txn[PARTITIONS];        /* A transaction sends a partition at most one batch. */
-    int32_t commit_epoch;            /* at most the coordinator epoch of acked_commit */
-    int64_t acked_commit;            /* 0 if there is none */
-    int64_t unknown_commit;          /* the first commit that may still take effect, or 0 */
-    int verified; /* the records that were read, and then 1 for the group offset */
+    /* Bit masks of the servers that have had a replica, and of those that have had a disk fault,
+     * since all replicas last had all records. */
+    unsigned holders[PARTITIONS];
+    unsigned faulty[PARTITIONS];
+    int last_txn[PARTITIONS]; /* A transaction sends a partition at most one batch. */
+    int32_t commit_epoch;     /* at most the coordinator epoch of acked_commit */
+    int64_t acked_commit;     /* 0 if there is none */
+    int64_t unknown_commit;   /* the first commit that may still take effect, or 0 */
+    int verified;             /* the records that were read, and then 1 for the group offset */
 };
 
 struct undelete_workload {
     struct actor actor;
     bool in_flight;
-    bool had_disk_fault;
+    uint64_t fault_counts[SERVERS_MAX]; /* The faults of each disk until the last step. */
     int pass;
     int64_t serial;
     struct generation generations[GENERATIONS_MAX];
@@ -374,8 +379,10 @@ static void commit(struct undelete_workload *w, struct generation *g)
 static bool is_unclean_since(const struct undelete_workload *w, const char *topic, int32_t epoch)
 {
     const struct image_partition *coordinator = coordinator_of(w, topic);
-    return coordinator != NULL && may_have_lost(w, &image_topic_by_name(image_of(w), topic)->id,
-                                                coordinator->partition, epoch);
+    return coordinator != NULL && (may_have_lost(w, &image_topic_by_name(image_of(w), topic)->id,
+                                                 coordinator->partition, epoch) ||
+                                   excused_losses_overlap(w->actor.simulation, topic,
+                                                          coordinator->partition, 0, INT64_MAX));
 }
 
 static void on_offset_fetched(struct call *call, const struct client_result *result)
@@ -486,9 +493,11 @@ static void verify_record(struct undelete_workload *w, struct generation *g)
 static void note_loss(struct undelete_workload *w, const struct generation *g, int32_t index,
                       const char *how)
 {
-    if (g->ends[index] > 0 && !exempt(EXEMPT_UNDELETE_DISK_FAULT, w->had_disk_fault)) {
+    if (g->ends[index] > 0 &&
+        !exempt(EXEMPT_UNDELETE_DISK_FAULT, (g->faulty[index] & g->holders[index]) != 0)) {
         report_violation(&w->actor.simulation->status,
-                         "undelete: %s-%d %s, but no disk has had a fault", name, index, how);
+                         "undelete: %s-%d %s, but none of its disks has had a fault", name, index,
+                         how);
     }
 }
 
@@ -521,14 +530,67 @@ static void check_held(struct undelete_workload *w, struct generation *g)
             }
         }
         /* An old copy of a disk must cost nothing, unless it replaces the only complete replica. */
-        w->had_disk_fault |=
-            run->restoring && run->wiped != NULL && run->wiped->id == g->sole_holder[i];
+        if (run->restoring && run->wiped != NULL && run->wiped->id == g->sole_holder[i]) {
+            g->faulty[i] |= 1U << g->sole_holder[i];
+        }
         check_final_upload(w, g, i, state.partitions.items[i].clean_since_epoch);
         if (holders == 0) {
             note_loss(w, g, i, "is listed as lost");
         }
     }
     arena_free(&arena);
+}
+
+static bool is_fully_replicated(const struct undelete_workload *w, const struct generation *g,
+                                const struct image_partition *state)
+{
+    for (int32_t i = 0; i < state->replicas.count; i++) {
+        const struct server *server = &w->actor.simulation->servers[state->replicas.ids[i] - 1];
+        const struct replica *replica =
+            server->ready ? replicas_find(server->broker->replicas, &g->id, state->partition)
+                          : NULL;
+        if (replica == NULL || replica_log(replica) == NULL ||
+            !ids_contain(state->isr, server->id) ||
+            replica_leader_epoch(replica) != state->leader_epoch ||
+            log_end(replica_log(replica)) < g->ends[state->partition]) {
+            return false;
+        }
+    }
+    return state->leader >= 0;
+}
+
+static void note_holders(const struct undelete_workload *w, struct generation *g,
+                         const struct image_partition *state)
+{
+    if (is_fully_replicated(w, g, state)) {
+        g->holders[state->partition] = g->faulty[state->partition] = 0;
+    }
+    for (int32_t i = 0; i < state->replicas.count; i++) {
+        g->holders[state->partition] |= 1U << state->replicas.ids[i];
+    }
+}
+
+/* Returns a bit mask of the servers that have had a disk fault since the last call. */
+static unsigned poll_disk_faults(struct undelete_workload *w)
+{
+    unsigned faulty = 0;
+    FOR_EACH(server, w->actor.simulation->servers, w->actor.simulation->broker_count) {
+        uint64_t count = server->disk.fills + server->disk.failed + server->data_losses;
+        if (count != w->fault_counts[server->id - 1] || faults_disk_is_impaired(server)) {
+            faulty |= 1U << server->id;
+        }
+        w->fault_counts[server->id - 1] = count;
+    }
+    return faulty;
+}
+
+static void note_disk_faults(struct undelete_workload *w, unsigned faulty)
+{
+    FOR_EACH_MUTABLE(g, w->generations, w->count) {
+        for (int32_t i = 0; i < PARTITIONS; i++) {
+            g->faulty[i] |= faulty;
+        }
+    }
 }
 
 /* Returns the generation that has the name, or NULL. */
@@ -566,6 +628,7 @@ static struct generation *check_live(struct undelete_workload *w, const char *li
             g->clean_since_epoch[i] = state->clean_since_epoch;
             note_loss(w, g, i, "has needed an unclean election");
         }
+        note_holders(w, g, state);
         int64_t end = 0;
         FOR_EACH(record, g->records, g->count) {
             end = record->partition == i && !may_have_lost(w, &g->id, i, record->leader_epoch)
@@ -653,13 +716,10 @@ static void step(struct actor *actor)
     struct undelete_workload *w = CONTAINER_OF(actor, struct undelete_workload, actor);
     struct simulation *run = actor->simulation;
     actor_within(actor, THINK_MS);
-    FOR_EACH(server, run->servers, run->broker_count) {
-        w->had_disk_fault |=
-            server->disk.was_full || server->disk.failed > 0 || server->disk.capacity_bytes > 0 ||
-            server->data_losses > 0 ||
-            (server->broker != NULL && missing_disks_is_unmounted(server, SERVER_SECOND_DIR));
-    }
+    unsigned faulty = poll_disk_faults(w);
+    note_disk_faults(w, faulty);
     struct generation *live = choose_live(w);
+    note_disk_faults(w, faulty); /* The fault may not have shown yet, or the topic may be new. */
     struct generation *other = &w->generations[random_below(run, w->count)];
     int64_t what = random_below(run, 100);
     FOR_EACH_MUTABLE(g, w->generations, w->count) {

@@ -1,0 +1,168 @@
+#include "tests/sim/checkers/excused_losses.h"
+
+#include <string.h>
+
+#include "broker/metadata/internal_topics.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/workloads/loss_operator.h"
+
+struct lost_range {
+    const char *topic;
+    int32_t partition;
+    int64_t first;
+    int64_t next;
+};
+
+struct excused_losses {
+    struct lost_range *items;
+    size_t count;
+    size_t capacity;
+};
+
+void excused_losses_begin(struct simulation *run)
+{
+    run->excused = mem_zalloc(sizeof *run->excused);
+}
+
+void excused_losses_free(struct simulation *run)
+{
+    mem_free(run->excused->items);
+    mem_free(run->excused);
+}
+
+static bool is_in_partition(const struct lost_range *range, const char *topic, int32_t partition)
+{
+    return range->partition == partition && strcmp(range->topic, topic) == 0;
+}
+
+static void update_transactions(struct simulation *run)
+{
+    for (int part = 0; part < TXN_PARTS; part++) {
+        const struct txn_part *data = &txn_parts[part];
+        if (excused_losses_affect(run, data->topic, data->partition)) {
+            txn_history_lose_records(run->transactions, part,
+                                     excused_losses_divergence(run, data->topic, data->partition));
+        }
+    }
+    for (int id = 0; id < TXN_IDS; id++) {
+        int32_t home = coordinator_partition_for(wire_str(txn_ids[id]), TXN_STATE_PARTITIONS);
+        if (excused_losses_affect(run, TXN_STATE_TOPIC, home)) {
+            txn_history_lose_state(run->transactions, id);
+        }
+        if (excused_losses_affect_group(run, txn_ids[id])) {
+            txn_history_lose_offsets(run->transactions, id);
+        }
+    }
+}
+
+static void update_share_group(struct simulation *run)
+{
+    bool lacks_state = excused_losses_affect_topic(run, SHARE_STATE_TOPIC) ||
+                       excused_losses_affect_group(run, SHARE_GROUP);
+    for (int part = 0; part < run->shares->part_count; part++) {
+        const struct txn_part *data = &run->shares->parts[part];
+        if (lacks_state ||
+            excused_losses_divergence(run, data->topic, data->partition) < INT64_MAX) {
+            share_history_lose_state(run->shares->history, part);
+        }
+    }
+}
+
+static void start_operator(void *run)
+{
+    simulation_add_actor(run, loss_operator_new(run));
+}
+
+void excused_losses_add(struct simulation *run, int tracked, int64_t first, int64_t next)
+{
+    struct excused_losses *self = run->excused;
+    const struct tracked_log *log = checker_log(run->checker, tracked);
+    ASSERT(tracked > 0 && first < next);
+    if (excused_losses_next_kept(run, log->topic, log->partition, first) >= next) {
+        return;
+    }
+    sim_note(run->sim, "the loss of the offsets [%lld, %lld) of %s is excused", (long long)first,
+             (long long)next, log->name);
+    if (self->count == 0) {
+        sim_at(run->sim, sim_now_us(run->sim), start_operator, run);
+    }
+    *MEM_PUSH(self->items, self->count, self->capacity) =
+        (struct lost_range){log->topic, log->partition, first, next};
+    run->has_excused_loss = true;
+    checker_on_loss(run->checker, tracked);
+    history_on_loss(run->history, log->name, first, next);
+    if (run->transactions != NULL) {
+        update_transactions(run);
+    }
+    if (run->shares != NULL) {
+        update_share_group(run);
+    }
+}
+
+bool excused_losses_end_run(const struct simulation *run)
+{
+    return excused_losses_affect_topic(run, REMOTE_LOG_METADATA_TOPIC);
+}
+
+bool excused_losses_affect(const struct simulation *run, const char *topic, int32_t partition)
+{
+    return ARRAY_ANY(range, run->excused->items, run->excused->count,
+                     is_in_partition(range, topic, partition));
+}
+
+bool excused_losses_affect_topic(const struct simulation *run, const char *topic)
+{
+    return ARRAY_ANY(range, run->excused->items, run->excused->count,
+                     strcmp(range->topic, topic) == 0);
+}
+
+bool excused_losses_affect_group(const struct simulation *run, const char *group_id)
+{
+    return excused_losses_affect(run, TXN_OFFSETS_TOPIC,
+                                 coordinator_partition_for(wire_str(group_id), OFFSETS_PARTITIONS));
+}
+
+int64_t excused_losses_divergence(const struct simulation *run, const char *topic,
+                                  int32_t partition)
+{
+    int64_t offset = INT64_MAX;
+    FOR_EACH_ITEM(range, *run->excused) {
+        if (range->next == DIVERGED_END && is_in_partition(range, topic, partition)) {
+            offset = MIN(offset, range->first);
+        }
+    }
+    return offset;
+}
+
+int64_t excused_losses_next_kept(const struct simulation *run, const char *topic, int32_t partition,
+                                 int64_t offset)
+{
+    for (int64_t before = -1; before != offset;) {
+        before = offset;
+        FOR_EACH_ITEM(range, *run->excused) {
+            if (range->first <= offset && is_in_partition(range, topic, partition)) {
+                offset = MAX(offset, range->next);
+            }
+        }
+    }
+    return offset;
+}
+
+bool excused_losses_explain_error(const struct simulation *run, const char *topic,
+                                  int32_t partition, int64_t offset, int16_t error)
+{
+    return (error == KAFKA_OFFSET_OUT_OF_RANGE ||
+            (error == KAFKA_UNKNOWN_SERVER_ERROR && run->tiering != NULL)) &&
+           excused_losses_overlap(run, topic, partition, offset, offset + 1);
+}
+
+bool excused_losses_overlap(const struct simulation *run, const char *topic, int32_t partition,
+                            int64_t first, int64_t next)
+{
+    return exempt(EXEMPT_LOST_OFFSETS, ARRAY_ANY(range, run->excused->items, run->excused->count,
+                                                 range->first < next && first < range->next &&
+                                                     is_in_partition(range, topic, partition)));
+}

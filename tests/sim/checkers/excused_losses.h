@@ -1,0 +1,38 @@
+/* The offsets whose loss lost_records.c or elections.c has excused. The run goes on after such a
+ * loss, and the other checkers ask here which of their checks no longer apply.
+ *
+ * A lost range leaves a gap, and the later offsets keep their records. After a divergence, a leader
+ * gives the offsets from some point on to new records, so only the earlier ones can be checked.
+ *
+ * The functions accept any partition. One that the checker does not track has no losses. */
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+/* The end of the offsets that a divergence affects. */
+#define DIVERGED_END INT64_MAX
+
+void excused_losses_begin(struct simulation *run);
+void excused_losses_free(struct simulation *run);
+/* Excuses the loss of the offsets [first, next) of a tracked log, and starts the operator. */
+void excused_losses_add(struct simulation *run, int tracked, int64_t first, int64_t next);
+/* Returns true after a loss in __remote_log_metadata. Any tiered partition may depend on the lost
+ * records, so the run ends without its final checks. */
+bool excused_losses_end_run(const struct simulation *run);
+
+bool excused_losses_affect(const struct simulation *run, const char *topic, int32_t partition);
+bool excused_losses_affect_topic(const struct simulation *run, const char *topic);
+/* Returns true if the group's partition of __consumer_offsets has had a loss. */
+bool excused_losses_affect_group(const struct simulation *run, const char *group_id);
+/* Returns the offset at which the partition has diverged, or INT64_MAX. */
+int64_t excused_losses_divergence(const struct simulation *run, const char *topic,
+                                  int32_t partition);
+/* Returns the first offset from `offset` on that is not lost, or DIVERGED_END. */
+int64_t excused_losses_next_kept(const struct simulation *run, const char *topic, int32_t partition,
+                                 int64_t offset);
+/* Returns true if a read has failed with this error because the offset is lost. */
+bool excused_losses_explain_error(const struct simulation *run, const char *topic,
+                                  int32_t partition, int64_t offset, int16_t error);
+/* Returns true if one of the offsets [first, next) is lost, and then counts an exemption. */
+bool excused_losses_overlap(const struct simulation *run, const char *topic, int32_t partition,
+                            int64_t first, int64_t next);
