@@ -7,6 +7,11 @@ directory are that control. Only the mutated files are compiled, and they are li
 A simulator mutant may need hundreds of seeds. If --sample or --seeds ends the search early, the mutant is "undecided",
 which is neither a catch nor a failure. The exit status is 1 if a mutant survives its whole check or cannot be tested.
 
+Any change to the broker or the simulator can change what a seed does. --record finds the simulator mutants' seeds again, and
+writes them to their files. It gives every mutant a few seeds before it gives any mutant many, and begins with the recorded seed and
+those that catch other mutants. It keeps each result in the build directory for as long as the simulator's program is the same, so
+an interrupted search continues where it stopped, and each seed runs only once without a mutant.
+
 NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". The second line is a comment that
 states the rule that the mutant breaks. A simulator mutant may have a line "# caught: seed N by CHECKER", which names the seed
 to try first. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row of "What destroys data"
@@ -16,6 +21,7 @@ does not break a mutant.
 """
 import argparse
 import collections
+import concurrent.futures
 import functools
 import hashlib
 import json
@@ -23,9 +29,11 @@ import os
 import pathlib
 import re
 import shlex
+import signal
 import subprocess
 import sys
 import tempfile
+import threading
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])+'|"(?:\\.|[^"\\]|"\s*")*\"""", re.DOTALL)
@@ -34,7 +42,10 @@ RECORD = re.compile(r'\n# caught: seed (\d+).*')
 GUARDS = re.compile(r'\n# guards: (.*)')
 SEEDS = 1500
 SAMPLE_SEEDS = 8
+ROUND_SEEDS = [8, 64, 256]  # The limits of the first rounds of --record.
+PROGRESS_FILE = 'mutant-seeds.jsonl'
 HANG_SECONDS = 1800  # For one test program or one seed.
+BUILD_LOCK = threading.Lock()  # Two ninja processes must not share a build directory.
 
 
 class MutantError(Exception):
@@ -106,13 +117,16 @@ class Mutant:
             if row not in destructive_operations(root):
                 raise MutantError(f'"What destroys data" in broker/ARCHITECTURE.md has no row "{row}"; update the mutant')
 
+    def recorded_seeds(self):
+        return [int(seed) for seed in RECORD.findall(self.header)]
+
     def seeds_and_options(self):
         """Returns the seeds in the order in which to try them, and the simulator's other options."""
         parser = argparse.ArgumentParser(allow_abbrev=False)
         parser.add_argument('--seed', type=int, default=1)
         parser.add_argument('--count', type=int, default=SEEDS)
         search, options = parser.parse_known_args(self.words)
-        seeds = [*map(int, RECORD.findall(self.header)), *range(search.seed, search.seed + search.count)]
+        seeds = [*self.recorded_seeds(), *range(search.seed, search.seed + search.count)]
         return list(dict.fromkeys(seeds)), options
 
     def record(self, seed, checker):
@@ -200,6 +214,8 @@ def failure_of(program, arguments, work):
                             errors='replace', timeout=HANG_SECONDS)
     if result.returncode == 0:
         return None
+    if -result.returncode in (signal.SIGINT, signal.SIGTERM, signal.SIGKILL):
+        raise MutantError(f'{program} was stopped by signal {-result.returncode}')
     line = re.search(r'^.*(FAILED|[Aa]ssert|barnabas: bug:).*', result.stdout, re.MULTILINE)
     if line is None and result.returncode > 0:
         raise MutantError(f'{program} exited without reporting a failed check:\n{result.stdout[-2000:]}')
@@ -212,52 +228,111 @@ def checker_of(failure):
     return match[1] if match else 'a crash'
 
 
-def catch(mutant, programs, arguments, work):
-    """Returns the failure of the mutated program if its control passes with the same arguments, or else None."""
-    mutated, control = programs
-    failure = failure_of(mutated, arguments, work)
-    if failure is not None and (unrelated := failure_of(control, arguments, work)):
-        print(f'{mutant.name}: WARNING: {shlex.join([control.name, *arguments])} fails without the mutant: {unrelated}', flush=True)
-        return None
-    return failure
+def is_catch(mutant, failure, control_failure, command):
+    """Returns true if the mutated program has failed, and its control passes. `control_failure` runs that control."""
+    if failure is not None and (unrelated := control_failure()):
+        print(f'{mutant.name}: WARNING: {shlex.join(command)} fails without the mutant: {unrelated}\n', end='', flush=True)
+        return False
+    return failure is not None
 
 
 def try_tests(mutant, build, work):
     for target in mutant.words:
-        if failure := catch(mutant, build.mutate(target, mutant.sources(build.root), work), [], work):
+        with BUILD_LOCK:
+            mutated, control = build.mutate(target, mutant.sources(build.root), work)
+        failure = failure_of(mutated, [], work)
+        if is_catch(mutant, failure, lambda: failure_of(control, [], work), [target]):
             return 'caught', f'by {target}: {failure[:200]}'
     raise MutantError('no test caught it')
 
 
-def try_seeds(mutant, build, work, options):
-    programs = build.mutate('sim', mutant.sources(build.root), work)
-    seeds, mode = mutant.seeds_and_options()
-    tried = seeds[:options.seeds]
-    for seed in tried:
-        arguments = [*mode, '--seed', str(seed)]
-        if failure := catch(mutant, programs, arguments, work):
-            if options.record:
-                mutant.record(seed, checker_of(failure))
-            return 'caught', f'by {checker_of(failure)} in sim {shlex.join(arguments)}: {failure[:200]}'
-    if tried == seeds:
-        raise MutantError(f'none of {len(seeds)} seeds caught it')
-    stale = ', including the recorded one' if RECORD.search(mutant.header) else ''
-    return 'undecided', f'after {len(tried)} of {len(seeds)} seeds{stale}; to finish, run tests/mutants/run.py --record {mutant.name}'
+class SeedSearch:
+    """Runs simulator seeds, each at most once with the same edits. With `is_kept`, the results outlast the process."""
+
+    def __init__(self, build, is_kept):
+        self.build = build
+        self.is_kept = is_kept
+        self.path = build.directory / PROGRESS_FILE
+        self.control = None
+        self.failures = {}
+        self.catches = collections.defaultdict(collections.Counter)  # By the simulator's options, how often each seed has caught.
+
+    def prepare(self):
+        """Builds the control, and discards the results of any other program."""
+        self.control = self.build.control('sim')[0]
+        header = hashlib.sha256(self.control.read_bytes()).hexdigest()
+        # The last item is empty, or a line whose write was interrupted.
+        lines = self.path.read_text().split('\n')[:-1] if self.is_kept and self.path.exists() else []
+        lines = lines if lines[:1] == [header] else [header]
+        self.failures = dict(map(json.loads, lines[1:]))
+        if self.is_kept:
+            self.path.write_text('\n'.join([*lines, '']))
+
+    def failure(self, edits, program, arguments, work):
+        """Like failure_of. The function `program` is called only if the result is not known."""
+        key = shlex.join([hashlib.sha256('\n'.join(edits).encode()).hexdigest()[:16], *arguments])
+        if key not in self.failures:
+            self.failures[key] = failure_of(program(), arguments, work)
+            if self.is_kept:
+                with self.path.open('a') as file:
+                    file.write(json.dumps([key, self.failures[key]]) + '\n')
+        return self.failures[key]
+
+    def try_seeds(self, mutant, work, limit):
+        @functools.cache
+        def mutated():
+            with BUILD_LOCK:
+                return self.build.mutate('sim', mutant.sources(self.build.root), work)[0]
+
+        with BUILD_LOCK:
+            if self.control is None:
+                self.prepare()
+        seeds, mode = mutant.seeds_and_options()
+        catches = self.catches[tuple(mode)]
+        tried = sorted(seeds, key=lambda seed: (seed not in mutant.recorded_seeds(), -catches[seed]))[:limit]
+        for seed in tried:
+            arguments = [*mode, '--seed', str(seed)]
+            failure = self.failure(mutant.edits, mutated, arguments, work)
+            if is_catch(mutant, failure, lambda: self.failure([], lambda: self.control, arguments, work), ['sim', *arguments]):
+                catches[seed] += 1
+                if self.is_kept:
+                    mutant.record(seed, checker_of(failure))
+                return 'caught', f'by {checker_of(failure)} in sim {shlex.join(arguments)}: {failure[:200]}'
+        if len(tried) == len(seeds):
+            raise MutantError(f'none of {len(seeds)} seeds caught it')
+        stale = ', including the recorded one' if mutant.recorded_seeds() else ''
+        return 'undecided', f'after {len(tried)} of {len(seeds)} seeds{stale}; to finish, run tests/mutants/run.py --record {mutant.name}'
 
 
-def judge(path, build, options):
-    """Returns the mutant's outcome, and the details to print or None."""
+def judge(path, search, options, limit):
+    """Returns the mutant's outcome, and the details to print or None. It tries at most `limit` seeds, or all for None."""
     try:
         mutant = Mutant(path)
         if options.check:
-            mutant.sources(build.root)
-            mutant.check_guarded_row(build.root)
+            mutant.sources(search.build.root)
+            mutant.check_guarded_row(search.build.root)
             return 'applied', None
         with tempfile.TemporaryDirectory(prefix='barnabas-mutant.') as directory:
             work = pathlib.Path(directory)
-            return try_seeds(mutant, build, work, options) if mutant.uses_simulator else try_tests(mutant, build, work)
+            return search.try_seeds(mutant, work, limit) if mutant.uses_simulator else try_tests(mutant, search.build, work)
     except (MutantError, OSError, subprocess.TimeoutExpired) as error:
         return 'failed', f'with ERROR: {error}'
+
+
+def judge_all(paths, search, options):
+    """Prints each mutant's result as soon as it is final, and returns the outcomes."""
+    limits = [limit for limit in ROUND_SEEDS if options.record and limit < (options.seeds or SEEDS)] + [options.seeds]
+    outcomes = {}
+    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
+        for limit in limits:
+            for path, (outcome, details) in zip(paths, pool.map(lambda path, limit=limit: judge(path, search, options, limit), paths)):
+                outcomes[path] = outcome
+                if details and (outcome != 'undecided' or limit == options.seeds):
+                    print(f'{path.stem}: {outcome} {details}\n', end='', flush=True)  # One write, because threads print too.
+            paths = [path for path in paths if outcomes[path] == 'undecided']
+            if paths and limit != options.seeds:
+                print(f'{len(paths)} mutants need more than {limit} seeds', flush=True)
+    return outcomes.values()
 
 
 def revision(root):
@@ -286,7 +361,8 @@ def parse_options(arguments):
     parser.add_argument('--sample', type=positive, metavar='N', help='run N mutants, which the current commit selects')
     parser.add_argument('--seeds', type=positive, metavar='N',
                         help=f'try at most N seeds per mutant (default: all, or {SAMPLE_SEEDS} with --sample)')
-    parser.add_argument('--record', action='store_true', help="write each catching seed to the mutant's file")
+    parser.add_argument('--record', action='store_true', help="find the simulator mutants' seeds, and write them to their files")
+    parser.add_argument('--jobs', type=positive, default=1, metavar='N', help='test N mutants at a time (default: 1)')
     parser.add_argument('names', nargs='*', metavar='NAME')
     options = parser.parse_args(arguments)
     if options.check and (options.build or options.sample or options.seeds or options.record):
@@ -300,18 +376,15 @@ def main(arguments, root=ROOT):
     options = parse_options(arguments)
     folder = root / 'tests/mutants'
     paths = [folder / f'{name}.mutant' for name in options.names] or sorted(folder.glob('*.mutant'))
+    if options.record and not options.names:
+        paths = [path for path in paths if path.read_text().startswith('# sim:')]
     build = Build(root, options.build or root / 'build/release')
     if not options.check and not options.build:
         subprocess.run(['cmake', '--preset', 'release', '-DBARNABAS_TESTS=ON'], cwd=root, check=True, stdout=subprocess.DEVNULL)
     if options.sample:
         paths = sample(paths, options.sample, revision(root))
         print(f'To repeat this sample: tests/mutants/run.py --seeds {options.seeds}', *(path.stem for path in paths), flush=True)
-    counts = collections.Counter()
-    for path in paths:
-        outcome, details = judge(path, build, options)
-        counts[outcome] += 1
-        if details:
-            print(f'{path.stem}: {outcome} {details}', flush=True)
+    counts = collections.Counter(judge_all(paths, SeedSearch(build, options.record), options))
     outcomes = ['applied', 'failed'] if options.check else ['caught', 'undecided', 'failed']
     print(', '.join(f'{counts[outcome]} {outcome}' for outcome in outcomes))
     return 1 if counts['failed'] else 0

@@ -108,6 +108,25 @@ def test_record_replaces_a_seed_that_fails_without_the_mutant(judge, root):
     assert (root / 'tests/mutants/m.mutant').read_text() == '# sim:\n# A rule.\n# caught: seed 20 by checker.c\n' + fails_from(20)
 
 
+def test_record_resumes_and_shares_results(judge, root, monkeypatch):
+    (root / 'build' / run.PROGRESS_FILE).write_text('the digest of another simulator\n["a stale result", null]\n')
+    seeds = []
+    failure_of = run.failure_of
+    monkeypatch.setattr(run, 'failure_of', lambda *call: seeds.append(int(call[1][-1])) or failure_of(*call))
+
+    def search(edit, *options):
+        seeds.clear()
+        return judge('sim: --seed 3', edit, '--record', *options)[1]
+
+    assert '1 undecided' in search(fails_from(30), '--seeds', '10')
+    assert seeds == [*range(3, 13)]
+    assert '1 caught' in search(fails_from(30))
+    assert seeds == [*range(13, 31), 30]
+    assert '1 caught' in search('# caught: seed 30 by checker.c\n' + fails_from(29))
+    assert seeds == [30]
+    assert 'stale' not in (root / 'build' / run.PROGRESS_FILE).read_text()
+
+
 def test_sources_and_build_stay_unchanged(judge, root):
     def contents():
         return {path: path.read_bytes() for path in root.rglob('*') if path.is_file() and path.suffix != '.mutant'}
