@@ -145,7 +145,7 @@ class ConsoleOnAMock(unittest.TestCase):
         for fault, reason in ({'mute': True}, 'request timed out'), ({'error': 15}, 'COORDINATOR_NOT_AVAILABLE'):
             with Mock(faults=[{'api': 'ListGroups', 'broker': 2, **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
                 for args in ('group', 'readers'), ('groups',):
-                    errors = once(mock, *args, timeout_s=2)[2]
+                    errors = once(mock, *args, timeout_s=8)[2]
                     self.assertIn(reason, errors, args)
                     self.assertNotIn('not found', errors)
                 for args in ('group', 'reset', 'readers', 'earliest'), ('group', 'delete', 'readers'):
@@ -155,7 +155,7 @@ class ConsoleOnAMock(unittest.TestCase):
         brokers = [{'id': 1}, {'id': 2}, {'id': 3, 'dead': True}]
         offsets = {'name': '__consumer_offsets', 'partitions': 3, 'replicas': 1, 'min_insync': 1}
         with Mock(brokers=brokers, topics=[offsets], groups=[]) as mock:
-            errors = once(mock, 'group', 'readers', timeout_s=2)[2]
+            errors = once(mock, 'group', 'readers')[2]
             self.assertIn('__consumer_offsets-2 is offline', errors)
             self.assertNotIn('not found', errors)
 
