@@ -222,7 +222,6 @@ class ClientProperties(unittest.TestCase):
         while broker.login is None and is_running() and time.monotonic() < end:
             time.sleep(0.005)
 
-    @pytest.mark.slow
     def test_console(self):
         for case in CASES:
             with self.subTest([line[:100] for line in case.lines[-3:]]):
