@@ -1,7 +1,5 @@
 #include "broker/config/loader_internal.h"
 
-#include "broker/config/config_report.h"
-
 struct config_entry *loader_find(const struct config_loader *loader, const char *name)
 {
     return ARRAY_FIND(entry, loader->entries, loader->count, strcmp(entry->name, name) == 0);

@@ -10,7 +10,6 @@
  * meanwhile. */
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_check.h"
-#include "broker/tier/format/backup_envelope.h"
 #include "broker/tier/format/backup_scrub.h"
 
 enum {

@@ -4,7 +4,6 @@
 #include "common/wire/messages/restores_v010.h"
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/reflection.h"
-#include "common/wire/self_healing.h"
 #include "common/wire/codec_table.h"
 #include "common/wire/unversioned_rows.h"
 #include "common/wire/stored_text.h"

@@ -13,7 +13,6 @@
 #include "console/actions/journal/journal.h"
 #include "console/cluster/admin_client.h"
 #include "console/base/clock.h"
-#include "console/model/snapshot/healing.h"
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 

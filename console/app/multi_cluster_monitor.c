@@ -7,7 +7,6 @@
 #include "console/cluster/poller.h"
 #include "console/base/clock.h"
 #include "console/model/snapshot/connect.h"
-#include "console/model/health/group_causes.h"
 #include "console/model/text/causes.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };

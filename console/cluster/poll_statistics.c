@@ -13,7 +13,6 @@
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/groups.h"
 #include "console/cluster/responses/statistics.h"
-#include "console/model/snapshot/clients.h"
 #include "console/base/clock.h"
 
 enum {

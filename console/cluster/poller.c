@@ -14,7 +14,6 @@
 #include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/derive.h"
-#include "console/model/snapshot/clients.h"
 #include "console/base/clock.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/model/snapshot/draft.h"

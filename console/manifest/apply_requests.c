@@ -11,7 +11,6 @@
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
-#include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/alter_security.h"
 #include "console/actions/kinds/resource_requests.h"

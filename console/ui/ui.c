@@ -1,6 +1,5 @@
 #include "console/ui/ui.h"
 
-#include "console/model/health/group_causes.h"
 #include "console/model/text/causes.h"
 #include "console/ui/ui_internal.h"
 

@@ -17,7 +17,6 @@
 #include "broker/tier/restore/restore_internal.h"
 #include "common/base/quantity.h"
 #include "common/wire/messages/backup_description.h"
-#include "common/wire/messages/describe_restores.h"
 #include "common/wire/reflection.h"
 #include "common/wire/restore.h"
 

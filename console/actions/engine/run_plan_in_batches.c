@@ -13,7 +13,6 @@
 #include "console/actions/engine/throttle_batches.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/healing.h"
 
 bool action_has_more(const struct action *a)
 {

@@ -4,7 +4,6 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/base/config_value.h"
-#include "console/model/snapshot/healing.h"
 
 void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
                       const char *format, ...)

@@ -19,7 +19,6 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/base/clock.h"
-#include "console/model/snapshot/healing.h"
 #include "console/base/json_strings.h"
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };

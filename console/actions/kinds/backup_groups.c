@@ -1,6 +1,5 @@
 #include "console/actions/kinds/backup_groups.h"
 
-#include "common/wire/backup.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/base/time_format.h"

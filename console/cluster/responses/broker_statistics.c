@@ -8,7 +8,6 @@
 #include "console/model/health/broker_slowness.h"
 #include "console/model/health/client_failures.h"
 #include "console/model/snapshot/broker_status.h"
-#include "console/model/health/health_conditions.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
 

@@ -3,7 +3,6 @@
 #include "console/ui/views/group_detail.h"
 
 #include "console/base/advice.h"
-#include "console/model/text/causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/group_obstacle.h"

@@ -2,7 +2,6 @@
 
 #include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/healing.h"
 #include "console/model/text/meter.h"
 #include "console/model/snapshot/tiering.h"
 #include "console/term/column.h"

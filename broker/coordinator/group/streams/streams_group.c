@@ -2,7 +2,6 @@
  */
 #include "broker/coordinator/group/streams/streams_group.h"
 
-#include "broker/coordinator/group/modern/assignment_plan.h"
 #include "broker/coordinator/group/modern/metadata_hash.h"
 #include "broker/coordinator/group/streams/internal_topics.h"
 #include "broker/coordinator/group/streams/tasks.h"
