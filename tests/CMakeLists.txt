@@ -26,18 +26,18 @@ function(test_program name)
   program(${name} SOURCES ${sources} USES ${T_USES} LINKS ${T_LINKS})
 endfunction()
 
-# unit_tests(PROGRAM [TESTS ...] [SOURCES ...] [USES ...] [LINKS ...])
+# unit_tests(PROGRAM [TESTS ... | EXCEPT ...] [SOURCES ...] [USES ...] [LINKS ...])
 #
 # Links cmocka test files into one program, and registers each file with ctest; see support/test_main.h. Without TESTS, these are
 # the files test_*.c of the folder that no earlier call has taken. SOURCES are their fixtures. Tests need a program of their own only
 # if they replace functions of the product.
 function(unit_tests program)
-  cmake_parse_arguments(T "" "" "TESTS;SOURCES;USES;LINKS" ${ARGN})
+  cmake_parse_arguments(T "" "" "TESTS;EXCEPT;SOURCES;USES;LINKS" ${ARGN})
   if(NOT T_TESTS)
     file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS test_*.c)
     list(TRANSFORM files REPLACE "\\.c$" "" OUTPUT_VARIABLE T_TESTS)
     get_directory_property(taken TESTS)
-    list(REMOVE_ITEM T_TESTS ${taken})
+    list(REMOVE_ITEM T_TESTS ${taken} ${T_EXCEPT})
   endif()
   list(TRANSFORM T_TESTS APPEND .c OUTPUT_VARIABLE files)
   test_program(${program} SOURCES ${files} ${T_SOURCES} USES ${T_USES} test_rng LINKS test_main ${T_LINKS} PkgConfig::CMOCKA)

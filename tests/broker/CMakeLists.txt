@@ -3,15 +3,14 @@ unit_tests(test_store_recovery TESTS test_store_recovery
   SOURCES tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv console_cluster)
 
 # This test runs its own program under Valgrind, which cannot run a sanitizer build. tests/long.sh exhaustive runs it.
-unit_tests(test_request_work TESTS test_request_work
-  SOURCES generated_requests.c populated_broker_fixture.c single_broker_fixture.c USES server simenv)
-slow_tests(test_request_work)
-if(BARNABAS_SANITIZE)
-  set_tests_properties(test_request_work PROPERTIES DISABLED ON)
+if(NOT BARNABAS_SANITIZE)
+  unit_tests(test_request_work TESTS test_request_work
+    SOURCES generated_requests.c populated_broker_fixture.c single_broker_fixture.c USES server simenv)
+  slow_tests(test_request_work)
 endif()
 
 file(GLOB fixtures CONFIGURE_DEPENDS *_fixture.c *_tests.c)
-unit_tests(broker_tests
+unit_tests(broker_tests EXCEPT test_request_work
   SOURCES ${fixtures} fake_voters.c generated_requests.c sample_requests.c ../unit/log/dir_save_restore.c ../unit/log/txn_batches.c
     ../unit/metadata/record_builders.c ../unit/wire/hex.c
   USES metadata_inspect server simenv)
