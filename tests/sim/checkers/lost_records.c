@@ -37,6 +37,12 @@ struct late_replicas {
     struct err_text objection;
 };
 
+/* A restored leader of an untracked partition that has not waited for all replicas. */
+struct early_leader {
+    struct replica_key key;
+    int32_t leader_epoch;
+};
+
 struct loss_checker {
     struct simulation *run;
     int64_t next_poll_us;
@@ -50,6 +56,9 @@ struct loss_checker {
     struct late_replicas late[TRACKED_LOGS_MAX];
     int late_count; /* The logs whose replicas have yet to be judged. */
     struct run_status late_status;
+    struct early_leader *early_leaders;
+    size_t early_count;
+    size_t early_capacity;
 };
 
 static const struct replica *find_online(const struct server *server, const char *topic,
@@ -253,6 +262,14 @@ static void check_damage(struct loss_checker *self)
     }
 }
 
+bool lost_records_were_late_after(const struct simulation *run, const struct uuid *topic_id,
+                                  int32_t partition, int32_t epoch)
+{
+    return ARRAY_ANY(item, run->losses->early_leaders, run->losses->early_count,
+                     item->leader_epoch > epoch && item->key.partition == partition &&
+                         uuid_equal(&item->key.topic_id, topic_id));
+}
+
 /* If the leader has no excuse for the missing records, the other checkers report them. */
 static void check_restored_leader(struct loss_checker *self, const struct leader_recovery *recovery)
 {
@@ -264,17 +281,22 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
         return;
     }
     int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
-    bool lacks_records = false;
-    for (int32_t i = 0; tracked > 0 && i < recovery->peer_count; i++) {
+    bool lacks_answer = false;
+    for (int32_t i = 0; i < recovery->peer_count; i++) {
         const struct recovery_peer *peer = &recovery->peers[i];
         if (peer->state == PEER_KNOWN && peer->position.high_watermark > replica->epoch_start) {
             return;
         }
-        lacks_records |=
-            peer->state != PEER_KNOWN &&
-            checker_high_watermark(self->run->checker, tracked) > log_assigned_end(replica->log);
+        lacks_answer |= peer->state != PEER_KNOWN;
     }
-    if (!lacks_records || self->late[tracked].since_us > 0) {
+    if (lacks_answer && tracked < 0 &&
+        !lost_records_were_late_after(self->run, &replica->key.topic_id, replica->key.partition,
+                                      replica->leader_epoch - 1)) {
+        *MEM_PUSH(self->early_leaders, self->early_count, self->early_capacity) =
+            (struct early_leader){replica->key, replica->leader_epoch};
+    }
+    if (!lacks_answer || tracked < 0 || self->late[tracked].since_us > 0 ||
+        checker_high_watermark(self->run->checker, tracked) <= log_assigned_end(replica->log)) {
         return;
     }
     exemption_count(EXEMPT_LATE_REPLICAS);
@@ -479,5 +501,6 @@ void lost_records_finish(struct simulation *run)
 void lost_records_free(struct simulation *run)
 {
 
+    mem_free(run->losses->early_leaders);
     mem_free(run->losses);
 }

@@ -11,6 +11,10 @@ void lost_records_step(struct simulation *run);
 /* Returns true while replicas that were too late for a restored leader have yet to be judged. No
  * fault or operator may change their logs meanwhile. */
 bool lost_records_await_replicas(const struct simulation *run);
+/* Returns true if, after that leader epoch, a restored leader of an untracked partition has stopped
+ * waiting for a replica. */
+bool lost_records_were_late_after(const struct simulation *run, const struct uuid *topic_id,
+                                  int32_t partition, int32_t epoch);
 /* Returns true if the loss of a range is excused, and this is the replica on which to skip it. */
 bool lost_records_may_skip(const struct simulation *run, const struct replica *replica,
                            const struct log_damage *range);

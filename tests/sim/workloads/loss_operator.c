@@ -10,6 +10,7 @@
 #include "tests/sim/workloads/loss_operator.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
@@ -21,6 +22,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 200, OPERATION_SET = 0, OPERATION_DELETE = 1 };
@@ -38,7 +40,9 @@ struct open_txn {
 struct loss_operator {
     struct actor actor;
     int in_flight;
-    bool has_set_config[TRACKED_LOGS_MAX];
+    struct uuid *altered; /* The topics whose config the operator has set. */
+    size_t altered_count;
+    size_t altered_capacity;
     struct open_txn *txns; /* Those seen since the cluster was last unhealthy. */
     size_t txn_count;
     size_t txn_capacity;
@@ -103,8 +107,9 @@ static void delete_lost_start(void *ctx, struct replica *replica)
 
 static bool has_config(const struct simulation *run, const char *topic)
 {
-    return image_config_value(checker_committed_image(run->checker), IMAGE_RESOURCE_TOPIC, topic,
-                              unclean_config) != NULL;
+    const char *value = image_config_value(checker_committed_image(run->checker),
+                                           IMAGE_RESOURCE_TOPIC, topic, unclean_config);
+    return value != NULL && strcmp(value, "true") == 0;
 }
 
 static void alter_config(struct loss_operator *self, const char *topic, int8_t operation)
@@ -117,7 +122,7 @@ static void alter_config(struct loss_operator *self, const char *topic, int8_t o
     struct incremental_alter_configs_request_resource *resource =
         ITEMS_NEW(&call->arena, body->resources, 1);
     resource->resource_type = IMAGE_RESOURCE_TOPIC;
-    resource->resource_name = wire_str(topic);
+    resource->resource_name = wire_str(arena_strdup(&call->arena, topic));
     ITEMS_NEW(&call->arena, resource->configs, 1)->name = wire_str(unclean_config);
     resource->configs.items->config_operation = operation;
     resource->configs.items->value = wire_str("true");
@@ -129,32 +134,33 @@ static bool has_excused_conflict(const struct simulation *run, const char *topic
     for (int i = 0; i < run->broker_count; i++) {
         const struct replica *replica = server_find_replica(&run->servers[i], topic, partition);
         if (replica != NULL && replica_statistics(replica).conflict_offset >= 0) {
-            return excused_losses_divergence(run, topic, partition) < INT64_MAX;
+            return excused_losses_divergence(run, topic, partition) < INT64_MAX ||
+                   lost_records_were_late_after(run, &replica->key.topic_id, partition, -1);
         }
     }
     return false;
 }
 
 /* The setting would also elect a leader for any offline partition of the topic. */
-static void resolve_conflicts(struct loss_operator *self, int tracked)
+static bool resolve_conflicts(void *ctx, const struct image_topic *topic)
 {
+    struct loss_operator *self = ctx;
     struct simulation *run = self->actor.simulation;
-    const char *name = checker_log(run->checker, tracked)->topic;
-    const struct image_topic *topic =
-        image_topic_by_name(checker_committed_image(run->checker), name);
+    bool is_altered = ARRAY_ANY(id, self->altered, self->altered_count, uuid_equal(id, &topic->id));
     bool has_conflict = false;
     bool is_online = true;
-    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
-        has_conflict |= has_excused_conflict(run, name, i);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        has_conflict |= has_excused_conflict(run, topic->name, i);
         is_online &= topic->partitions[i]->leader >= 0;
     }
-    if (has_conflict && is_online && !has_config(run, name)) {
+    if (has_conflict && is_online && !has_config(run, topic->name)) {
         exemption_count(EXEMPT_CONFLICTING_FOLLOWER);
-        self->has_set_config[tracked] = true;
-        alter_config(self, name, OPERATION_SET);
-    } else if (!has_conflict && self->has_set_config[tracked] && has_config(run, name)) {
-        alter_config(self, name, OPERATION_DELETE);
+        *MEM_PUSH(self->altered, self->altered_count, self->altered_capacity) = topic->id;
+        alter_config(self, topic->name, OPERATION_SET);
+    } else if (!has_conflict && is_altered && has_config(run, topic->name)) {
+        alter_config(self, topic->name, OPERATION_DELETE);
     }
+    return true;
 }
 
 static bool is_hanging(struct loss_operator *self, const struct replica *leader,
@@ -231,11 +237,7 @@ static void step(struct actor *actor)
     self->has_damage = false;
     visit_replicas(self, skip_damage);
     visit_replicas(self, delete_lost_start);
-    for (int i = 1; i < checker_log_count(run->checker); i++) {
-        if (checker_log(run->checker, i)->partition == 0) {
-            resolve_conflicts(self, i);
-        }
-    }
+    image_each_topic(checker_committed_image(run->checker), resolve_conflicts, self);
     /* In an unhealthy cluster, a coordinator may still have to send its markers. */
     struct checker_partition_health health = checker_partition_health(run->checker);
     if (self->has_damage || health.leaderless || health.under_replicated) {
@@ -249,8 +251,10 @@ static bool finished(struct actor *actor)
 {
     const struct loss_operator *self = CONTAINER_OF(actor, struct loss_operator, actor);
     const struct simulation *run = actor->simulation;
-    for (int i = 1; i < checker_log_count(run->checker); i++) {
-        if (self->has_set_config[i] && has_config(run, checker_log(run->checker, i)->topic)) {
+    FOR_EACH(id, self->altered, self->altered_count) {
+        const struct image_topic *topic =
+            image_topic_by_id(checker_committed_image(run->checker), id);
+        if (topic != NULL && has_config(run, topic->name)) {
             return false;
         }
     }
@@ -266,6 +270,7 @@ static void operator_free(struct actor *actor)
 {
     struct loss_operator *self = CONTAINER_OF(actor, struct loss_operator, actor);
     actor_fini(actor);
+    mem_free(self->altered);
     mem_free(self->txns);
     mem_free(self);
 }

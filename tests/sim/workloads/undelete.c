@@ -35,6 +35,7 @@
 #include "tests/sim/checkers/erasure.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
 #include "tests/support/image_visitors.h"
@@ -134,8 +135,9 @@ static bool may_have_lost_since(const struct undelete_workload *w, const struct 
 {
     const struct simulation *run = w->actor.simulation;
     return exempt(EXEMPT_UNDELETE_UNCLEAN_ELECTION,
-                  clean_since_epoch > epoch ||
-                      (run->is_unsynced && election_checker_reported_after(run, id, index, epoch)));
+                  clean_since_epoch > epoch || (run->is_unsynced && election_checker_reported_after(
+                                                                        run, id, index, epoch))) ||
+           exempt(EXEMPT_LATE_REPLICAS, lost_records_were_late_after(run, id, index, epoch));
 }
 
 /* The same for a live partition. */
