@@ -18,6 +18,9 @@ static enum err at(const struct broker_settings *bs, const char *key, struct err
     return ERR_INVALID;
 }
 
+/* Sets the printf-style message about the setting `key`, and evaluates to ERR_INVALID. */
+#define REJECT(bs, key, text, ...) (err_set(text, __VA_ARGS__), at(bs, key, text))
+
 static enum err check_list_lengths(const struct broker_settings *bs, struct err_text *text)
 {
     static const struct {
@@ -31,9 +34,9 @@ static enum err check_list_lengths(const struct broker_settings *bs, struct err_
     for (size_t i = 0; i < ARRAY_LENGTH(LIMITS); i++) {
         size_t count = settings_list(bs->values, LIMITS[i].key).count;
         if (count > LIMITS[i].max) {
-            err_set(text, "the list has %zu entries, but at most %zu are allowed", count,
-                    LIMITS[i].max);
-            return at(bs, LIMITS[i].key, text);
+            return REJECT(bs, LIMITS[i].key, text,
+                          "the list has %zu entries, but at most %zu are allowed", count,
+                          LIMITS[i].max);
         }
     }
     return ERR_NONE;
@@ -46,9 +49,8 @@ static enum err check_node(struct broker_settings *bs, struct err_text *text)
     bs->node_id = settings_int(bs->values, "node.id");
     if (settings_is_set(bs->values, "broker.id") && broker_id >= 0) {
         if (node_set && broker_id != bs->node_id) {
-            err_set(text, "%d differs from node.id %d: remove broker.id", (int)broker_id,
-                    (int)bs->node_id);
-            return at(bs, "broker.id", text);
+            return REJECT(bs, "broker.id", text, "%d differs from node.id %d: remove broker.id",
+                          (int)broker_id, (int)bs->node_id);
         }
         bs->node_id = broker_id;
     }
@@ -58,23 +60,21 @@ static enum err check_node(struct broker_settings *bs, struct err_text *text)
         unsigned role =
             strcmp(roles.items[i], "broker") == 0 ? BROKER_ROLE_BROKER : BROKER_ROLE_CONTROLLER;
         if (bs->roles & role) {
-            err_set(text, "'%s' is given twice", roles.items[i]);
-            return at(bs, "process.roles", text);
+            return REJECT(bs, "process.roles", text, "'%s' is given twice", roles.items[i]);
         }
         bs->roles |= role;
     }
     if (bs->roles == 0) {
-        err_set(text, "no role is given (expected broker, controller or both)");
-        return at(bs, "process.roles", text);
+        return REJECT(bs, "process.roles", text,
+                      "no role is given (expected broker, controller or both)");
     }
     const char *cluster_id = settings_string(bs->values, "cluster.id");
     bs->cluster_id = cluster_id != NULL ? cluster_id : "";
     if (strlen(bs->cluster_id) > 63 || strpbrk(bs->cluster_id, " \t\r\n\\") != NULL) {
-        err_set(text,
-                "'%.100s' is not a valid id (expected up to 63 characters without blanks and "
-                "backslashes)",
-                bs->cluster_id);
-        return at(bs, "cluster.id", text);
+        return REJECT(bs, "cluster.id", text,
+                      "'%.100s' is not a valid id (expected up to 63 characters without blanks and "
+                      "backslashes)",
+                      bs->cluster_id);
     }
     return ERR_NONE;
 }
@@ -171,11 +171,10 @@ static enum err check_controller_protocol(struct broker_settings *bs, const char
     enum security_protocol protocol = SECURITY_PLAINTEXT;
     enum err error = listener_protocol_find(map, name, &protocol, text);
     if (error == ERR_NOT_FOUND) {
-        err_set(text,
-                "listener %.100s has no protocol: add the controllers' protocol to "
-                "listener.security.protocol.map",
-                name);
-        return at(bs, "controller.listener.names", text);
+        return REJECT(bs, "controller.listener.names", text,
+                      "listener %.100s has no protocol: add the controllers' protocol to "
+                      "listener.security.protocol.map",
+                      name);
     }
     if (error != ERR_NONE) {
         return at(bs, "listener.security.protocol.map", text);
@@ -193,10 +192,10 @@ static enum err check_ports(struct broker_settings *bs, struct err_text *text)
             const struct endpoint *b = &list->items[j];
             bool meet = strcmp(a->host, b->host) == 0 || every_interface(a) || every_interface(b);
             if (a->port != 0 && a->port == b->port && meet) {
-                err_set(text,
-                        "listeners %s and %s both use port %d: give each listener a different port",
-                        a->name, b->name, (int)a->port);
-                return at(bs, "listeners", text);
+                return REJECT(
+                    bs, "listeners", text,
+                    "listeners %s and %s both use port %d: give each listener a different port",
+                    a->name, b->name, (int)a->port);
             }
         }
     }
@@ -211,39 +210,39 @@ static enum err check_listener_roles(struct broker_settings *bs, struct err_text
     bool is_controller = (bs->roles & BROKER_ROLE_CONTROLLER) != 0;
     struct setting_list names = bs->controller_listeners;
     if (!(is_broker && is_controller) && !settings_is_set(bs->values, "listeners")) {
-        err_set(text,
-                "the default listeners are for a combined broker and controller, but this node is "
-                "only a %s: set listeners=%s://HOST:PORT",
-                is_broker ? "broker" : "controller", is_broker ? "PLAINTEXT" : names.items[0]);
-        return at(bs, "listeners", text);
+        return REJECT(
+            bs, "listeners", text,
+            "the default listeners are for a combined broker and controller, but this node is "
+            "only a %s: set listeners=%s://HOST:PORT",
+            is_broker ? "broker" : "controller", is_broker ? "PLAINTEXT" : names.items[0]);
     }
     if (is_broker && controllers == bs->listeners.count) {
-        err_set(text, "a broker needs a listener for clients: add PLAINTEXT://HOST:PORT");
-        return at(bs, "listeners", text);
+        return REJECT(bs, "listeners", text,
+                      "a broker needs a listener for clients: add PLAINTEXT://HOST:PORT");
     }
     if (!is_broker && controllers < bs->listeners.count) {
-        err_set(text, "a controller-only node cannot have client listeners: keep only those "
+        return REJECT(bs, "listeners", text,
+                      "a controller-only node cannot have client listeners: keep only those "
                       "named in controller.listener.names");
-        return at(bs, "listeners", text);
     }
     if (!is_controller && controllers > 0) {
-        err_set(text, "a broker-only node cannot have a controller listener: remove %s",
-                names.items[0]);
-        return at(bs, "listeners", text);
+        return REJECT(bs, "listeners", text,
+                      "a broker-only node cannot have a controller listener: remove %s",
+                      names.items[0]);
     }
     for (size_t i = 0; is_controller && i < names.count; i++) {
         if (endpoints_find(&bs->listeners, names.items[i]) == NULL) {
-            err_set(text, "listener %s is not defined: add %s://HOST:PORT to the listeners setting",
-                    names.items[i], names.items[i]);
-            return at(bs, "controller.listener.names", text);
+            return REJECT(bs, "controller.listener.names", text,
+                          "listener %s is not defined: add %s://HOST:PORT to the listeners setting",
+                          names.items[i], names.items[i]);
         }
     }
     bool alone = settings_list(bs->values, "controller.quorum.voters").count <= 1 &&
                  settings_list(bs->values, "controller.quorum.bootstrap.servers").count == 0;
     if (is_controller && controllers == 0 && !(is_broker && alone)) {
-        err_set(text, "a controller in a multi-node cluster needs a controller listener: add "
+        return REJECT(bs, "listeners", text,
+                      "a controller in a multi-node cluster needs a controller listener: add "
                       "CONTROLLER://HOST:PORT");
-        return at(bs, "listeners", text);
     }
     return ERR_NONE;
 }
@@ -257,8 +256,7 @@ static enum err check_listeners(struct broker_settings *bs, const char *map, str
         return at(bs, "listeners", text);
     }
     if (bs->listeners.count == 0) {
-        err_set(text, "no listener is given (expected NAME://HOST:PORT)");
-        return at(bs, "listeners", text);
+        return REJECT(bs, "listeners", text, "no listener is given (expected NAME://HOST:PORT)");
     }
     RETURN_IF_ERROR(check_listener_roles(bs, text));
     RETURN_IF_ERROR(check_ports(bs, text));
@@ -293,11 +291,10 @@ static enum err advertise_own(struct broker_settings *bs, const struct endpoint 
     if (every_interface(e) && controller && voter != NULL) {
         memcpy(advertised.host, voter->host, sizeof advertised.host);
     } else if (!controller && strcmp(e->host, "0.0.0.0") == 0) {
-        err_set(text,
-                "%s listens on every interface, so it needs an advertised address: set "
-                "advertised.listeners=%s://HOST:%d",
-                e->name, e->name, (int)e->port);
-        return at(bs, "listeners", text);
+        return REJECT(bs, "listeners", text,
+                      "%s listens on every interface, so it needs an advertised address: set "
+                      "advertised.listeners=%s://HOST:%d",
+                      e->name, e->name, (int)e->port);
     }
     advertise(bs, advertised);
     return ERR_NONE;
@@ -320,13 +317,13 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
             continue; /* Nodes of both roles may share the setting. */
         }
         if (endpoints_find(&bs->listeners, e->name) == NULL) {
-            err_set(text, "listener %s is advertised but is not defined in the listeners setting",
-                    e->name);
-            error = at(bs, "advertised.listeners", text);
+            error = REJECT(bs, "advertised.listeners", text,
+                           "listener %s is advertised but is not defined in the listeners setting",
+                           e->name);
         } else if (strcmp(e->host, "0.0.0.0") == 0) {
-            err_set(text, "%s: '%s' is a wildcard address: specify a host that clients can reach",
-                    e->name, e->host);
-            error = at(bs, "advertised.listeners", text);
+            error = REJECT(bs, "advertised.listeners", text,
+                           "%s: '%s' is a wildcard address: specify a host that clients can reach",
+                           e->name, e->host);
         } else {
             advertise(bs, *e);
         }
@@ -356,9 +353,9 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
     const char *key = "inter.broker.listener.name";
     const char *name = settings_string(bs->values, key);
     if (name != NULL && settings_is_set(bs->values, "security.inter.broker.protocol")) {
-        err_set(text, "inter.broker.listener.name and security.inter.broker.protocol cannot both "
+        return REJECT(bs, key, text,
+                      "inter.broker.listener.name and security.inter.broker.protocol cannot both "
                       "be set: remove one of them");
-        return at(bs, key, text);
     }
     if (name == NULL) {
         key = "security.inter.broker.protocol";
@@ -369,11 +366,11 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
     }
     const struct endpoint *e = endpoints_find(&bs->advertised, name);
     if (e == NULL) {
-        err_set(text,
-                "no advertised broker listener is named %s: set inter.broker.listener.name to an "
-                "existing listener",
-                name);
-        return at(bs, key, text);
+        return REJECT(
+            bs, key, text,
+            "no advertised broker listener is named %s: set inter.broker.listener.name to an "
+            "existing listener",
+            name);
     }
     bs->inter_broker_listener = e->name;
     bs->inter_broker_channel = channel_config_of(bs, e->name, e->protocol);
@@ -406,8 +403,7 @@ static enum err check_bootstrap_servers(struct broker_settings *bs, struct err_t
     for (size_t i = 0; i < list.count; i++) {
         struct endpoint server = {.name = ""};
         if (!peer_address_parse(list.items[i], server.host, &server.port)) {
-            err_set(text, "'%.100s' is not in the format HOST:PORT", list.items[i]);
-            return at(bs, key, text);
+            return REJECT(bs, key, text, "'%.100s' is not in the format HOST:PORT", list.items[i]);
         }
         add_endpoint(&bs->bootstrap_servers, &server);
     }
@@ -428,20 +424,20 @@ static enum err check_voters(struct broker_settings *bs, struct err_text *text)
         return ERR_NONE;
     }
     if (bs->voters.count == 0) {
-        err_set(text, "a broker-only node needs the controllers' addresses: set "
+        return REJECT(bs, key, text,
+                      "a broker-only node needs the controllers' addresses: set "
                       "controller.quorum.voters=ID@HOST:PORT,... or "
                       "controller.quorum.bootstrap.servers=HOST:PORT,...");
-        return at(bs, key, text);
     }
     bool among = voters_find(&bs->voters, bs->node_id) != NULL;
     if (is_controller != among) {
-        err_set(text,
-                is_controller ? "node %d is a controller but not among the voters: add it to "
-                                "controller.quorum.voters"
-                              : "node %d is among the voters but not a controller: add controller "
-                                "to process.roles",
-                (int)bs->node_id);
-        return at(bs, key, text);
+        return REJECT(bs, key, text,
+                      is_controller
+                          ? "node %d is a controller but not among the voters: add it to "
+                            "controller.quorum.voters"
+                          : "node %d is among the voters but not a controller: add controller "
+                            "to process.roles",
+                      (int)bs->node_id);
     }
     return ERR_NONE;
 }
@@ -495,18 +491,15 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
     bs->log_dir_spellings = (struct setting_list){paths, 2 * given.count};
     bs->cordoned_dirs = arena_array(&bs->paths, given.count, sizeof *paths);
     if (bs->log_dirs.count == 0) {
-        err_set(text, "no data directory is given");
-        return at(bs, key, text);
+        return REJECT(bs, key, text, "no data directory is given");
     }
     for (size_t i = 0; i < bs->log_dirs.count; i++) {
         if (bs->log_dirs.items[i][0] == '\0') {
-            err_set(text, "the list of log directories contains an empty path");
-            return at(bs, key, text);
+            return REJECT(bs, key, text, "the list of log directories contains an empty path");
         }
         for (size_t j = 0; j < i; j++) {
             if (is_same_path(bs->log_dirs.items[i], bs->log_dirs.items[j])) {
-                err_set(text, "%.200s is given twice", bs->log_dirs.items[i]);
-                return at(bs, key, text);
+                return REJECT(bs, key, text, "%.200s is given twice", bs->log_dirs.items[i]);
             }
         }
     }
