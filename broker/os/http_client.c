@@ -295,9 +295,7 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
 
 static int64_t get_wall_ms(UNUSED struct env_fs *fs)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    return os_clock_us(CLOCK_REALTIME) / 1000;
 }
 
 static void sleep_for(UNUSED struct env_fs *fs, int64_t duration_ms)

@@ -69,9 +69,7 @@ static struct {
 
 static int64_t monotonic_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    return os_clock_us(CLOCK_MONOTONIC) / 1000;
 }
 
 /* Returns false if the deadline passed before the state changed. */

@@ -310,24 +310,16 @@ static struct network_thread *least_used_thread(const struct network_threads *al
     return best;
 }
 
-static int64_t cpu_clock_us(clockid_t clock)
-{
-    struct timespec used;
-    int rc = clock_gettime(clock, &used);
-    ASSERT(rc == 0);
-    return (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
-}
-
 static struct loop_load_sample sample_load(const struct network_threads *all)
 {
     int64_t network_cpu_us = 0;
     for (size_t i = 0; i < all->count; i++) {
-        network_cpu_us += cpu_clock_us(all->items[i]->cpu_clock);
+        network_cpu_us += os_clock_us(all->items[i]->cpu_clock);
     }
     return (struct loop_load_sample){.now_us = os_monotonic_us(),
                                      .network_cpu_us = network_cpu_us,
-                                     .loop_cpu_us = cpu_clock_us(all->main_thread_clock),
-                                     .process_cpu_us = cpu_clock_us(CLOCK_PROCESS_CPUTIME_ID)};
+                                     .loop_cpu_us = os_clock_us(all->main_thread_clock),
+                                     .process_cpu_us = os_clock_us(CLOCK_PROCESS_CPUTIME_ID)};
 }
 
 static bool measure_is_busy(struct network_threads *all)

@@ -26,22 +26,14 @@ enum { BUF_POOL_BYTES = 32 << 20 };
 
 enum { CALLBACK_PASSES_MAX = 4 };
 
-static int64_t clock_us(clockid_t clock)
-{
-    struct timespec now;
-    int rc = clock_gettime(clock, &now);
-    ASSERT(rc == 0);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 static int64_t thread_cpu_us(void)
 {
-    return clock_us(CLOCK_THREAD_CPUTIME_ID);
+    return os_clock_us(CLOCK_THREAD_CPUTIME_ID);
 }
 
 int64_t os_monotonic_us(void)
 {
-    return clock_us(CLOCK_MONOTONIC);
+    return os_clock_us(CLOCK_MONOTONIC);
 }
 
 void os_update_clock(struct os *os)
@@ -54,10 +46,10 @@ void os_update_clock(struct os *os)
     ASSERT(now >= os->env.now_ms);
     int64_t expected_wall_ms = os->env.wall_ms + now - os->env.now_ms;
     os->env.now_ms = now;
-    os->env.wall_ms = clock_us(CLOCK_REALTIME) / 1000;
+    os->env.wall_ms = os_clock_us(CLOCK_REALTIME) / 1000;
     /* A sleep looks like a jump forward, so the third clock need not be read at other times. */
     if (os->env.wall_ms - expected_wall_ms > SLEEP_MIN_MS) {
-        int64_t boot_us = clock_us(CLOCK_BOOTTIME);
+        int64_t boot_us = os_clock_us(CLOCK_BOOTTIME);
         os->env.suspended_ms = MAX(os->env.suspended_ms, (boot_us - os_monotonic_us()) / 1000);
     }
     if (os->env.on_clock_update != NULL) {
@@ -215,7 +207,7 @@ static int watch_finished(struct os *os)
 static void on_trim_due(struct env_timer *timer)
 {
     struct os *os = CONTAINER_OF(timer, struct os, trim_timer);
-    int64_t used_ms = clock_us(CLOCK_PROCESS_CPUTIME_ID) / 1000;
+    int64_t used_ms = os_clock_us(CLOCK_PROCESS_CPUTIME_ID) / 1000;
     mem_cache_trim(); /* A busy node may have stopped using some sizes. */
     if (used_ms - os->trim_cpu_ms < OS_TRIM_EVERY_MS / 10) {
         buf_pool_set_limit(0);

@@ -330,3 +330,12 @@ void os_process_add_samples(struct samples *out);
 extern const struct env_http_ops os_http_ops;
 /* Closes the connections that the calling thread has kept for reuse. */
 void os_http_close_connections(void);
+
+/* Reads a system clock, which must exist. Any thread may call it. */
+static inline int64_t os_clock_us(clockid_t clock)
+{
+    struct timespec now;
+    int rc = clock_gettime(clock, &now);
+    ASSERT(rc == 0);
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
