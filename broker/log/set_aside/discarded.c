@@ -88,11 +88,6 @@ enum err discarded_copy(struct env_fs *fs, const char *from_dir, const char *to_
     return e;
 }
 
-static int64_t time_after(int64_t time_ms, int64_t period_ms)
-{
-    return period_ms < INT64_MAX - time_ms ? time_ms + period_ms : INT64_MAX;
-}
-
 void discarded_review_file(struct set_aside_item *item)
 {
     const struct log *log = item->log;
@@ -108,9 +103,10 @@ void discarded_review_file(struct set_aside_item *item)
         /* Deleting all records advances the start offset only to where the discarded ones began. */
         file.removed_from--;
     }
-    int64_t expires_ms = time_after(item->since_ms, config->set_aside_retention_ms);
+    int64_t expires_ms = env_deadline_ms(item->since_ms, config->set_aside_retention_ms);
     if (config->cleanup_delete && config->retention_ms >= 0) {
-        expires_ms = MIN(expires_ms, time_after(file.largest_timestamp_ms, config->retention_ms));
+        expires_ms =
+            MIN(expires_ms, env_deadline_ms(file.largest_timestamp_ms, config->retention_ms));
     }
     item->expires_ms = expires_ms != INT64_MAX ? expires_ms : -1;
     /* A file that a move is copying is erased after the move. */
