@@ -116,11 +116,12 @@ struct action_ops {
     bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */
 };
 
-/* The members of a kind that plans from the reassignments in progress, or from a group. */
+/* The members of a kind that plans from the reassignments in progress, a group or the quorum. */
 #define ACTION_READS_REASSIGNMENTS                                                                 \
     .is_fresh = action_reassignments_fresh, .awaited_node = "the active controller",               \
     .reads_reassignments = true
-#define ACTION_READS_GROUP .is_fresh = action_group_fresh, .awaited_node = "the group coordinator"
+#define ACTION_READS_GROUP  .is_fresh = action_group_fresh, .awaited_node = "the group coordinator"
+#define ACTION_READS_QUORUM .is_fresh = action_quorum_fresh, .awaited_node = "the active controller"
 
 /* Follows the definition of each table that has a name, so that journal entries can be traced back
  * to their kind. The linker collects the pointers in one section, as with FreeBSD's linker sets. */
@@ -221,6 +222,9 @@ bool action_cluster_fresh(const struct action_spec *spec, const struct model *m,
  * after `since_ms`. */
 bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
                                 int64_t since_ms, char why[TEXT_MAX]);
+/* Returns true if the quorum's description was read, without an error, at or after `since_ms`. */
+bool action_quorum_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                         char why[TEXT_MAX]);
 /* Returns true if the broker is known to have less than `bytes` of free disk space. */
 bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes);
 /* Marks the plan as waiting for the DescribeConfigs response for `resource` (such as "broker 2").

@@ -50,6 +50,12 @@ bool action_cluster_fresh(UNUSED const struct action_spec *spec, const struct mo
            m->parts[MODEL_CLUSTER].read_ms >= since_ms;
 }
 
+bool action_quorum_fresh(UNUSED const struct action_spec *spec, const struct model *m,
+                         int64_t since_ms, UNUSED char why[TEXT_MAX])
+{
+    return m->parts[MODEL_QUORUM].state == MODEL_READ && m->parts[MODEL_QUORUM].read_ms >= since_ms;
+}
+
 bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
                                 int64_t since_ms, char why[TEXT_MAX])
 {

@@ -13,12 +13,6 @@ static enum err parse_node(struct action_spec *spec, const char *word, struct er
     return action_parse_number(word, "a node id", 0, INT32_MAX, &spec->broker, text);
 }
 
-static bool is_fresh(UNUSED const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     UNUSED char why[TEXT_MAX])
-{
-    return m->parts[MODEL_QUORUM].state == MODEL_READ && m->parts[MODEL_QUORUM].read_ms >= since_ms;
-}
-
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, UNUSED struct err_text *text)
 {
@@ -68,8 +62,7 @@ ACTION_KIND(action_unregister_controller) = {
     .name = "unregister-controller",
     .arguments = {parse_node},
     .needs = {.parts = 1u << MODEL_QUORUM},
-    .is_fresh = is_fresh,
-    .awaited_node = "the active controller",
+    ACTION_READS_QUORUM,
     .plan = plan_unregister,
     .kafka_command = kafka_command,
     .confirm_hint = "y: unregister",

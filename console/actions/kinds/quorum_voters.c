@@ -74,12 +74,6 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     return ERR_NONE;
 }
 
-static bool is_fresh(UNUSED const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     UNUSED char why[TEXT_MAX])
-{
-    return m->parts[MODEL_QUORUM].state == MODEL_READ && m->parts[MODEL_QUORUM].read_ms >= since_ms;
-}
-
 /* Returns the voter or observer with this id, or NULL. A node whose disk was replaced is listed
  * once for each directory, so the one that fetched last is preferred. */
 static const struct model_voter *find_node(const struct model *m, int32_t id, bool is_voter)
@@ -262,8 +256,7 @@ ACTION_KIND(action_quorum_voter) = {
     .data_size = sizeof(struct voter_change),
     .parse = parse,
     .needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS, .features = true},
-    .is_fresh = is_fresh,
-    .awaited_node = "the active controller",
+    ACTION_READS_QUORUM,
     .plan = plan_change,
     .row = format_row,
     .kafka_command = kafka_command,
