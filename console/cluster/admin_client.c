@@ -285,11 +285,12 @@ static void on_closed_handle(uv_handle_t *handle)
 
 void admin_client_free(struct admin_client *a)
 {
+    if (a == NULL) {
+        return;
+    }
     cluster_free(a->cluster);
     for (int i = 0; i < DESTINATIONS; i++) {
-        if (a->forwarded[i] != NULL) {
-            cluster_free(a->forwarded[i]);
-        }
+        cluster_free(a->forwarded[i]);
     }
     mem_free(a->bootstrap);
     admin_client_close_probes(a);

@@ -22,7 +22,7 @@ struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
 struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
                                          int32_t port);
 /* Frees the client without calling the callbacks of pending requests. Do not call this from such a
- * callback. The libuv loop must run afterwards to close the client's timers. */
+ * callback. The libuv loop must run afterwards to close the client's timers. Accepts NULL. */
 void admin_client_free(struct admin_client *a);
 /* Sends a Kafka request to `target`. Its `done` callback runs exactly once, asynchronously. Group
  * coordinators are looked up for every request, because they may have moved.

@@ -111,9 +111,7 @@ static char *finish_lookup(struct lookup *l)
     const char *id = l->client == NULL ? NULL : admin_client_cluster_id(l->client);
     char *copy = id == NULL ? NULL : mem_strdup(id);
     identify_contexts_remember(&l->target, id);
-    if (l->client != NULL) {
-        admin_client_free(l->client);
-    }
+    admin_client_free(l->client);
     return copy;
 }
 

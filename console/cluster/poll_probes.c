@@ -57,9 +57,7 @@ struct probe {
 
 static void probe_free(struct probe *probe)
 {
-    if (probe->fenced_client != NULL) {
-        admin_client_free(probe->fenced_client);
-    }
+    admin_client_free(probe->fenced_client);
     list_remove(&probe->link);
     mem_free(probe);
 }

@@ -756,9 +756,7 @@ void poll_free(struct poll *p)
     admin_client_free(p->client);
     connect_poller_free(p->connect);
     FOR_EACH(refusal, p->refusals, REFUSABLE_APIS) {
-        if (refusal->client != NULL) {
-            admin_client_free(refusal->client);
-        }
+        admin_client_free(refusal->client);
     }
     poll_free_probes(p);
     LIST_FOREACH(node, &p->calls) {

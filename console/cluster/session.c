@@ -26,9 +26,7 @@ void session_close(struct session *s)
     if (s->poll != NULL) {
         poll_free(s->poll);
     }
-    if (s->client != NULL) {
-        admin_client_free(s->client);
-    }
+    admin_client_free(s->client);
     model_unref(s->model);
     uv_walk(&s->loop, close_handle, NULL);
     uv_run(&s->loop, UV_RUN_DEFAULT);

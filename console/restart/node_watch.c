@@ -159,9 +159,7 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
 
 void node_watch_free(struct node_watch *w)
 {
-    if (w->client != NULL) {
-        admin_client_free(w->client);
-    }
+    admin_client_free(w->client);
     session_close(&w->session);
     mem_free(w);
 }

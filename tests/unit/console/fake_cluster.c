@@ -45,7 +45,9 @@ void admin_client_set_read_only(struct admin_client *a)
 
 void admin_client_free(struct admin_client *a)
 {
-    uv_close((uv_handle_t *)&a->idle, NULL);
+    if (a != NULL) {
+        uv_close((uv_handle_t *)&a->idle, NULL);
+    }
 }
 
 void admin_client_probe(struct admin_client *a, const char *host, uint16_t port)
