@@ -23,14 +23,10 @@ static enum err compile_item(const char *item, struct regex *patterns[CLIENT_SEL
 {
     size_t name_size = trimmed_size(item, strcspn(item, "="));
     const char *pattern = strchr(item, '=');
-    int selector = 0;
-    while (selector < CLIENT_SELECTORS &&
-           (strlen(SELECTOR_NAMES[selector]) != name_size ||
-            strncmp(item, SELECTOR_NAMES[selector], name_size) != 0)) {
-        selector++;
-    }
-    if (selector == CLIENT_SELECTORS || pattern == NULL || pattern[1] == '\0' ||
-        strchr(pattern + 1, '=') != NULL) {
+    int selector = FIND_INDEX(i, CLIENT_SELECTORS,
+                              strlen(SELECTOR_NAMES[i]) == name_size &&
+                                  strncmp(item, SELECTOR_NAMES[i], name_size) == 0);
+    if (selector < 0 || pattern == NULL || pattern[1] == '\0' || strchr(pattern + 1, '=') != NULL) {
         return ERR_FAIL(
             text, ERR_INVALID,
             "match: '%.100s' is not valid (expected NAME=REGEX, such as client_id=app-.*, where "

@@ -9,11 +9,7 @@ static int32_t hash_of(struct wire_str name)
     return (int32_t)crc32c(name.data, (size_t)name.size);
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return (*(const int32_t *)a > *(const int32_t *)b) -
-           (*(const int32_t *)a < *(const int32_t *)b);
-}
+DEFINE_ORDER(compare_hashes, int32_t, COMPARE(*a, *b))
 
 void event_summary_add(struct event_summary *summary, const char *name, int32_t partition,
                        int64_t count)
@@ -40,9 +36,7 @@ struct history_stored_event *event_summary_finish(struct event_summary *summary)
     int32_t *hashes = (void *)summary->hashes.data;
     size_t count = summary->hashes.size / sizeof *hashes;
     int32_t distinct = 0;
-    if (count > 1) {
-        qsort(hashes, count, sizeof *hashes, compare_hashes);
-    }
+    ARRAY_SORT(hashes, count, compare_hashes);
     for (size_t i = 0; i < count; i++) {
         if (distinct == 0 || hashes[i] != hashes[distinct - 1]) {
             hashes[distinct++] = hashes[i];

@@ -59,11 +59,7 @@ size_t stored_table_room(const struct image *image, enum stored_table table)
 
 size_t stored_table_count_unreadable(const struct image *image)
 {
-    size_t count = 0;
-    FOR_EACH(rows, image->unreadable_rows, STORED_TABLE_COUNT) {
-        count += rows->count;
-    }
-    return count;
+    return ARRAY_SUM(size_t, rows, image->unreadable_rows, STORED_TABLE_COUNT, rows->count);
 }
 
 struct image_iterator stored_table_iterate(const struct image *image, enum stored_table table,

@@ -312,10 +312,8 @@ static struct network_thread *least_used_thread(const struct network_threads *al
 
 static struct loop_load_sample sample_load(const struct network_threads *all)
 {
-    int64_t network_cpu_us = 0;
-    for (size_t i = 0; i < all->count; i++) {
-        network_cpu_us += os_clock_us(all->items[i]->cpu_clock);
-    }
+    int64_t network_cpu_us =
+        ARRAY_SUM(int64_t, thread, all->items, all->count, os_clock_us((*thread)->cpu_clock));
     return (struct loop_load_sample){.now_us = os_monotonic_us(),
                                      .network_cpu_us = network_cpu_us,
                                      .loop_cpu_us = os_clock_us(all->main_thread_clock),

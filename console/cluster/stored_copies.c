@@ -76,13 +76,8 @@ bool stored_copies_advance(struct stored_copies *c, const struct describe_backup
     return c->read_count < c->count;
 }
 
-static int compare_copies(const void *left, const void *right)
-{
-    const struct stored_copy *a = left;
-    const struct stored_copy *b = right;
-    int order = strcmp(a->topic, b->topic);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
+DEFINE_ORDER(compare_copies, struct stored_copy, strcmp(a->topic, b->topic),
+             COMPARE(a->partition, b->partition))
 
 const struct stored_copy *stored_copies_find(const struct stored_copies *c, const char *topic,
                                              int32_t partition)

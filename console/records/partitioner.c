@@ -67,11 +67,7 @@ static bool is_placed(const struct sampled_key *k, enum partitioner p, int32_t p
 
 static int count_placed(const struct partitioner_sample *s, enum partitioner p)
 {
-    int count = 0;
-    FOR_EACH(k, s->keys, s->key_count) {
-        count += is_placed(k, p, s->partition_count);
-    }
-    return count;
+    return ARRAY_SUM(int, k, s->keys, s->key_count, is_placed(k, p, s->partition_count));
 }
 
 /* Returns a smaller partition count that explains every key that the current one does not, or 0. */

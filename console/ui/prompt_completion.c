@@ -174,8 +174,7 @@ static bool remove_dashes(struct command_words *w)
 {
     int at = FIND_INDEX(i, w->count, str_equal(w->words[i], "--"));
     if (at >= 0) {
-        w->count--;
-        memmove(w->words + at, w->words + at + 1, (size_t)(w->count - at) * sizeof *w->words);
+        ARRAY_REMOVE(w->words, w->count, at, 1);
     }
     return at >= 0;
 }

@@ -19,8 +19,7 @@ enum { DEFER_MAX_BYTES = 1 << 20 };
 
 static enum err save_each(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
-    for (size_t i = 0; i < round->item_count; i++) {
-        const struct sync_item *item = &round->items[i];
+    FOR_EACH(item, round->items, round->item_count) {
         RETURN_IF_ERROR(partition_put_id_copy(item, fs, true, text));
         RETURN_IF_ERROR(
             checked_file_replace(fs, item->path, EPOCH_CHECKPOINT_FILE, &item->content, text));

@@ -196,13 +196,9 @@ static struct read_cursor *find_cursor(const struct log *log, const struct segme
     if (segment->read_cursors == NULL || log_is_truncating(log) || log_damage_count(log) > 0) {
         return NULL;
     }
-    FOR_EACH_MUTABLE(cursor, segment->read_cursors, READ_CURSORS) {
-        if (cursor->position > 0 && cursor->files_version == log->files_version &&
-            batch_next_offset(&cursor->previous) == offset) {
-            return cursor;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(cursor, segment->read_cursors, READ_CURSORS,
+                      cursor->position > 0 && cursor->files_version == log->files_version &&
+                          batch_next_offset(&cursor->previous) == offset);
 }
 
 /* Replaces the cursor at which the job began, or else the least recently used one. */

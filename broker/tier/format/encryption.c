@@ -56,18 +56,16 @@ static enum err start_rsa(const struct remote_call *call, const char *key_pair_i
                           int (*init)(EVP_PKEY_CTX *ctx), EVP_PKEY_CTX **out, struct err_text *text)
 {
     const struct remote_storage_config *config = call->config;
-    int i = 0;
-    while (i < config->key_pair_count && strcmp(config->key_pairs[i].id, key_pair_id) != 0) {
-        i++;
-    }
-    if (i == config->key_pair_count) {
+    const struct remote_key_pair *pair =
+        ARRAY_FIND(it, config->key_pairs, config->key_pair_count, strcmp(it->id, key_pair_id) == 0);
+    if (pair == NULL) {
         return ERR_FAIL(text, ERR_ACCESS,
                         "the encryption key pair '%s' is not configured; add it to "
                         "rsm.config.encryption.key.pairs",
                         key_pair_id);
     }
     EVP_PKEY *private_key;
-    RETURN_IF_ERROR(load_private_key(call->objects.fs, &config->key_pairs[i], &private_key, text));
+    RETURN_IF_ERROR(load_private_key(call->objects.fs, pair, &private_key, text));
     *out = EVP_PKEY_CTX_new(private_key, NULL);
     EVP_PKEY_free(private_key);
     bool ready = *out != NULL && init(*out) > 0 &&

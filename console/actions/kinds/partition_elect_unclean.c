@@ -265,11 +265,8 @@ static void compare_with_store(struct election *e, const struct action_spec *spe
 
 static int count_loads(const struct action_plan *plan)
 {
-    int count = 0;
-    FOR_EACH(row, plan->rows, plan->row_count) {
-        count += ((const struct election *)row->data)->loads_copy;
-    }
-    return count;
+    return ARRAY_SUM(int, row, plan->rows, plan->row_count,
+                     ((const struct election *)row->data)->loads_copy);
 }
 
 static void describe_store(struct action_plan *plan, const struct action_spec *spec)

@@ -274,12 +274,10 @@ static bool is_consistent_group(const struct model_group *g)
                   offset->member < -1 || offset->member >= g->member_count)) {
         return false;
     }
-    FOR_EACH(task, topology->tasks, topology->task_count) {
-        if (task->member >= g->member_count || task->subtopology >= topology->subtopology_count) {
-            return false;
-        }
-    }
-    return g->members_behind <= g->member_count &&
+    return ARRAY_ALL(task, topology->tasks, topology->task_count,
+                     task->member < g->member_count &&
+                         task->subtopology < topology->subtopology_count) &&
+           g->members_behind <= g->member_count &&
            (g->progress != MODEL_NOT_READY || g->obstacle != NULL);
 }
 

@@ -18,8 +18,7 @@ void lag_history_append(struct model *draft)
         }
         struct lag_history *h = g->lag_history;
         if (h->count == MODEL_SPARK_POINTS) {
-            h->count--;
-            memmove(h->lags, h->lags + 1, (size_t)h->count * sizeof *h->lags);
+            ARRAY_REMOVE(h->lags, h->count, 0, 1);
         }
         h->lags[h->count++] =
             model_sample_is_stale(draft, g->offsets_read_ms) ? MODEL_UNKNOWN : lag;

@@ -40,6 +40,5 @@ void model_unshare_topics(struct model *draft)
     FOR_EACH_MUTABLE(t, draft->topics, draft->base != NULL ? draft->topic_count : 0) {
         unshare_topic(draft, t);
     }
-    model_unref(draft->base);
-    draft->base = NULL;
+    RELEASE_AND_NULL(model_unref, draft->base);
 }
