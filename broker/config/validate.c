@@ -165,9 +165,8 @@ static enum err check_value(const struct setting_def *def, const char *name, con
     enum err error = setting_parse(def, value, &parsed, text);
     for (size_t i = 0; i < ARRAY_LENGTH(CONSTRAINTS) && error == ERR_NONE; i++) {
         if (strcmp(CONSTRAINTS[i].name, def->name) == 0 && !CONSTRAINTS[i].is_valid(&parsed)) {
-            err_set(text, "%s: '%.100s' is not valid (expected %s)", name, value,
-                    CONSTRAINTS[i].expected);
-            error = ERR_INVALID;
+            error = ERR_FAIL(text, ERR_INVALID, "%s: '%.100s' is not valid (expected %s)", name,
+                             value, CONSTRAINTS[i].expected);
         }
     }
     if (error == ERR_NONE) {

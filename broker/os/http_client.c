@@ -261,8 +261,7 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
     }
     if (transfer.curl == NULL || thread_connections == NULL) {
         curl_easy_cleanup(transfer.curl);
-        err_set(text, "libcurl cannot be initialised");
-        return ERR_IO;
+        return ERR_FAIL(text, ERR_IO, "libcurl cannot be initialised");
     }
     struct curl_slist *headers = make_headers(request);
     curl_easy_setopt(transfer.curl, CURLOPT_HTTPHEADER, headers);

@@ -63,10 +63,9 @@ bool stored_copies_advance(struct stored_copies *c, const struct describe_backup
     /* A broker without an object store answers INVALID_REQUEST. */
     if (page->error_code != KAFKA_NONE && page->error_code != KAFKA_RESOURCE_NOT_FOUND &&
         page->error_code != KAFKA_INVALID_REQUEST) {
-        err_set(&c->error, "%s",
-                text_or(wire_str_dup(c->arena, page->error_message),
-                        kafka_error_name(page->error_code)));
-        return false;
+        return ERR_FAIL(&c->error, false, "%s",
+                        text_or(wire_str_dup(c->arena, page->error_message),
+                                kafka_error_name(page->error_code)));
     }
     (c->request.section == BACKUP_CLUSTERS ? read_clusters : read_partitions)(c, page);
     if (c->request.section == BACKUP_PARTITIONS && c->read_count < c->count) {

@@ -531,12 +531,11 @@ void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
         return;
     }
     if (entry->range.first_offset != first_offset || entry->range.next_offset != next_offset) {
-        err_set(&t->task.text,
-                "the damaged range of %s has the offsets %" PRId64 " to %" PRId64 ", not %" PRId64
-                " to %" PRId64,
-                log->name, entry->range.first_offset, entry->range.next_offset - 1, first_offset,
-                next_offset - 1);
-        t->task.error = ERR_NOT_FOUND;
+        t->task.error = ERR_FAIL(&t->task.text, ERR_NOT_FOUND,
+                                 "the damaged range of %s has the offsets %" PRId64 " to %" PRId64
+                                 ", not %" PRId64 " to %" PRId64,
+                                 log->name, entry->range.first_offset, entry->range.next_offset - 1,
+                                 first_offset, next_offset - 1);
         return;
     }
     patch_for_skip(&t->patch, &entry->range, &log->epochs, log->producers);

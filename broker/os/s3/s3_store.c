@@ -374,11 +374,10 @@ static enum err put_object(const struct object_call *call, const char *key,
 {
     int64_t part_bytes = CONTAINER_OF(call->store, struct s3_store, store)->config.part_bytes;
     if (source->size > part_bytes * PARTS_MAX) {
-        err_set(text,
-                "the object needs more than %d parts; raise "
-                "rsm.config.storage.s3.multipart.upload.part.size",
-                PARTS_MAX);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "the object needs more than %d parts; raise "
+                        "rsm.config.storage.s3.multipart.upload.part.size",
+                        PARTS_MAX);
     }
     bool is_multipart = source->size > part_bytes;
     struct upload upload = {.call = call,
