@@ -172,6 +172,9 @@ static void apply_value(struct modern_group *group, int16_t type, struct wire_st
         const struct consumer_group_target_assignment_metadata_value *assignment = value;
         group->assignment_epoch = assignment->assignment_epoch;
         group->assignment_timestamp_ms = assignment->assignment_timestamp;
+        /* The group's epoch may have been in a skipped range. No assignment is computed while that
+         * epoch is lower. */
+        group->epoch = MAX(group->epoch, group->assignment_epoch);
     } else if (type == protocol->own_record.type) {
         protocol->apply_own_record(group, name, value, arena);
     } else if (type == protocol->member_record.type) {
