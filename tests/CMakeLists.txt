@@ -1,7 +1,7 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
-# The programs that CTest runs in the quick suite.
-add_custom_target(quick_tests)
+# The programs of unit_tests().
+add_custom_target(unit_test_programs)
 
 # test_program(NAME SOURCES ... USES ... LINKS ...) declares a program. A source whose name does not start with test_ or fuzz_
 # is a fixture, and is compiled once for all the programs that list it.
@@ -41,7 +41,7 @@ function(unit_tests program)
   endif()
   list(TRANSFORM T_TESTS APPEND .c OUTPUT_VARIABLE files)
   test_program(${program} SOURCES ${files} ${T_SOURCES} USES ${T_USES} test_rng LINKS test_main ${T_LINKS} PkgConfig::CMOCKA)
-  add_dependencies(quick_tests ${program})
+  add_dependencies(unit_test_programs ${program})
   foreach(test ${T_TESTS})
     if(NOT test STREQUAL program)
       file(CREATE_LINK ${program} ${CMAKE_CURRENT_BINARY_DIR}/${test} SYMBOLIC)

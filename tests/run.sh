@@ -92,7 +92,7 @@ finish_background() {
 }
 
 quick_c_tests() {
-    step build "$1" --quiet quick_tests && BARNABAS_QUICK=1 step run_ctest "$1" -LE 'slow|exhaustive'
+    step build "$1" --quiet unit_test_programs && BARNABAS_QUICK=1 step run_ctest "$1" -LE 'slow|exhaustive'
 }
 
 # Every worker imports all the files that it is given, so those without a quick test are left out first.
@@ -109,28 +109,27 @@ run_quick() {
     finish_background
 }
 
-# Starts the slow tests of the changed modules, and then others in an order that differs for each change, until the time is up.
-selected_slow_tests() {
+# Writes the order of the slow tests: those of the changed modules, and then the others in an order that differs for each change.
+select_slow_tests() {
     tests/ci_selection.py >"$WORK/selection" || return
-    # The test of the packages needs a release build, which is worth its time only if the packaging has changed.
+    # The test of the packages takes minutes, which it is worth only if the packaging has changed.
     sed -i '/^rotating .*test_systemd.py$/d' "$WORK/selection"
-    ! grep -q test_systemd.py "$WORK/selection" || build release installed_files || return
+}
+
+selected_slow_tests() {
     run_pytest asan $(cut -d ' ' -f 2 "$WORK/selection") -m '(slow or interop) and not long' -n $((2 * CORES + 1)) \
         --start-within "$CI_SLOW_TESTS_SECONDS"
 }
 
-# These steps run at the lowest priority, so they must have no time limits.
-ci_seeds() {
-    step build release --quiet sim && step tests/sim/run_seeds.sh build/release/tests/sim/sim
-}
-
 run_ci() {
-    step build asan || finish
-    step run_ctest asan -LE exhaustive
-    start_background 19 ci_seeds
+    step select_slow_tests && step build asan && step build release installed_files sim unit_test_programs || finish
+    # The cases marked SLOW_TEST would take half of the budget under sanitizers, so only the release build runs them.
+    BARNABAS_QUICK=1 step run_ctest asan -LE exhaustive
+    step run_ctest release -R '^test_' -E test_request_work
+    start_background 19 step tests/sim/run_seeds.sh build/release/tests/sim/sim
     step quick_python_tests asan $((3 * CORES))
-    finish_background
     step selected_slow_tests
+    finish_background
 }
 
 # These steps run at the lowest priority, so they must have no time limits. They must not build in build/release either.
