@@ -3,8 +3,8 @@
  * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the trusted time.
  *
  * Failure modes: a ping or a response that was delayed, as by a paused process, is ignored. Apache
- * Apache Kafka sends no clock, and while it leads the quorum, a node notices only its
- * own jumps. If the file cannot be written, the node warns and tries again. */
+ * Kafka sends no clock, and while it leads the quorum, a node notices only its own jumps. If the
+ * file cannot be written, the node warns and tries again. */
 #include "broker/server/clock_check.h"
 
 #include "broker/log/format/format.h"
