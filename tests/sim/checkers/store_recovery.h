@@ -1,6 +1,6 @@
 /* Checks that the object store counts as a replica: a new leader's log reaches the backed-up end
- * that its predecessor reported before the election, unless a fault has kept that leader from
- * reading the partition's backup until its wait timed out. */
+ * that its predecessor reported before the election, unless its wait for the store timed out for
+ * one of the causes in has_timeout_cause(). */
 #pragma once
 
 #include "tests/sim/simulation.h"

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A leader has every acknowledged record of its topic, at its offset, unless an unclean
- *   election has followed that record.
+ *   election, or a restored leader that stopped waiting for a replica, has followed that record.
  * - A transaction has the outcome that its producer was told, in all topics, and does not hang.
  * - A topic has its own config and its own group offset, not those of another topic of that name.
  * - Records are reported as lost, or need an unclean election, only after a fault of one of their
