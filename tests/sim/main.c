@@ -250,7 +250,6 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
            "%llu requested; %llu events, %llu server starts, %llu records acknowledged, %llu "
            "reads, %llu reads from followers, %llu timestamp lookups, %llu full rereads, %llu "
            "commits, %llu rebalances, %llu topics, %llu damaged batches repaired; faults:",
-
            (unsigned long long)t->clusters, (unsigned long long)t->elections,
            (unsigned long long)t->leader_changes, (unsigned long long)t->snapshots,
            (unsigned long long)t->fetched_snapshots, (unsigned long long)t->preferred,

@@ -153,8 +153,7 @@ static void check_scan(const struct scan *scan, const struct tracked_log *tracke
     }
 }
 
-/* Returns true if a cleaner can have waited for the whole timeout since the log reached `offset`.
- */
+/* Returns true if the cleaner's timeout can have passed since the log reached `offset`. */
 static bool has_timed_out(const struct simulation *run, const struct compaction_history *history,
                           int64_t offset)
 {
@@ -174,7 +173,6 @@ static void check_removed_offset(const struct tracked_log *tracked, const struct
     int64_t removed = log_removed_offset(replica_log(replica));
     const struct image_partition *partition =
         image_partition_of(server->broker->image, replica_topic_id(replica), tracked->partition);
-
     if (partition == NULL) {
         return;
     }

@@ -488,7 +488,6 @@ void election_checker_finish(struct simulation *run)
     for (int i = 0; i < SERVERS_MAX; i++) {
         image_free(self->images[i]);
     }
-
     mem_free(self->reported);
     mem_free(self);
 }

@@ -15,6 +15,5 @@ int64_t election_checker_shared_end(const struct simulation *run, int tracked,
 /* Returns true if a controller has reported an election after that leader epoch as unclean. */
 bool election_checker_reported_after(const struct simulation *run, const struct uuid *topic_id,
                                      int32_t partition, int32_t epoch);
-/* If an election has ended the run early, runs until the cluster has recovered. Frees the checker.
- */
+/* Frees the checker. If an election has ended the run early, first waits for the recovery. */
 void election_checker_finish(struct simulation *run);

@@ -500,7 +500,6 @@ void lost_records_finish(struct simulation *run)
 
 void lost_records_free(struct simulation *run)
 {
-
     mem_free(run->losses->early_leaders);
     mem_free(run->losses);
 }

@@ -475,8 +475,7 @@ static bool topic_converged(void *ctx, const struct image_topic *topic)
     return converged->ok;
 }
 
-/* Returns the offset at which every replica must end. After a divergence, only the leader knows it.
- */
+/* Returns the end offset that every replica must have; after a divergence, the leader's. */
 static int64_t final_end_offset(const struct checker *checker, const struct tracked_log *tracked,
                                 const struct replica *replica)
 {

@@ -376,7 +376,6 @@ struct disaster *disaster_strike(struct simulation *run)
     if (run->disaster->is_last) {
         return NULL;
     }
-
     backup_history_poll(run);
     struct disaster *next = mem_zalloc(sizeof *next);
     next->generation = run->disaster->generation + 1;
