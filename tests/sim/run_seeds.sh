@@ -11,9 +11,10 @@ end=$((first + ${3:-200}))
         echo "--seed $seed --count $((end - seed < 25 ? end - seed : 25))"
     done
     [[ $# -gt 1 ]] || printf '%s\n' '--quorum --seed 1 --count 50' '--twice --seed 1001 --count 8'
-} | xargs -P "$(nproc)" -L 1 "$SIM" | awk '
+} | xargs -P "$(nproc)" -L 1 "$SIM" 2>&1 | awk '
     { print; fflush() }
     /^[0-9]+ seeds, [0-9]+ failed, / { seeds += $1; failed += $3; early += $5; excused += $13 }
+    /FAILED: the simulator aborted$/ { seeds++; failed++ } # Its process prints no summary.
     END {
         printf "total: %d seeds, %d failed, %d ended before the final checks (%.1f %%), %d with an excused loss\n",
             seeds, failed, early, seeds ? 100 * early / seeds : 0, excused
