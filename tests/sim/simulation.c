@@ -478,6 +478,7 @@ static bool check_invariants(void *ctx)
 {
     struct simulation *run = ctx;
     lost_records_step(run);
+    election_checker_find_losses(run);
     if (excused_losses_end_run(run)) {
         return true;
     }

@@ -69,7 +69,6 @@ struct election_checker {
     int64_t next_recovery_check_us;
 
     int64_t checked_sequences[SERVERS_MAX]; /* In each running server's history. */
-    bool has_new_loss;                      /* A loss was excused since the previous event. */
     bool has_final_loss;                    /* An election has caused the loss that ends the run. */
     struct err_text pending;                /* What has not recovered from the loss yet. */
 };
@@ -291,11 +290,9 @@ static bool was_consulted(const struct replica *leader, int32_t id)
                           : log_assigned_end(leader->log) == leader->epoch_start));
 }
 
-static void check_leader(void *ctx, struct replica *replica)
+static void check_leader(struct election_checker *self, const struct replica *replica)
 {
-    struct election_checker *self = ctx;
     struct committed_log *committed = committed_log_of(self, replica);
-    store_recovery_check(self->run, replica, &self->status);
     if (committed == NULL || replica->role != REPLICA_LEADER || replica_log(replica) == NULL ||
         replica->leader_epoch < committed->leader_epoch ||
         !faults_explain_loss(self->run, (int)(committed - self->logs))) {
@@ -312,7 +309,6 @@ static void check_leader(void *ctx, struct replica *replica)
     self->run->stats->lossy_elections++;
     excused_losses_add(self->run, (int)(committed - self->logs), end, DIVERGED_END);
     committed->count = (size_t)end;
-    self->has_new_loss = true;
     self->has_final_loss |= excused_losses_end_run(self->run);
     for (int i = 0; i < self->run->broker_count; i++) {
         if (committed->held[i] > end &&
@@ -324,6 +320,13 @@ static void check_leader(void *ctx, struct replica *replica)
                              (long long)end, (long long)committed->held[i] - 1, i + 1);
         }
     }
+}
+
+static void poll_replica(void *ctx, struct replica *replica)
+{
+    struct election_checker *self = ctx;
+    store_recovery_check(self->run, replica, &self->status);
+    check_leader(self, replica);
 }
 
 static void note_replica(void *ctx, struct replica *replica)
@@ -366,7 +369,7 @@ static void check_logs(struct election_checker *self)
         check_history(self, server);
     }
     visit_replicas(self, check_loss_is_reported);
-    visit_replicas(self, check_leader);
+    visit_replicas(self, poll_replica);
     for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
         memset(self->logs[i].held, 0, sizeof self->logs[i].held);
     }
@@ -380,6 +383,36 @@ void election_checker_begin(struct simulation *run)
     for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
         run->elections->logs[i].reported_epoch = -1;
     }
+}
+
+static void publish_violation(const struct election_checker *self)
+{
+    if (self->status.failed && !self->run->status.failed) {
+        self->run->status = self->status;
+    }
+}
+
+void election_checker_find_losses(struct simulation *run)
+{
+    struct election_checker *self = run->elections;
+    for (int i = 1; i < checker_log_count(run->checker); i++) {
+        const struct tracked_log *log = checker_log(run->checker, i);
+        const struct image_topic *topic =
+            self->logs[i].reported_epoch >= 0
+                ? image_topic_by_name(checker_committed_image(run->checker), log->topic)
+                : NULL;
+        for (int k = 0; topic != NULL && k < run->broker_count; k++) {
+            const struct broker *broker = run->servers[k].broker;
+            const struct replica *replica =
+                broker != NULL && broker->replicas != NULL
+                    ? replicas_find(broker->replicas, &topic->id, log->partition)
+                    : NULL;
+            if (replica != NULL && replica->role == REPLICA_LEADER) {
+                check_leader(self, replica);
+            }
+        }
+    }
+    publish_violation(self);
 }
 
 void election_checker_step(struct simulation *run)
@@ -397,15 +430,11 @@ void election_checker_step(struct simulation *run)
             self->next_poll_us = 0;
         }
     }
-    if ((run->status.failed && !self->has_final_loss) ||
-        sim_now_us(run->sim) >= self->next_poll_us) {
+    if (sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;
         check_logs(self);
     }
-    if (self->has_new_loss || self->has_final_loss || self->status.failed) {
-        run->status = self->status;
-    }
-    self->has_new_loss = false;
+    publish_violation(self);
 }
 
 void election_checker_on_server_exit(struct simulation *run, const struct server *server)
@@ -455,6 +484,7 @@ static bool has_recovered(void *ctx)
     checker_step_metadata(run->checker);
     faults_disk_watch(run);
     election_checker_step(run);
+    run->status = self->status; /* The other checks ended with the loss, and had passed. */
     if (sim_now_us(run->sim) < self->next_recovery_check_us) {
         return false;
     }

@@ -4,8 +4,10 @@
 #include "tests/sim/simulation.h"
 
 void election_checker_begin(struct simulation *run);
-/* Runs after every event, after the other checkers. It withdraws a violation from that event if an
- * unavoidable loss explains it. */
+/* Runs after every event, before the checkers of the logs. It excuses an unavoidable loss in the
+ * event in which its leader begins, so no violation ever has to be withdrawn. */
+void election_checker_find_losses(struct simulation *run);
+/* Runs after every event, after the other checkers. */
 void election_checker_step(struct simulation *run);
 /* Call before the server's broker is freed. */
 void election_checker_on_server_exit(struct simulation *run, const struct server *server);
