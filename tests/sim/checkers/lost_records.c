@@ -7,7 +7,11 @@
  * The other replicas may return to a restored leader after leader.recovery.timeout.ms. The leader
  * must have waited that long, and must know of no better log. Two histories then exist, and the
  * faults end. A replica that knows the missing records to be committed must keep them, and
- * must report the conflict unless the leader has copied them. */
+ * must report the conflict unless the leader has copied them.
+ *
+ * The committed offsets of an untracked partition are unknown, so its faults go on. Its replicas
+ * must keep such records too, until an unclean election or the operator accepts their loss. The
+ * operator acts only on a reported conflict, so an unreported one keeps the ISR from filling. */
 #include "tests/sim/checkers/lost_records.h"
 
 #include <string.h>
@@ -40,7 +44,7 @@ struct late_replicas {
 /* A restored leader of an untracked partition that has not waited for all replicas. */
 struct early_leader {
     struct replica_key key;
-    int32_t leader_epoch;
+    struct late_replicas late;
 };
 
 struct loss_checker {
@@ -266,8 +270,18 @@ bool lost_records_were_late_after(const struct simulation *run, const struct uui
                                   int32_t partition, int32_t epoch)
 {
     return ARRAY_ANY(item, run->losses->early_leaders, run->losses->early_count,
-                     item->leader_epoch > epoch && item->key.partition == partition &&
+                     item->late.leader_epoch > epoch && item->key.partition == partition &&
                          uuid_equal(&item->key.topic_id, topic_id));
+}
+
+static struct late_replicas late_replicas_of(const struct simulation *run,
+                                             const struct replica *leader)
+{
+    struct late_replicas late = {.since_us = sim_now_us(run->sim),
+                                 .missing_offset = leader->epoch_start,
+                                 .leader_epoch = leader->leader_epoch};
+    memset(late.missing_epochs, -1, sizeof late.missing_epochs);
+    return late;
 }
 
 /* If the leader has no excuse for the missing records, the other checkers report them. */
@@ -293,7 +307,7 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
         !lost_records_were_late_after(self->run, &replica->key.topic_id, replica->key.partition,
                                       replica->leader_epoch - 1)) {
         *MEM_PUSH(self->early_leaders, self->early_count, self->early_capacity) =
-            (struct early_leader){replica->key, replica->leader_epoch};
+            (struct early_leader){replica->key, late_replicas_of(self->run, replica)};
     }
     if (!lacks_answer || tracked < 0 || self->late[tracked].since_us > 0 ||
         checker_high_watermark(self->run->checker, tracked) <= log_assigned_end(replica->log)) {
@@ -302,11 +316,7 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
     exemption_count(EXEMPT_LATE_REPLICAS);
     sim_note(self->run->sim, "the replicas of %s-%d are too late for their restored leader",
              replica->topic, replica->key.partition);
-    struct late_replicas *late = &self->late[tracked];
-    *late = (struct late_replicas){.since_us = sim_now_us(self->run->sim),
-                                   .missing_offset = replica->epoch_start,
-                                   .leader_epoch = replica->leader_epoch};
-    memset(late->missing_epochs, -1, sizeof late->missing_epochs);
+    self->late[tracked] = late_replicas_of(self->run, replica);
     self->late_count++;
     int64_t shared_end = election_checker_shared_end(self->run, tracked, replica->log);
     excused_losses_add(self->run, tracked, MIN(shared_end, replica->epoch_start), DIVERGED_END);
@@ -320,20 +330,55 @@ static int32_t epoch_of_missing(const struct late_replicas *late, const struct r
                : -1;
 }
 
+/* `replica` is that of the server with index `at`, or NULL if that need not keep the offset. */
+static void watch_late_replica(struct late_replicas *late, int at, const struct replica *replica)
+{
+    if (replica == NULL || log_start(replica->log) > late->missing_offset) {
+        late->missing_epochs[at] = -1;
+        return;
+    }
+    int32_t epoch = epoch_of_missing(late, replica);
+    if (late->missing_epochs[at] >= 0 && epoch != late->missing_epochs[at]) {
+        err_set(&late->objection, "server %d has truncated it", at + 1);
+    } else if (replica->high_watermark > late->missing_offset && epoch < late->leader_epoch) {
+        late->missing_epochs[at] = epoch;
+    }
+}
+
 static void watch_late_replicas(const struct simulation *run, const struct tracked_log *log,
                                 struct late_replicas *late)
 {
     for (int i = 0; i < run->broker_count; i++) {
-        const struct replica *replica = find_online(&run->servers[i], log->topic, log->partition);
-        if (replica == NULL || log_start(replica->log) > late->missing_offset) {
-            late->missing_epochs[i] = -1;
-            continue;
-        }
-        int32_t epoch = epoch_of_missing(late, replica);
-        if (late->missing_epochs[i] >= 0 && epoch != late->missing_epochs[i]) {
-            err_set(&late->objection, "server %d has truncated it", i + 1);
-        } else if (replica->high_watermark > late->missing_offset && epoch < late->leader_epoch) {
-            late->missing_epochs[i] = epoch;
+        watch_late_replica(late, i, find_online(&run->servers[i], log->topic, log->partition));
+    }
+}
+
+static bool is_loss_accepted(const struct replica *replica, int32_t epoch)
+{
+    const struct image_partition *partition = replica_metadata(replica);
+    return partition == NULL || replica->settings->log.unclean_election ||
+           (epoch >= 0 && partition->clean_since_epoch > epoch);
+}
+
+/* A follower may truncate before its broker is ready. */
+static void check_untracked_replicas(struct simulation *run, struct early_leader *leader)
+{
+    struct late_replicas *late = &leader->late;
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct server *server = &run->servers[i];
+        const struct replica *replica =
+            server->broker != NULL && server->broker->replicas != NULL
+                ? replicas_find(server->broker->replicas, &leader->key.topic_id,
+                                leader->key.partition)
+                : NULL;
+        bool must_keep = replica != NULL && replica_log(replica) != NULL &&
+                         !is_loss_accepted(replica, late->missing_epochs[i]);
+        watch_late_replica(late, i, must_keep ? replica : NULL);
+        if (must_keep && late->objection.text[0] != '\0') {
+            report_violation(&run->status,
+                             "the restored leader of %s-%d lacks the committed offset %lld, and %s",
+                             replica->topic, leader->key.partition, (long long)late->missing_offset,
+                             late->objection.text);
         }
     }
 }
@@ -472,6 +517,9 @@ void lost_records_step(struct simulation *run)
     }
     for (int i = 0; i < run->flip_count; i++) {
         watch_damaged_replica(self, &run->flips[i]);
+    }
+    FOR_EACH_MUTABLE(leader, self->early_leaders, self->early_count) {
+        check_untracked_replicas(run, leader);
     }
     if (check_late_replicas(self) && self->late_status.failed) {
         run->status = self->late_status;
