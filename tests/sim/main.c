@@ -241,9 +241,11 @@ static bool report_healing_coverage(const struct run_stats *t)
 static void print_summary(const struct run_stats *t, uint64_t failures)
 {
     printf("%" PRIu64 " seeds, %" PRIu64 " failed, %" PRIu64
-           " ended before the final checks (%.1f %%), %" PRIu64 " with an excused loss; ",
+           " ended before the final checks (%.1f %%), %" PRIu64 " with an excused loss, %" PRIu64
+           " with irreparable damage undone by the simulator; ",
            t->seeds, failures, t->early_seeds,
-           100.0 * (double)t->early_seeds / (double)MAX(t->seeds, 1), t->excused_seeds);
+           100.0 * (double)t->early_seeds / (double)MAX(t->seeds, 1), t->excused_seeds,
+           t->undone_seeds);
     printf("%llu multi-node runs, %llu quorum elections, %llu partition "
            "leaders, %llu metadata snapshots, %llu fetched snapshots, %llu preferred elections, "
            "%llu unclean elections by the operator, %llu reassignments, %llu voter changes of "

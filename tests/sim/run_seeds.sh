@@ -13,9 +13,10 @@ end=$((first + ${3:-200}))
     [[ $# -gt 1 ]] || printf '%s\n' '--quorum --seed 1 --count 50' '--twice --seed 1001 --count 8'
 } | xargs -P "$(nproc)" -L 1 "$SIM" 2>&1 | awk '
     { print; fflush() }
-    /^[0-9]+ seeds, [0-9]+ failed, / { seeds += $1; failed += $3; early += $5; excused += $13 }
+    /^[0-9]+ seeds, [0-9]+ failed, / { seeds += $1; failed += $3; early += $5; excused += $13; undone += $18 }
     /FAILED: the simulator aborted$/ { seeds++; failed++ } # Its process prints no summary.
     END {
-        printf "total: %d seeds, %d failed, %d ended before the final checks (%.1f %%), %d with an excused loss\n",
+        printf "total: %d seeds, %d failed, %d ended before the final checks (%.1f %%), %d with an excused loss, ",
             seeds, failed, early, seeds ? 100 * early / seeds : 0, excused
+        printf "%d with irreparable damage undone by the simulator\n", undone
     }'

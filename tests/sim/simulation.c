@@ -714,13 +714,14 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     healing_scenario_end(run);
     lost_records_finish(run);
     election_checker_finish(run);
-    *result = (struct simulation_result){.failed = run->status.failed,
-                                         .checker = run->status.checker,
-                                         .has_excused_loss =
-                                             result->has_excused_loss || run->has_excused_loss,
-                                         .has_ended_early = has_ended_early && !run->status.failed,
-                                         .hash = result->hash ^ sim_hash(run->sim),
-                                         .events = result->events + sim_events(run->sim)};
+    *result = (struct simulation_result){
+        .failed = run->status.failed,
+        .checker = run->status.checker,
+        .has_excused_loss = result->has_excused_loss || run->has_excused_loss,
+        .has_undone_damage = result->has_undone_damage || run->has_undone_damage,
+        .has_ended_early = has_ended_early && !run->status.failed,
+        .hash = result->hash ^ sim_hash(run->sim),
+        .events = result->events + sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",
              (long long)(sim_now_us(run->sim) / 1000000),
              (long long)(sim_now_us(run->sim) % 1000000), run->status.why);
@@ -752,6 +753,7 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
     } while (disaster != NULL);
     stats->seeds++;
     stats->excused_seeds += result->has_excused_loss;
+    stats->undone_seeds += result->has_undone_damage;
     stats->early_seeds += result->has_ended_early;
     stats->events += result->events;
 }

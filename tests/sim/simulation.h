@@ -310,6 +310,7 @@ struct simulation {
     struct loss_checker *losses;
     struct excused_losses *excused;
     bool has_excused_loss;
+    bool has_undone_damage;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
     uint64_t starts;     /* Server starts so far. */
@@ -323,9 +324,10 @@ struct simulation {
 struct simulation_result {
     bool failed;
     char why[1024];
-    const char *checker;   /* As in struct run_status. */
-    bool has_excused_loss; /* Some checks of a partition were left out. */
-    bool has_ended_early;  /* The last cluster passed without reaching its final checks. */
+    const char *checker;    /* As in struct run_status. */
+    bool has_excused_loss;  /* Some checks of a partition were left out. */
+    bool has_undone_damage; /* See faults/segment_backup.h. */
+    bool has_ended_early;   /* The last cluster passed without reaching its final checks. */
     uint64_t hash;
     uint64_t events;
 };

@@ -152,6 +152,7 @@ struct pipelining_stats {
 struct run_stats {
     uint64_t seeds;
     uint64_t excused_seeds; /* Seeds with an excused loss. */
+    uint64_t undone_seeds;  /* Seeds in which damage to __remote_log_metadata was undone. */
     uint64_t early_seeds;   /* Seeds that passed without reaching their final checks. */
     uint64_t clusters;      /* Runs with more than one server. */
     uint64_t elections;

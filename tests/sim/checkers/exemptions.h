@@ -147,7 +147,7 @@
           "A new replica of a compacted log has no epoch to compare before its first batch.")      \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
     X(RESTORED_SEGMENT, EXCUSED,                                                                   \
-      "The operator restores damage in __remote_log_metadata that no replica can repair.")         \
+      "The simulator undoes damage in __remote_log_metadata that no replica can repair.")          \
     X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
       "A replica whose segments were all removed has not given up its records by choice.")         \
     X(LOST_COMMITTED_SEGMENTS, SKIPPED,                                                            \

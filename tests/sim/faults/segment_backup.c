@@ -142,6 +142,7 @@ static void restore(void *ctx)
         }
     }
     if (count > 0) {
+        server->simulation->has_undone_damage = true;
         server_crash(server, SIM_KILL);
     }
     FOR_EACH_MUTABLE(item, items, count) {

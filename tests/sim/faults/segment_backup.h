@@ -1,5 +1,6 @@
-/* The operator's backup of __remote_log_metadata. A range of that topic must not be skipped, so the
- * operator follows "Restoring a segment" in broker/docs/damage.md instead. */
+/* Undoes damage to __remote_log_metadata that no replica can repair, from a copy taken just before
+ * the fault. No operator has such a copy: broker/docs/damage.md advises DeleteRecords, after which
+ * the checkers would not know the remote segments. The summary counts these seeds. */
 #pragma once
 
 #include "tests/sim/simulation.h"
