@@ -16,7 +16,15 @@ struct lost_range {
     int64_t next;
 };
 
+struct txn_producer_home {
+    int64_t producer_id;
+    int32_t partition; /* of __transaction_state */
+};
+
 struct excused_losses {
+    struct txn_producer_home *homes;
+    size_t home_count;
+    size_t home_capacity;
     struct lost_range *items;
     size_t count;
     size_t capacity;
@@ -29,6 +37,7 @@ void excused_losses_begin(struct simulation *run)
 
 void excused_losses_free(struct simulation *run)
 {
+    mem_free(run->excused->homes);
     mem_free(run->excused->items);
     mem_free(run->excused);
 }
@@ -123,6 +132,24 @@ bool excused_losses_affect_group(const struct simulation *run, const char *group
 {
     return excused_losses_affect(run, TXN_OFFSETS_TOPIC,
                                  coordinator_partition_for(wire_str(group_id), OFFSETS_PARTITIONS));
+}
+
+void excused_losses_note_producer(struct simulation *run, const char *transactional_id,
+                                  int64_t producer_id)
+{
+    struct excused_losses *self = run->excused;
+    if (!ARRAY_ANY(home, self->homes, self->home_count, home->producer_id == producer_id)) {
+        *MEM_PUSH(self->homes, self->home_count, self->home_capacity) = (struct txn_producer_home){
+            producer_id,
+            coordinator_partition_for(wire_str(transactional_id), TXN_STATE_PARTITIONS)};
+    }
+}
+
+bool excused_losses_affect_producer(const struct simulation *run, int64_t producer_id)
+{
+    return ARRAY_ANY(home, run->excused->homes, run->excused->home_count,
+                     home->producer_id == producer_id &&
+                         excused_losses_affect(run, TXN_STATE_TOPIC, home->partition));
 }
 
 int64_t excused_losses_divergence(const struct simulation *run, const char *topic,

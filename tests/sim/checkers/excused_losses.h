@@ -24,6 +24,11 @@ bool excused_losses_affect(const struct simulation *run, const char *topic, int3
 bool excused_losses_affect_topic(const struct simulation *run, const char *topic);
 /* Returns true if the group's partition of __consumer_offsets has had a loss. */
 bool excused_losses_affect_group(const struct simulation *run, const char *group_id);
+/* Call this before a transactional ID writes with a producer ID. */
+void excused_losses_note_producer(struct simulation *run, const char *transactional_id,
+                                  int64_t producer_id);
+/* Returns true if the producer's partition of __transaction_state has had a loss. */
+bool excused_losses_affect_producer(const struct simulation *run, int64_t producer_id);
 /* Returns the offset at which the partition has diverged, or INT64_MAX. */
 int64_t excused_losses_divergence(const struct simulation *run, const char *topic,
                                   int32_t partition);

@@ -199,9 +199,7 @@ static void abort_hanging_txns(void *ctx, struct replica *replica)
 {
     struct loss_operator *self = ctx;
     const struct simulation *run = self->actor.simulation;
-    if (replica->role != REPLICA_LEADER || replica_log(replica) == NULL ||
-        !(excused_losses_affect(run, replica->topic, replica->key.partition) ||
-          excused_losses_affect_topic(run, TXN_STATE_TOPIC))) {
+    if (replica->role != REPLICA_LEADER || replica_log(replica) == NULL) {
         return;
     }
     size_t count = log_producers(replica->log, NULL);
@@ -209,6 +207,8 @@ static void abort_hanging_txns(void *ctx, struct replica *replica)
     count = log_producers(replica->log, producers);
     FOR_EACH(producer, producers, count) {
         if (producer->txn_first_offset >= 0 &&
+            (excused_losses_affect(run, replica->topic, replica->key.partition) ||
+             excused_losses_affect_producer(run, producer->id)) &&
             exempt(EXEMPT_HANGING_TRANSACTION,
                    is_hanging(self, replica, producer->txn_first_offset))) {
             abort_txn(self, replica, producer);

@@ -102,6 +102,7 @@ static void restart(struct txn_producer *p, struct simulation *run)
 static void set_epoch(struct txn_producer *p, int64_t producer_id, int16_t epoch)
 {
     txn_history_epoch_granted(p->actor.simulation->transactions, p->instance, producer_id, epoch);
+    excused_losses_note_producer(p->actor.simulation, txn_ids[p->id], producer_id);
     p->producer_id = producer_id;
     p->epoch = epoch;
     p->epoch_is_unused = true;

@@ -319,6 +319,7 @@ static void produce(struct undelete_workload *w, struct generation *g)
     if (w->producer_id >= 0 && w->txn < TXNS_MAX && g->last_txn[w->record.partition] != w->txn) {
         w->record.txn = g->last_txn[w->record.partition] = w->txn;
         w->is_txn_open = true;
+        excused_losses_note_producer(w->actor.simulation, name, w->producer_id);
         body->transactional_id = wire_str(name);
         builder.flags = BATCH_TRANSACTIONAL;
         builder.producer_id = w->producer_id;
