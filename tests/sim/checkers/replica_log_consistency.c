@@ -108,6 +108,7 @@ struct compacted_range {
     const struct server *server;
     int64_t from;
     int64_t below;
+    bool *is_present; /* For each offset of the range, or NULL if any batch may be missing. */
 };
 
 /* Replicas are compacted independently, so only the header fields that the cleaner preserves are
@@ -124,7 +125,8 @@ void tracked_log_verify_segment(struct tracked_log *tracked, const struct server
                                    batch.base_offset, next)) {
             continue;
         }
-        bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
+        bool is_placeholder =
+            !tracked->has_only_excused_gaps && batch.records_count == 0 && batch.producer_id < 0;
         int64_t fields[] = {batch.partition_leader_epoch, batch.producer_id, batch.producer_epoch,
                             batch.base_sequence, batch.attributes & BATCH_CONTROL};
         uint32_t hash = exempt(EXEMPT_COMPACTED_BATCH, !tracked->tiered)
@@ -149,6 +151,33 @@ void tracked_log_verify_segment(struct tracked_log *tracked, const struct server
     }
 }
 
+static void note_present(const struct compacted_range *range, const uint8_t *data, size_t size)
+{
+    struct batch batch;
+    for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        int64_t next = MIN(batch_next_offset(&batch), range->below);
+        for (int64_t offset = MAX(batch.base_offset, range->from); offset < next; offset++) {
+            range->is_present[offset - range->from] = true;
+        }
+    }
+}
+
+static void check_gaps(const struct compacted_range *range)
+{
+    struct simulation *run = range->server->simulation;
+    const struct tracked_log *tracked = range->tracked;
+    for (int64_t offset = range->from; offset < range->below; offset++) {
+        if (!range->is_present[offset - range->from] &&
+            !excused_losses_overlap(run, tracked->topic, tracked->partition, offset, offset + 1)) {
+            report_violation(&run->status,
+                             "server %d considers %s committed beyond offset %" PRId64
+                             " but has no batch there, and that offset is not lost",
+                             range->server->id, tracked->name, offset);
+        }
+    }
+}
+
 static void verify_compacted_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     const struct compacted_range *range = ctx;
@@ -156,6 +185,9 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
     if (suffix != NULL && strcmp(suffix, ".log") == 0) {
         tracked_log_verify_segment(range->tracked, range->server, data, size, range->from,
                                    range->below);
+        if (range->is_present != NULL) {
+            note_present(range, data, size);
+        }
     }
 }
 
@@ -167,9 +199,16 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
     struct batch batch;
     if ((tracked->compacted || tracked->pruned) && cursor->next < below) {
         char path[256];
-        struct compacted_range range = {tracked, server, cursor->next, below};
+        AUTO_FREE bool *is_present =
+            tracked->has_only_excused_gaps
+                ? mem_zalloc((size_t)(below - cursor->next) * sizeof *is_present)
+                : NULL;
+        struct compacted_range range = {tracked, server, cursor->next, below, is_present};
         snprintf(path, sizeof path, "%s/%s", dir, tracked->name);
         sim_disk_walk(server->node, path, verify_compacted_file, &range);
+        if (is_present != NULL) {
+            check_gaps(&range);
+        }
         cursor->next = below;
     }
     while (cursor->next < below && !status->failed) {
@@ -211,7 +250,7 @@ void tracked_log_allow_gaps(struct tracked_log *tracked)
     FOR_EACH(batch, batches, count) {
         tracked->batches[batch->base_offset] = *batch;
     }
-    tracked->pruned = tracked->tiered = true;
+    tracked->pruned = tracked->tiered = tracked->has_only_excused_gaps = true;
 }
 
 void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,

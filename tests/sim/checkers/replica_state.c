@@ -346,7 +346,7 @@ static void check_replica(void *ctx, struct replica *replica)
     if (tracked->compacted) {
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
     }
-    if (tracked->pruned) {
+    if (tracked->pruned && !tracked->has_only_excused_gaps) {
         /* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
         int64_t start = log_start(replica_log(replica));
         tracked->start = start > tracked->start ? start : tracked->start;

@@ -30,6 +30,9 @@ struct tracked_log {
     bool compacted; /* The cleaner rewrites the log, and `batches` is indexed by base offset. */
     bool pruned;    /* The log start offset advances. `batches` is indexed in the same way. */
     bool tiered;    /* The log is `pruned`, but its batches are still compared byte for byte. */
+    /* The log counts as `tiered` only because of an excused loss, and must have all other offsets.
+     */
+    bool has_only_excused_gaps;
     /* Receives each batch when it is first seen, unless the log is compacted or pruned. May be
      * NULL.
      */
@@ -70,7 +73,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
 /* Does the same for the batches in [from, below) of one segment of a compacted or pruned log. */
 void tracked_log_verify_segment(struct tracked_log *tracked, const struct server *server,
                                 const uint8_t *data, size_t size, int64_t from, int64_t below);
-/* From now on, treats the log like a tiered one, unless it is already indexed by offset. */
+/* From now on, lets the replicas lack the offsets of excused losses. */
 void tracked_log_allow_gaps(struct tracked_log *tracked);
 /* Skips verification of a metadata log replica ahead to its new log start offset, `start`. A
  * metadata snapshot has replaced the skipped batches. */
