@@ -1,11 +1,21 @@
 #include "tests/sim/checkers/store_recovery.h"
 
 #include "broker/replica/replica_internal.h"
+#include "broker/server/server_internal.h"
+#include "broker/tier/restore/restore_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { FASTEST_CLOCK_PERCENT = 112, TOO_SHORT_TIMEOUT_MS = 1 };
+
+/* A leader's wait for its backup, as last seen. */
+struct store_wait {
+    int32_t leader_epoch;
+    bool has_compared;    /* The leader has read the description. */
+    bool accepts_loss;    /* The topic permits unclean elections. */
+    bool awaits_metadata; /* The load has reached, or has failed at, __remote_log_metadata. */
+};
 
 struct backup_report {
     struct replica_key key;
@@ -13,8 +23,8 @@ struct backup_report {
     int64_t end_offset;               /* 0 without a report that is still valid. */
     int32_t last_epoch;               /* Of the record before that offset. */
     int64_t seen_us;                  /* No later leader had been elected by this time. */
-    int64_t hindered_us[SERVERS_MAX]; /* When a fault last kept each server from the backup. */
-    int64_t listed_us[SERVERS_MAX];   /* When each server last looked for the description. */
+    int64_t hindered_us[SERVERS_MAX]; /* When a fault last delayed each server's wait. */
+    struct store_wait waits[SERVERS_MAX];
 };
 
 /* With the shortest timeout, elections still discard records that are in the store. */
@@ -30,43 +40,63 @@ static bool is_key_of(const struct backup_report *report, const struct uuid *top
     return report->key.partition == partition && uuid_equal(&report->key.topic_id, topic_id);
 }
 
-/* A request that waits occupies a thread, and so also delays those of other partitions. */
-void store_recovery_on_fault(const struct server *server, const char *key, bool is_waiting)
+static bool is_waiting_for_store(const struct server *server, const struct replica_key *key)
+{
+    const struct replica *replica =
+        server->broker != NULL && server->broker->replicas != NULL
+            ? replicas_find(server->broker->replicas, &key->topic_id, key->partition)
+            : NULL;
+    return replica != NULL && replica->store_recovery == STORE_RECOVERY_STARTED;
+}
+
+/* The reader threads are shared, so a request that blocks one also delays other partitions. */
+void store_recovery_on_fault(const struct server *server, const char *key, bool blocks_reader)
 {
     struct simulation *run = server->simulation;
     struct uuid topic_id;
     int32_t partition = -1;
     bool has_partition = remote_history_parse_folder(key, &topic_id, &partition);
     FOR_EACH_MUTABLE(report, run->tiering->reports.items, run->tiering->reports.count) {
-        if (is_waiting || (has_partition && is_key_of(report, &topic_id, partition))) {
+        if ((blocks_reader || (has_partition && is_key_of(report, &topic_id, partition))) &&
+            is_waiting_for_store(server, &report->key)) {
             report->hindered_us[server->id - 1] = sim_now_us(run->sim);
         }
     }
 }
 
-void store_recovery_on_listing(const struct server *server, const char *folder)
+static void watch_wait(struct backup_report *report, const struct server *server,
+                       const struct replica *replica)
 {
-    struct simulation *run = server->simulation;
-    struct uuid topic_id;
-    int32_t partition = -1;
-    bool has_partition = remote_history_parse_folder(folder, &topic_id, &partition);
-    FOR_EACH_MUTABLE(report, run->tiering->reports.items, run->tiering->reports.count) {
-        if (has_partition && is_key_of(report, &topic_id, partition)) {
-            report->listed_us[server->id - 1] = sim_now_us(run->sim);
-        }
+    const struct partition_restore *restore = replica->restore;
+    struct store_wait *wait = &report->waits[server->id - 1];
+    bool has_failed_at_metadata = wait->leader_epoch == replica->leader_epoch &&
+                                  wait->awaits_metadata && restore->backoff.message != NULL;
+    *wait = (struct store_wait){.leader_epoch = replica->leader_epoch,
+                                .has_compared = restore->status.end_offset > 0,
+                                .accepts_loss = replica->settings->log.unclean_election,
+                                .awaits_metadata =
+                                    restore->attempt.remote != NULL || has_failed_at_metadata};
+    if (sim_node_stalled(server->node) || sim_disk_stalled(server->node) ||
+        server->disk.full_us > 0) {
+        report->hindered_us[server->id - 1] = sim_now_us(server->simulation->sim);
     }
 }
 
-/* A tiered leader that has found the backup still needs __remote_log_metadata to load it, and gives
- * up only if its topic accepts losses. */
+/* Whatever the cause, a leader that has found the backup gives up only if its topic accepts losses.
+ * A tiered one also needs __remote_log_metadata, which a fault of any server may delay. */
 static bool has_timeout_cause(const struct simulation *run, const struct backup_report *report,
                               const struct replica *leader)
 {
     int at = leader->manager->config.broker_id - 1;
-    const struct log_config *config = &leader->settings->log;
+    const struct store_wait *wait = &report->waits[at];
+    if (wait->leader_epoch == leader->leader_epoch && wait->has_compared && !wait->accepts_loss &&
+        !leader->settings->log.unclean_election) {
+        return false;
+    }
     return store_recovery_timeout_ms(run) == TOO_SHORT_TIMEOUT_MS ||
            report->hindered_us[at] >= report->seen_us ||
-           (report->listed_us[at] >= report->seen_us && config->tiered && config->unclean_election);
+           (wait->leader_epoch > report->leader_epoch && wait->awaits_metadata &&
+            leader->settings->log.unclean_election);
 }
 
 static void check_new_leader(struct simulation *run, const struct backup_report *report,
@@ -110,9 +140,8 @@ void store_recovery_check(struct simulation *run, const struct replica *replica,
         *report = (struct backup_report){.key = replica->key};
     }
     const struct server *server = &run->servers[replica->manager->config.broker_id - 1];
-    if (sim_node_stalled(server->node) || sim_disk_stalled(server->node) ||
-        server->disk.full_us > 0) {
-        report->hindered_us[server->id - 1] = sim_now_us(run->sim);
+    if (replica->store_recovery == STORE_RECOVERY_STARTED) {
+        watch_wait(report, server, replica);
     }
     /* The other checkers judge a leader whose election claimed to be clean. */
     if (replica->role == REPLICA_LEADER && replica->leader_epoch > report->leader_epoch) {

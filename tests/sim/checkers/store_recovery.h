@@ -18,6 +18,4 @@ int64_t store_recovery_timeout_ms(const struct simulation *run);
 void store_recovery_check(struct simulation *run, const struct replica *replica,
                           struct run_status *status);
 /* Call this when a fault of the store fails a server's request, or makes it wait. */
-void store_recovery_on_fault(const struct server *server, const char *key, bool is_waiting);
-/* Call this when a server has listed a folder. */
-void store_recovery_on_listing(const struct server *server, const char *folder);
+void store_recovery_on_fault(const struct server *server, const char *key, bool blocks_reader);

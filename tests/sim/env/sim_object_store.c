@@ -227,11 +227,11 @@ static struct sim_store_fault choose_fault(const struct sim_node *node, enum sim
     return matches ? fault : (struct sim_store_fault){0};
 }
 
-static void report_fault(struct sim_node *node, const char *key, bool is_waiting)
+static void report_fault(struct sim_node *node, const char *key, bool blocks_reader)
 {
     const struct sim_bucket *bucket = node->sim->bucket;
     if (bucket->hindered != NULL) {
-        bucket->hindered(bucket->hindered_ctx, node, key, is_waiting);
+        bucket->hindered(bucket->hindered_ctx, node, key, blocks_reader);
     }
 }
 
@@ -252,7 +252,7 @@ static enum err request(const struct object_call *call, enum sim_store_op op, co
         int64_t step_us = left_us > 0 && left_us < CANCEL_POLL_US ? left_us : CANCEL_POLL_US;
         left_us -= step_us;
         if (fault.hangs || fault.delay_max_us > 0) {
-            report_fault(node, key, true);
+            report_fault(node, key, task->progress.worker == ENV_WORKER_REMOTE_READ);
         }
         is_cancelled = !sim_task_wait(task, step_us) || object_call_is_cancelled(call);
     }

@@ -49,9 +49,9 @@ typedef void sim_store_listed_fn(void *ctx, struct sim_node *node, const char *f
 void sim_store_watch_listings(struct sim *sim, sim_store_listed_fn *listed, void *ctx);
 
 typedef void sim_store_hindered_fn(void *ctx, struct sim_node *node, const char *key,
-                                   bool is_waiting);
+                                   bool blocks_reader);
 /* Calls `hindered`, under the same rules, when a fault fails a request, and repeatedly while a
- * fault makes one wait. */
+ * fault makes one wait. `blocks_reader` is true if it waits on a thread for remote reads. */
 void sim_store_watch_faults(struct sim *sim, sim_store_hindered_fn *hindered, void *ctx);
 
 struct sim_store_totals {

@@ -58,12 +58,11 @@ static void on_store_listing(void *ctx, struct sim_node *node, const char *folde
     if (run->disaster != NULL) {
         backup_history_on_listing(run, node, folder);
     }
-    store_recovery_on_listing(server_of(run, node), folder);
 }
 
-static void on_store_fault(void *ctx, struct sim_node *node, const char *key, bool is_waiting)
+static void on_store_fault(void *ctx, struct sim_node *node, const char *key, bool blocks_reader)
 {
-    store_recovery_on_fault(server_of(ctx, node), key, is_waiting);
+    store_recovery_on_fault(server_of(ctx, node), key, blocks_reader);
 }
 
 /* Only the week is long enough to be checked after a clock has jumped by minutes. */
