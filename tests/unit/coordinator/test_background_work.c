@@ -1,5 +1,6 @@
 /* The group coordinator's work in slices and on workers, while its state changes. In the simulator
  * a slice ends after a few items, and a job finishes only while the fixture runs. */
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/group_internal.h"
 #include "common/wire/messages/consumer_group_describe.h"
 #include "common/wire/messages/consumer_group_heartbeat.h"
@@ -124,6 +125,26 @@ static void test_job_outlives_its_heartbeat(void **state)
     fixture_apply(f, &list);
     assert_int_equal(await_heartbeat(SEND(f, "a", .epoch = 2)), KAFKA_NONE);
     expect_targets(f, "3/3 a=5");
+    fixture_free(f);
+}
+
+/* The log has an assignment of epoch 5, but the records of the group epochs 3 to 5 were skipped. */
+static void test_assignment_follows_a_lost_group_epoch(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_jobs();
+    call_free(SEND(f, "a"));
+    expect_targets(f, "2/2 a=4");
+    enum kafka_error error = KAFKA_NONE;
+    struct group_shard *shard = groups_find_shard(f->groups, wire_str("g"), &error);
+    struct modern_batch batch =
+        modern_batch_of(modern_group_find(&consumer_protocol, shard, wire_str("g")));
+    modern_write_assignment_epoch(&batch, 5, 0);
+    assert_int_equal(modern_append(&batch), KAFKA_NONE);
+    fixture_run(f, 100);
+    reload_coordinator(f);
+    call_free(SEND(f, "b"));
+    expect_targets(f, "6/6 a=2 b=2");
     fixture_free(f);
 }
 
@@ -537,6 +558,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_job_outlives_its_heartbeat),
+        cmocka_unit_test(test_assignment_follows_a_lost_group_epoch),
         cmocka_unit_test(test_member_joins_during_job),
         cmocka_unit_test(test_static_member_is_replaced_during_job),
         cmocka_unit_test(test_group_empties_during_job),
