@@ -160,12 +160,15 @@ class Build:
     def control(self, target):
         """Brings a program up to date. Returns its path, its link command, and its objects, including those in libraries."""
         self.run('ninja', target)
-        commands = self.run('ninja', '-t', 'commands', target)
-        link = shlex.split(next(part for part in commands.splitlines()[-1].split(' && ') if ' -o ' in part))
-        link = [word for word in link if not word.startswith('-Wl,--dependency-file')]
-        program = self.directory / link[link.index('-o') + 1]
-        # A test is a symbolic link to the program of its module, which selects the test by that name.
-        return program.with_name(target), link, re.findall(r' -o (\S+\.o) ', commands)
+        # A test is a symbolic link to the program of its module, which selects the test by that name. Ninja may list the
+        # commands of other dependencies after the one that links that program.
+        for command in re.split(r'\n| && ', self.run('ninja', '-t', 'commands', target)):
+            output = re.search(r' -o (\S+)', command)
+            path = output and (self.directory / output[1]).with_name(target)
+            if output and self.absolute(path) == self.absolute(output[1]):
+                link = [word for word in shlex.split(command) if not word.startswith('-Wl,--dependency-file')]
+                return path, link, re.findall(r' -o (\S+\.o) ', self.run('ninja', '-t', 'commands', output[1]))
+        raise MutantError(f'no command in {self.directory} links the program {target}; check the mutant and --build')
 
     def dependents(self, objects, name):
         """Returns the objects that are compiled from a source file or include a header."""
