@@ -463,6 +463,28 @@ static void test_no_replay_after_another_broker(void **state)
     }
 }
 
+/* An entry has no room for the topic id if the partition's name is very long. */
+static void test_entries_without_topic_id_need_its_copy(void **state)
+{
+    (void)state;
+    for (int is_recreated = 0; is_recreated < 2; is_recreated++) {
+        struct log_fixture *fx = open_log(6);
+        fixture_write_deferred_files(fx);
+        AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+        fx->log->topic_id = uuid_zero();
+        lose_five_records(fx);
+        sim_disk_remove(fx->node, marker);
+        sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
+        if (is_recreated) {
+            recreate_topic(fx);
+        }
+        reopen(fx);
+        assert_int_equal(log_end(fx->log), is_recreated ? 1 : 6);
+        assert_int_equal(set_aside_journals(fx), is_recreated);
+        fixture_free(fx);
+    }
+}
+
 static void check_damage(const struct log_fixture *fx, int64_t first_offset, int64_t next_offset)
 {
     assert_int_equal(log_damage_count(fx->log), 1);
@@ -848,6 +870,7 @@ TEST_MAIN()
         cmocka_unit_test(test_replay_before_the_first_checkpoint),
         cmocka_unit_test(test_failed_read_without_marker_keeps_journal),
         cmocka_unit_test(test_no_replay_after_another_broker),
+        cmocka_unit_test(test_entries_without_topic_id_need_its_copy),
         cmocka_unit_test(test_commit_on_full_disk_has_commit_point),
         cmocka_unit_test(test_older_copy_has_damage),
         cmocka_unit_test(test_loss_after_release_is_damage),
