@@ -23,6 +23,7 @@
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/log/set_aside/held_logs.h"
 #include "broker/metadata/min_isr.h"
 #include "broker/replica/fetcher.h"
 #include "broker/replica/follower.h"
@@ -184,6 +185,13 @@ static void delete_outdated_copy(struct replica *replica)
     compaction_forget_copy(replica);
 }
 
+/* No other replica will confirm the new copy, so the old log is treated like any other stray. */
+static void list_outdated_copy(struct replica *replica)
+{
+    (void)held_logs_list(replica->outdated_copy->dir, replica->outdated_copy->old.path);
+    compaction_forget_copy(replica);
+}
+
 void compaction_advance(struct replica *replica)
 {
     struct following *following = replica->following;
@@ -207,6 +215,9 @@ void compaction_advance(struct replica *replica)
         isr_has(replica, replica->manager->config.broker_id) &&
         replica->high_watermark >= replica->outdated_copy->committed_offset) {
         delete_outdated_copy(replica);
+    } else if (replica->outdated_copy != NULL && replica->outdated_copy->old.path != NULL &&
+               replica->role == REPLICA_LEADER && replica->replica_count == 1) {
+        list_outdated_copy(replica);
     }
 }
 

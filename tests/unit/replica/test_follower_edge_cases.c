@@ -1,6 +1,7 @@
 /* Follower edge cases and races. The test acts as the leader. */
 #include "tests/unit/replica/fixture.h"
 
+#include "broker/log/set_aside/set_aside.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/fetch.h"
@@ -354,6 +355,43 @@ static void test_outdated_log_is_copied_again(void **state)
     fixture_free(f);
 }
 
+/* Simulator seed 183 found an old log that stayed on the disk, uncounted, for as long as its
+ * partition had one replica. */
+static void test_outdated_log_of_the_only_replica_is_listed(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(5);
+    struct peer peer = {.w = f};
+    peer.links = (struct rpc){.send = on_send, .cancel = on_cancel};
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    fixture_close(f);
+    f->links = &peer.links;
+    fixture_open(f);
+    set_leader(f, id, LEADER);
+    fixture_apply_all(f);
+    assert_int_equal(send_compacted(&peer, id, 0, 0), 1);
+    assert_int_equal(send_compacted(&peer, id, 7, 10), 0);
+    for (int responses = 0; send_compacted(&peer, id, 7, 10) == 0; responses++) {
+        assert_true(responses < 10);
+    }
+    set_leader(f, id, 1);
+    fixture_run(f, 2000);
+    assert_int_equal(set_aside_totals(f->dir)->count[SET_ASIDE_STRAY], 0);
+    struct record_list list = {0};
+    put_replicas(&list, id, 0, pair, 1, 0, 0);
+    fixture_apply(f, &list);
+    for (int start = 0; start < 2; start++) {
+        fixture_run(f, 2000);
+        assert_int_equal(stray_segments(f), 1);
+        assert_int_equal(set_aside_totals(f->dir)->count[SET_ASIDE_STRAY], 1);
+        assert_true(set_aside_totals(f->dir)->bytes_of[SET_ASIDE_STRAY] > 0);
+        fixture_close(f);
+        fixture_open(f);
+        fixture_apply_all(f);
+    }
+    fixture_free(f);
+}
+
 static void test_outdated_log_goes_with_a_dropped_replica(void **state)
 {
     (void)state;
@@ -600,6 +638,7 @@ TEST_MAIN()
         cmocka_unit_test(test_slow_write_delays_no_other_partition),
         cmocka_unit_test(test_oversized_batch_moves_to_another_connection),
         cmocka_unit_test(test_outdated_log_is_copied_again),
+        cmocka_unit_test(test_outdated_log_of_the_only_replica_is_listed),
         cmocka_unit_test(test_outdated_log_goes_with_a_dropped_replica),
         cmocka_unit_test(test_rejoined_partition_stays_in_session),
         cmocka_unit_test(test_new_dir_is_reported_after_open),
