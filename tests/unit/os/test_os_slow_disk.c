@@ -29,6 +29,7 @@ static struct {
     struct env_timer timer;
     _Atomic bool released;
     _Atomic int started;
+    _Atomic int resumed; /* the hung jobs that have seen `released` */
     _Atomic int on_main_thread;
 } fx;
 
@@ -61,6 +62,7 @@ static void hang(struct env_job *job, struct env_fs *fs)
     while (!fx.released) {
         usleep(2000);
     }
+    fx.resumed++;
 }
 
 static void on_done(struct env_job *job)
@@ -209,7 +211,8 @@ static void a_pool_grows_and_shrinks_with_the_demand(void **state)
         hang_sync_threads(16);
         os_workers_trim(fx.os);
         fx.released = true;
-        while (worker_threads() != 1) {
+        /* The last thread may still be in its job, which the next round would hang again. */
+        while (fx.resumed < fx.submitted || worker_threads() != 1) {
             os_workers_trim(fx.os);
             usleep(1000);
         }
