@@ -111,6 +111,13 @@ class OperatorTasks(unittest.TestCase):
 
     @pytest.mark.slow
     def test_4_why_is_a_group_stuck(self):
+        # Until a group's commit interval is known, a stall takes longer to report than the members' sessions last.
+        totals = set()
+
+        def has_committed_repeatedly():
+            totals.update(sum(offset['committed'] or 0 for offset in group['offsets']) for group in self.committed())
+            return len(totals) > 6
+        self.servers.until('several commits of each member', has_committed_repeatedly)
         for client in self.clients:
             client.send_signal(signal.SIGSTOP)
         self.terminal.keys('5')
