@@ -49,27 +49,6 @@ void broker_settings_free(struct broker_settings *bs)
     mem_free(bs);
 }
 
-const char *split_assignment(char *assignment, struct err_text *text)
-{
-    char *equals = strchr(assignment, '=');
-    if (equals == NULL || equals == assignment) {
-        err_set(text, "--set %.*s: expected KEY=VALUE", (int)strcspn(assignment, ": "), assignment);
-        return NULL;
-    }
-    *equals = '\0';
-    return equals + 1;
-}
-
-enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
-                             struct err_text *text)
-{
-    AUTO_FREE char *key = mem_strdup(assignment);
-    const char *value = split_assignment(key, text);
-    return value == NULL
-               ? ERR_INVALID
-               : settings_set(bs->values, key, value, SETTING_FROM_ARGUMENT, "--set", text);
-}
-
 struct channel_config channel_config_of(const struct broker_settings *bs, const char *listener,
                                         enum security_protocol protocol)
 {

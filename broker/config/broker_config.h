@@ -31,8 +31,7 @@ struct broker_settings {
     const char *working_dir; /* Resolves relative log directories. If NULL, they stay relative. */
     const char *config_file; /* The argument of --config, for messages, or NULL. */
     int64_t usable_memory_bytes; /* The limit for the memory plan, or 0 for none. */
-    /* This field and the following ones are valid only after broker_settings_check() has
-     * succeeded. */
+    /* This field and the following ones are valid only after the settings have been checked. */
     int32_t node_id;
     unsigned roles; /* A bit mask of enum broker_role. */
     /* Bind addresses; the host "" means every interface. */
@@ -100,13 +99,6 @@ const char *listener_setting_key(const struct broker_settings *bs, const char *l
 struct broker_settings *broker_settings_new(void);
 void broker_settings_free(struct broker_settings *bs);
 
-/* Applies "KEY=VALUE" from --set, replacing any value that was loaded from a file. */
-enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
-                             struct err_text *text);
-/* Validates the static configuration and fills the parsed fields. May be called repeatedly. Returns
- * ERR_UNSUPPORTED for a non-default value of an unsupported setting and ERR_INVALID for other
- * mistakes; `text` gives the origin, the setting, the cause and the remedy. */
-enum err broker_settings_check(struct broker_settings *bs, struct err_text *text);
 /* Appends the comma-separated names of the static settings that are set but have no effect, and
  * returns their number. */
 size_t broker_settings_list_ignored(const struct broker_settings *bs, struct bytes *names);
@@ -211,8 +203,7 @@ enum err topic_setting_check(const struct broker_settings *bs, const char *name,
 /* Checks the constraints between one topic's settings (LogConfig.validate). */
 enum err topic_settings_check(const struct topic_settings *settings, struct err_text *text);
 /* Returns the default value of a topic setting, or NULL if the setting is unknown or has no
- * default. The string is valid until the next broker_settings_check() or
- * broker_settings_refresh(). */
+ * default. The string is valid until the settings are checked or refreshed again. */
 const char *topic_setting_default(const struct broker_settings *bs, const char *name);
 
 /* Validates one override. Returns the errors of topic_setting_check(). */

@@ -14,15 +14,14 @@ bool peer_address_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16
 /* Returns the mechanism in the name listener.name.LISTENER.MECHANISM.sasl.jaas.config. */
 enum sasl_mechanism sasl_mechanism_in_name(const char *name);
 
-/* Ends "KEY=VALUE" after the key and returns the value, or NULL with a message in `text`. */
-const char *split_assignment(char *assignment, struct err_text *text);
-
 /* Returns true if `error` is ERR_NONE. Otherwise adds `text` to the report, unless it is there. */
 bool config_report_check(struct config_report *report, enum err error, const struct err_text *text);
 /* If the node is only being formatted, turns the errors from index `first` on into warnings. */
 void config_report_defer(struct config_report *report, size_t first);
-/* Like broker_settings_check, but reports all errors that do not follow from another. The roles,
- * listeners and voters are checked only if `has_topology`. */
+/* Validates the static configuration and fills the parsed fields. May be called repeatedly. Reports
+ * all errors that do not follow from another, and returns ERR_UNSUPPORTED for a non-default value
+ * of an unsupported setting or else ERR_INVALID. The roles, listeners and voters are checked only
+ * if `has_topology`. */
 enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology,
                                    struct config_report *report);
 /* Validates the static value of setting `def`, whose full name is `name`. */

@@ -110,13 +110,16 @@ static void add_arguments(struct config_loader *loader)
     add_argument(loader, "log.dirs", sources->data_dir, "--data-dir");
     add_argument(loader, "cluster.id", sources->cluster_id, "--cluster-id");
     for (size_t i = 0; i < sources->assignment_count; i++) {
-        struct err_text text = {""};
         char *name = arena_strdup(&loader->arena, sources->assignments[i]);
-        const char *value = split_assignment(name, &text);
-        if (value == NULL) {
+        char *equals = strchr(name, '=');
+        if (equals == NULL || equals == name) {
+            struct err_text text;
+            err_set(&text, "--set %.*s: expected KEY=VALUE", (int)strcspn(name, ": "), name);
             report_error(loader, &text);
+        } else {
+            *equals = '\0';
+            add_argument(loader, name, equals + 1, "--set");
         }
-        add_argument(loader, name, value, "--set");
     }
 }
 

@@ -24,6 +24,6 @@ struct remote_storage_config {
     const char *encryption_key_pair_id; /* One of key_pairs, or NULL to write plain objects. */
 };
 
-/* Returns the parsed settings. Requires remote.log.storage.system.enable=true on a broker, and a
- * successful broker_settings_check(). */
+/* Returns the parsed settings. Requires remote.log.storage.system.enable=true on a broker, and
+ * settings that have passed their checks. */
 struct remote_storage_config remote_storage_config_get(const struct broker_settings *bs);

@@ -618,16 +618,3 @@ enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology
     config_report_check(report, error, &text);
     return error;
 }
-
-enum err broker_settings_check(struct broker_settings *bs, struct err_text *text)
-{
-    struct config_report report = {0};
-    enum err error = broker_settings_check_all(bs, true, &report);
-    for (size_t i = report.count; i-- > 0;) {
-        if (report.items[i].severity == CONFIG_ERROR) {
-            err_set(text, "%s", report.items[i].message.text);
-        }
-    }
-    config_report_free(&report);
-    return error;
-}

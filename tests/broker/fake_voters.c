@@ -4,6 +4,7 @@
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/begin_quorum_epoch.h"
 #include "common/wire/messages/broker_registration.h"
+#include "tests/support/broker_settings.h"
 
 enum { PORT = 9093 };
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
+#include "tests/support/broker_settings.h"
 
 static void print_line(void *ctx, const char *line)
 {

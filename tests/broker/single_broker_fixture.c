@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/find_coordinator.h"
+#include "tests/support/broker_settings.h"
 
 static bool is_set(void *ctx)
 {

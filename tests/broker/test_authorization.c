@@ -18,6 +18,7 @@
 #include "common/wire/messages/skip_damage.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define AUTHORIZER  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"

@@ -16,6 +16,7 @@
 #include "broker/metadata/stored_tables.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT, TARGET_MS = 2000 };

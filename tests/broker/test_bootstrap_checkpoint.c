@@ -6,6 +6,7 @@
 #include "broker/api/handlers.h"
 #include "broker/metadata/record_serde.h"
 #include "common/wire/messages/feature_level_record.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define FILE_PATH "/data/a/bootstrap.checkpoint"

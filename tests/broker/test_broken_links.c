@@ -4,6 +4,7 @@
 #include "broker/security/authorizer.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 enum { BROKER_PORT = 9092 };

@@ -7,6 +7,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "tests/broker/consumer_group_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define DAY_MS    INT64_C(86400000)

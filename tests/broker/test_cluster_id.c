@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define VOTERS "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"

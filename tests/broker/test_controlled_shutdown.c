@@ -9,6 +9,7 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 static const char *const two_listeners[] = {

@@ -11,6 +11,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/replica_access.h"
 #include "tests/support/test_main.h"
 

@@ -19,6 +19,7 @@
 #include "common/wire/messages/sasl_authenticate.h"
 #include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 enum { SASL_PORT = 9094, HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, SWEEP_MS = 20000, LIMIT = 4 };

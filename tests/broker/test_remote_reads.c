@@ -10,6 +10,7 @@
 #include "common/wire/messages/list_offsets.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/txn_batches.h"
 

@@ -7,6 +7,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/find_coordinator.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/rng.h"
 #include "tests/support/test_main.h"
 

@@ -6,6 +6,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define METADATA_LOG  "/meta/" QUORUM_TOPIC "-0"

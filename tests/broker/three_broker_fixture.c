@@ -11,6 +11,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/produce.h"
+#include "tests/support/broker_settings.h"
 
 static const char *const hosts[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
 

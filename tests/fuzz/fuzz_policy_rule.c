@@ -2,6 +2,7 @@
  * its value, the value of an outer rule, and a topic's name or config. A name of one byte selects a
  * topic config. */
 #include "broker/controller/policy_rule.h"
+#include "tests/support/broker_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,6 +7,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/support/broker_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -14,6 +14,7 @@
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/support/broker_settings.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
 /* Maximum downtime in a cluster, long enough for the other servers to fail over. */

@@ -4,6 +4,7 @@
 
 #include "broker/log/dir/log_dir.h"
 #include "broker/server/server_internal.h"
+#include "tests/support/broker_settings.h"
 
 enum { GAP_MAX_MS = 4000, ABSENCE_MIN_MS = 500, ABSENCE_MAX_MS = 8000, RESTART_MAX_MS = 3000 };
 

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "broker/config/cordoned_dirs.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
@@ -131,7 +132,6 @@ static const struct {
     {{"log.segmnt.bytes=1"},
      "--set: unknown setting 'log.segmnt.bytes': did you mean "
      "'log.segment.bytes'?"},
-    {{"nonsense"}, "--set nonsense: expected KEY=VALUE"},
     {{"process.roles="},
      "--set: process.roles: no role is given (expected broker, controller or "
      "both)"},

@@ -7,6 +7,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/security/ssl_principal_mapper.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 /* The expected results come from running SslPrincipalMapper of Apache Kafka 4.4.0. */

@@ -10,6 +10,7 @@
 
 #include "broker/config/disk_threads.h"
 #include "broker/config/memory_plan.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define MIB(count) ((int64_t)(count) << 20)

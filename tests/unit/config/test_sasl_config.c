@@ -11,6 +11,7 @@
 
 #include "broker/config/kerberos_rules.h"
 #include "common/base/mem.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 

@@ -1,4 +1,5 @@
 #include "broker/config/broker_config.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #include <setjmp.h>

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 

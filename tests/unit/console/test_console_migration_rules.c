@@ -11,6 +11,7 @@
 #include "broker/controller/controller.h"
 #include "common/wire/messages/describe_configs.h"
 #include "console/migration/rules.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 /* Evaluates a NULL-terminated list of KEY=VALUE configs. */

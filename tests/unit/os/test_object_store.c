@@ -17,6 +17,7 @@
 #include "broker/config/remote_storage_config.h"
 #include "broker/env/directory_store.h"
 #include "broker/os/os.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 enum { MIB = 1 << 20, LARGE_BYTES = 11 * MIB + 17 }; /* Three parts of at most 5 MiB. */

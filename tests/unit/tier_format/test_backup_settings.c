@@ -8,6 +8,7 @@
 #include "broker/config/broker_config.h"
 #include "broker/tier/format/backup_settings.h"
 #include "common/wire/reflection.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 static struct backup_settings settings_of(const char *assignment, struct arena *arena)
