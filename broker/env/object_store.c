@@ -269,6 +269,9 @@ enum err object_store_list_after(const struct object_call *call, const char *fol
         key = arena_printf(&listing->names, "%.*s", (int)strlen(key) - 1, key);
         e = call->store->ops->list(call, key, listing, text);
     }
+    if (e == ERR_NONE) {
+        call->store->has_listed = true;
+    }
     if (e != ERR_NONE || listing->count == 0) {
         object_listing_free(listing);
         return end_call(call, e, "list", folder, text);
@@ -284,6 +287,11 @@ enum err object_store_list_after(const struct object_call *call, const char *fol
     }
     listing->count = kept;
     return ERR_NONE;
+}
+
+bool object_store_forbids_listing(const struct object_store *store, enum err error)
+{
+    return error == ERR_ACCESS && !store->has_listed;
 }
 
 static enum err check_round_trip(const struct object_call *call, const char *key,

@@ -65,6 +65,7 @@ struct object_store {
     const struct object_store_ops *ops;
     const char *location; /* For messages: "bucket logs at https://s3.example.com". */
     _Atomic bool cancelled;
+    _Atomic bool has_listed;
 };
 
 /* Creates a store without any I/O, and copies what it needs from `config`. Event loop only. */
@@ -165,6 +166,9 @@ enum err object_store_list(const struct object_call *call, const char *folder,
 enum err object_store_list_after(const struct object_call *call, const char *folder,
                                  const char *start_after, struct object_listing *listing,
                                  struct err_text *text);
+/* Returns true if `error` is ERR_ACCESS, and no listing has succeeded since the store was opened.
+ * After a success, a denial is a fault, which must not be taken for a narrow access policy. */
+bool object_store_forbids_listing(const struct object_store *store, enum err error);
 /* Returns the entry with this name, or NULL. */
 const struct object_entry *object_listing_find(const struct object_listing *listing,
                                                const char *name);

@@ -86,7 +86,7 @@ void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
 void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
                              int64_t clean_offset, const struct log_export *files,
                              struct open_transactions *open);
-/* Deletes a partition's description, unless the store denies that. Jobs only. */
+/* Deletes a partition's description, unless the store forbids listing. Jobs only. */
 enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
                             struct err_text *text);
 

@@ -359,7 +359,8 @@ static void cluster_run(void *ctx, struct env_fs *fs)
                tier_is_orphan_in(cluster->tier, task->image, &last->topic_id);
              last->partition--) {
             task->error = description_delete(cluster->tier, fs, *last, &task->text);
-            if (task->error != ERR_NONE) {
+            /* A protected object must not stop the backup of the offsets. */
+            if (task->error != ERR_NONE && task->error != ERR_ACCESS) {
                 return;
             }
         }

@@ -340,7 +340,7 @@ enum err description_delete(const struct tier *tier, struct env_fs *fs, struct t
     struct backup_location location = tier_locate_description(tier, key);
     struct remote_call call = tier_call(tier, fs);
     enum err error = backup_delete(&call, &location, INT64_MAX, text);
-    return error == ERR_ACCESS ? ERR_NONE : error;
+    return object_store_forbids_listing(tier->store, error) ? ERR_NONE : error;
 }
 
 /* Nothing is deleted before the store has a description that no longer names it. */

@@ -6,7 +6,7 @@
  * Failure modes: lost metadata or a late upload leaves objects that only the listing finds. They
  * may also belong to segments that this broker has not read of yet. It therefore catches up with
  * the metadata after the listing, and deletes the listed objects if there are still no segments. If
- * the store denies listing, the metadata is the only evidence. */
+ * the store forbids listing, the metadata is the only evidence. */
 #include "broker/log/dir/purge_pass.h"
 #include "broker/tier/backup.h"
 #include "common/wire/messages/stored_values.h"
@@ -168,7 +168,7 @@ static enum err list_folder(struct folder_task *task, const char *folder)
     struct bytes *keys = &task->search->keys;
     struct object_listing listing;
     enum err e = object_store_list(&task->call, folder, &listing, &task->text);
-    if (e == ERR_ACCESS && folder == task->search->folder) {
+    if (object_store_forbids_listing(task->call.store, e)) {
         return ERR_NONE;
     }
     for (size_t i = 0; e == ERR_NONE && i < listing.count && keys->size < KEYS_MAX_BYTES; i++) {

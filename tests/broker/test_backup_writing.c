@@ -564,6 +564,38 @@ static void tiering_needs_no_listing(void **state)
     tiered_await_objects(t, 0);
 }
 
+static void check_deletion_outlasts_denial(enum sim_store_op op)
+{
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    configure("deleted.topic.retention.ms", "0");
+    brokers_produce(t, "t", 2 * SEGMENT + 1);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << op,
+                                                         .key_part = BACKUP_FOLDER,
+                                                         .error = ERR_ACCESS});
+    brokers_delete_topic(t, "t");
+    brokers_run(t, 6000);
+    assert_non_null(described());
+    assert_int_equal(described_cluster()->topics.count, 0);
+    tiered_set_outage(t, false);
+    tiered_await_objects(t, 0);
+    assert_null(described());
+}
+
+/* Found by `sim --tiering --disk-loss --seed 143` at commit 85113958c. */
+static void a_denied_deletion_of_a_description_is_repeated(void **state)
+{
+    (void)state;
+    check_deletion_outlasts_denial(SIM_STORE_DELETE);
+}
+
+static void a_denied_listing_only_delays_the_deletion_of_a_description(void **state)
+{
+    (void)state;
+    check_deletion_outlasts_denial(SIM_STORE_LIST);
+}
+
 static void a_description_goes_with_its_topic_after_a_restart(void **state)
 {
     (void)state;
@@ -1216,6 +1248,9 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
+        cmocka_unit_test_teardown(a_denied_deletion_of_a_description_is_repeated, end_cluster),
+        cmocka_unit_test_teardown(a_denied_listing_only_delays_the_deletion_of_a_description,
+                                  end_cluster),
         cmocka_unit_test_teardown(retention_waits_for_the_upload_until_the_target_is_missed,
                                   end_cluster),
         cmocka_unit_test_teardown(a_second_purge_does_not_cancel_the_first, end_cluster),
