@@ -51,14 +51,10 @@ GAPS = {
 
 
 class Listings(unittest.TestCase):
-    def run_listing(self, mock, listing, form, is_incomplete, timeout_s=60):
-        """On a busy machine a response can be late, which is a gap that the test did not intend."""
-        for _ in range(10):
-            with tempfile.TemporaryDirectory() as folder:
-                done = command(mock, folder, *listing.split(), '--format', form, '--timeout', str(timeout_s))
-            if done.stdout and (is_incomplete or not re.search('timed out|not responding|no response', done.stderr)):
-                break
-        return done
+    def run_listing(self, mock, listing, form, timeout_s=60):
+        """The console waits for a broker for a quarter of the timeout."""
+        with tempfile.TemporaryDirectory() as folder:
+            return command(mock, folder, *listing.split(), '--format', form, '--timeout', str(timeout_s))
 
     def check(self, done, form, is_incomplete):
         self.assertEqual(done.returncode, 3 if is_incomplete else 0, done.stderr)
@@ -85,7 +81,7 @@ class Listings(unittest.TestCase):
                 for listing in sorted(not_checked or LISTINGS):
                     for form in FORMATS if listing in incomplete | not_checked else ['json']:
                         with self.subTest(gap=gap, listing=listing, form=form):
-                            done = self.run_listing(mock, listing, form, listing in incomplete)
+                            done = self.run_listing(mock, listing, form)
                             self.check(done, form, listing in incomplete)
                             if listing in not_checked:
                                 api = changes['faults'][0]['api']
@@ -95,9 +91,9 @@ class Listings(unittest.TestCase):
 
     def test_frozen_broker(self):
         """Each command waits for the broker, so they run at the same time, and take turns with the formats."""
-        with Mock(**CLUSTER, faults=[{'broker': 3, 'mute': True}]) as mock, concurrent.futures.ThreadPoolExecutor(12) as pool:
+        with Mock(**CLUSTER, faults=[{'broker': 3, 'mute': True}]) as mock, concurrent.futures.ThreadPoolExecutor(len(LISTINGS)) as pool:
             cases = [(listing, FORMATS[i % 3]) for i, listing in enumerate(sorted(LISTINGS - UNAFFECTED))]
-            for (listing, form), done in zip(cases, pool.map(lambda case: self.run_listing(mock, *case, True, 8), cases)):
+            for (listing, form), done in zip(cases, pool.map(lambda case: self.run_listing(mock, *case, 16), cases)):
                 with self.subTest(listing=listing, form=form):
                     self.check(done, form, True)
 
@@ -111,7 +107,7 @@ class Listings(unittest.TestCase):
 
     def test_lower_bound_in_every_format(self):
         with Mock(**CLUSTER, brokers=DEAD) as mock:
-            table, document, lines = (self.run_listing(mock, 'group list', form, True).stdout for form in FORMATS)
+            table, document, lines = (self.run_listing(mock, 'group list', form).stdout for form in FORMATS)
         self.assertIn(' >=10 ', table)
         self.assertEqual([(group['lag'], group['lower_bounds']['lag']) for group in json.loads(document)], [(10, 10)])
         self.assertEqual([(row['lag'], row['lower_bounds.lag']) for row in csv.DictReader(lines.splitlines())], [('10', '10')])
