@@ -56,6 +56,7 @@ def pytest_addoption(parser):
     parser.addini('first_files', 'the files that start first', type='args')
     parser.addini('split_files', 'the files whose tests may run in different workers', type='args')
     parser.addoption('--network-threads', type=int, metavar='COUNT', help='the default of the marker network_threads')
+    parser.addoption('--setting', action='append', default=[], metavar='KEY=VALUE', help='a default for the settings of all nodes')
     parser.addoption('--start-within', type=int, metavar='SECONDS',
                      help='run the files in the order given, and defer the tests that have not started by then')
     parser.addoption('--constant', action='append', default=[], metavar='NAME=VALUE',
@@ -193,6 +194,7 @@ def isolated_file(request):
     marker = request.node.get_closest_marker('network_threads')
     threads = marker.args[0] if marker else request.config.getoption('network_threads')
     DEFAULT_SETTINGS[:] = [] if threads is None else ['num.network.threads=%d' % threads, ALWAYS_OFFLOAD]
+    DEFAULT_SETTINGS.extend(request.config.getoption('setting'))
     environment, umask, open_files = dict(os.environ), os.umask(0o022), resource.getrlimit(resource.RLIMIT_NOFILE)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(tempfile, 'tempdir', tempfile.tempdir)

@@ -20,6 +20,7 @@ export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 [[ ${CI:-} != true && ${1:-} != --ci && ${1:-} != --all ]] || BARNABAS_WERROR=ON
 CORES=$(nproc)
 QUICK='not slow and not interop and not long'
+SMALL_JOURNAL=log.journal.bytes=4194304 # With the default, which --all keeps, the quick tests' nodes would write 8 GB of zeros.
 CI_SLOW_TESTS_SECONDS=240 # After this time, --ci starts no more slow tests.
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
 trap 'rm -rf "$WORK"' EXIT
@@ -99,13 +100,13 @@ quick_c_tests() {
 quick_python_tests() {
     local tests
     tests=$(BARNABAS_BUILD=build/$1 pytest-3 tests -m "$QUICK" --collect-only -q) || { echo "$tests" && return 1; }
-    run_pytest "$1" $(sed -n 's|::.*||; T; s|^|tests/|p' <<<"$tests" | sort -u) -m "$QUICK" -n "$2"
+    run_pytest "$1" $(sed -n 's|::.*||; T; s|^|tests/|p' <<<"$tests" | sort -u) -m "$QUICK" -n "$2" --setting "$SMALL_JOURNAL"
 }
 
 run_quick() {
     step build "$1" test_programs || finish
     start_background 5 quick_c_tests "$1"
-    step quick_python_tests "$1" $((4 * CORES))
+    step quick_python_tests "$1" $((5 * CORES))
     finish_background
 }
 

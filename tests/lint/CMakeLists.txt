@@ -4,7 +4,7 @@ add_test(NAME lint_self_test
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties(lint lint_self_test PROPERTIES
   TIMEOUT 120 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-slow_tests(lint_self_test)
+slow_tests(lint lint_self_test)
 # clang reports only some of the cases, and under other warnings.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
   add_test(NAME error_kinds COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/error_kinds.py
