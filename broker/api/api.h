@@ -8,6 +8,7 @@
 #pragma once
 
 #include "broker/api/access.h"
+#include "broker/api/producer_sequence_guard.h"
 #include "broker/api/statistics/statistics.h"
 #include "broker/env/scheduler.h"
 #include "broker/metrics/client_table.h"
@@ -26,29 +27,6 @@ enum { API_DECODED_MAX_BYTES = 64 << 20 };
 enum { API_DECODED_MIN_BYTES = 1 << 20 };
 
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
-
-/* The size of the hash table of rejected Produce batches. See producer_sequence_guard.c. */
-enum { SEQUENCE_GUARD_BUCKETS = 512, SEQUENCE_GUARD_BUCKET_SIZE = 8 };
-
-struct sequence_guard_key {
-    uint64_t topic; /* A hash of the topic, from sequence_guard_hash_topic(). */
-    int64_t producer_id;
-    int32_t partition;
-    int16_t producer_epoch;
-};
-
-struct sequence_guard_entry {
-    struct sequence_guard_key key;
-    int32_t lowest_sequence; /* of the rejected batches; INT32_MAX once one has been retried */
-    int32_t highest_sequence;
-    enum kafka_error error; /* The last retriable error. */
-    int64_t until_ms;       /* The entry is free from this time on. */
-};
-
-struct sequence_guard {
-    struct sequence_guard_entry buckets[SEQUENCE_GUARD_BUCKETS][SEQUENCE_GUARD_BUCKET_SIZE];
-    int64_t until_ms; /* All entries are free from this time on. */
-};
 
 /* The modules and server callbacks that handlers use. The server fills this in at startup. */
 struct api_context {

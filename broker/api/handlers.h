@@ -31,17 +31,6 @@ void api_respond_error(struct request *request, enum kafka_error error, const ch
  * NOT_LEADER_OR_FOLLOWER. */
 struct replica *api_replica(struct request *request, const struct image_topic *topic, bool by_id,
                             int32_t partition, enum kafka_error *error);
-/* The sequence guard keeps an idempotent producer's batches in order after a retriable error; see
- * producer_sequence_guard.c. Times come from the monotonic clock. */
-uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
-/* Returns true if this batch must be rejected because an earlier batch of the same producer, with a
- * lower sequence number, failed and has not been retried yet. */
-bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_guard_key *key,
-                           int32_t sequence, int64_t now_ms);
-/* Records the Kafka error code of a batch, which may be NONE. Returns the code for the response. */
-enum kafka_error sequence_guard_record(struct sequence_guard *guard,
-                                       const struct sequence_guard_key *key, int32_t sequence,
-                                       enum kafka_error error, int64_t now_ms);
 /* Returns a broker's endpoint on the request's listener, or NULL if it has none or is fenced. */
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id);
 /* Lists the replicas whose broker is unreachable or whose directory is offline, in the request's

@@ -15,6 +15,7 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
+#include "broker/config/broker_config.h"
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/log/write/frame_summary.h"
 #include "broker/metadata/stored_tables.h"
@@ -266,24 +267,52 @@ static enum kafka_error check_records_field(const struct request *request,
     return KAFKA_NONE;
 }
 
-/* Extracts the batch's producer and base sequence. Returns false if the batch is malformed or its
+/* Describes the batch for the sequence guard. Returns false if the batch is malformed or its
  * producer is not idempotent. */
-static bool producer_of(const struct produce_request_partition *requested, uint64_t topic,
-                        struct sequence_guard_key *key, int32_t *sequence)
+static bool describe_batch(const struct produce_part *part, struct sequence_guard_batch *out)
 {
+    const struct wire_records *records = &part->in->records;
     struct batch batch;
-    if (requested->records.size <= 0 ||
-        batch_parse_header(requested->records.data, (size_t)requested->records.size, &batch,
-                           NULL) != ERR_NONE ||
+    if (records->size <= 0 ||
+        batch_parse_header(records->data, (size_t)records->size, &batch, NULL) != ERR_NONE ||
         batch.producer_id < 0) {
         return false;
     }
-    *key = (struct sequence_guard_key){.topic = topic,
-                                       .partition = requested->index,
-                                       .producer_id = batch.producer_id,
-                                       .producer_epoch = batch.producer_epoch};
-    *sequence = batch.base_sequence;
+    *out = (struct sequence_guard_batch){.key = {.topic = part->topic_key,
+                                                 .partition = part->in->index,
+                                                 .producer_id = batch.producer_id,
+                                                 .producer_epoch = batch.producer_epoch},
+                                         .sequence = batch.base_sequence,
+                                         .next_sequence = (int64_t)batch.base_sequence +
+                                                          batch.last_offset_delta + 1,
+                                         .topic_id = part->topic_id,
+                                         .leader_epoch = -1};
     return true;
+}
+
+/* Tells the sequence guard the result of a batch. The guard may replace the error. */
+static void record_result(struct produce_part *part, struct sequence_guard_batch *batch)
+{
+    struct request *request = part->produce->request;
+    struct api_context *api = request->api;
+    struct replica_append *append = &part->append;
+    /* An unknown topic id precedes authorization, and all clients share the guard. */
+    if (append->error == KAFKA_UNKNOWN_TOPIC_ID && !api_may_write_any_topic(request)) {
+        return;
+    }
+    const struct image_partition *partition =
+        append->error != KAFKA_NONE
+            ? image_partition_of(api->image, &part->topic_id, part->in->index)
+            : NULL;
+    /* A broker must copy the partition before it can lead, which outlasts any batch in flight. */
+    if (partition != NULL && !ids_contain(partition->replicas, api->settings->node_id)) {
+        return;
+    }
+    batch->leader_epoch = partition != NULL ? partition->leader_epoch : -1;
+    enum kafka_error error =
+        sequence_guard_record(&api->sequence_guard, batch, append->error, env_now_ms(api->env));
+    append->message = error != append->error ? retry_in_order : append->message;
+    append->error = error;
 }
 
 static size_t frame_offset(const struct produce_part *part)
@@ -367,18 +396,20 @@ static void complete_next_part(struct produce *produce, const struct validation_
     struct api_context *api = produce->request->api;
     struct replica_append *append = &part->append;
     struct replica *replica = result != NULL ? find_leader(part) : NULL;
-    struct sequence_guard_key key;
-    int32_t sequence = 0;
-    int64_t now_ms = env_now_ms(api->env);
-    bool idempotent = producer_of(part->in, part->topic_key, &key, &sequence);
+    struct sequence_guard_batch batch = {0};
+    bool is_idempotent = describe_batch(part, &batch);
+    enum kafka_error blocked = KAFKA_NONE;
     if (replica != NULL) {
         if (result->error == KAFKA_NONE && part->verified != NULL) {
-            append->error = check_transactional(part, replica, sequence);
+            append->error = check_transactional(part, replica, batch.sequence);
         }
-        if (result->error == KAFKA_NONE && idempotent &&
-            sequence_guard_blocks(&api->sequence_guard, &key, sequence, now_ms) &&
-            !log_has_producer(replica_log(replica), key.producer_id)) {
-            append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+        if (result->error == KAFKA_NONE && is_idempotent &&
+            !log_has_producer(replica_log(replica), batch.key.producer_id)) {
+            blocked = sequence_guard_admit(&api->sequence_guard, &batch,
+                                           replica_initial_epoch(replica), env_now_ms(api->env));
+        }
+        if (blocked != KAFKA_NONE) {
+            append->error = blocked;
             append->message = retry_in_order;
         } else if (append->error == KAFKA_NONE) {
             append_validated(part, replica, result);
@@ -387,13 +418,8 @@ static void complete_next_part(struct produce *produce, const struct validation_
             append->log_start_offset = log_start(replica_log(replica));
         }
     }
-    /* An unknown topic id precedes authorization, and all clients share the guard. */
-    if (idempotent &&
-        (append->error != KAFKA_UNKNOWN_TOPIC_ID || api_may_write_any_topic(produce->request))) {
-        enum kafka_error error =
-            sequence_guard_record(&api->sequence_guard, &key, sequence, append->error, now_ms);
-        append->message = error != append->error ? retry_in_order : append->message;
-        append->error = error;
+    if (is_idempotent && blocked == KAFKA_NONE) {
+        record_result(part, &batch);
     }
     if (part->waiting) {
         produce->waiting++;

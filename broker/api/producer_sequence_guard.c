@@ -8,9 +8,13 @@
  *   epoch and renumbers its unacknowledged batches, so those that an earlier leader has stored are
  *   stored again (librdkafka issue 4953). They therefore get the error of the first batch.
  *
+ * The failed batch may also have been stored by another leader, and the broker cannot tell. It
+ * therefore blocks a batch only once: a producer that sends it again has settled the earlier ones.
+ *
  * The table has a fixed size, because losing an entry only falls back to Kafka's behaviour. */
-#include "broker/api/handlers.h"
-#include "common/wire/kafka_error.h"
+#include "broker/api/producer_sequence_guard.h"
+
+#include "common/base/hash.h"
 
 enum {
     REMEMBER_MS = 300000,
@@ -18,8 +22,6 @@ enum {
     REPEAT_ERROR_MS = 10000
 };
 
-/* Hashes the topic name or id from the request, because the topic may not be in this
- * broker's metadata yet. A collision costs only a retry. */
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id)
 {
     return name.size > 0 ? hash_bytes(name.data, (size_t)name.size)
@@ -40,9 +42,10 @@ static struct sequence_guard_entry *find(struct sequence_guard *guard,
     struct sequence_guard_entry *bucket = now_ms < guard->until_ms ? bucket_of(guard, key) : NULL;
     for (int i = 0; bucket != NULL && i < SEQUENCE_GUARD_BUCKET_SIZE; i++) {
         struct sequence_guard_entry *entry = &bucket[i];
-        if (now_ms < entry->until_ms && entry->key.topic == key->topic &&
-            entry->key.partition == key->partition && entry->key.producer_id == key->producer_id &&
-            entry->key.producer_epoch == key->producer_epoch) {
+        const struct sequence_guard_key *other = &entry->rejected.key;
+        if (now_ms < entry->until_ms && other->topic == key->topic &&
+            other->partition == key->partition && other->producer_id == key->producer_id &&
+            other->producer_epoch == key->producer_epoch) {
             return entry;
         }
     }
@@ -57,43 +60,75 @@ static struct sequence_guard_entry *replace_oldest(struct sequence_guard *guard,
     for (int i = 1; i < SEQUENCE_GUARD_BUCKET_SIZE; i++) {
         oldest = bucket[i].until_ms < oldest->until_ms ? &bucket[i] : oldest;
     }
-    *oldest = (struct sequence_guard_entry){.key = *key, .lowest_sequence = INT32_MAX};
+    *oldest = (struct sequence_guard_entry){.rejected = {.key = *key, .sequence = INT32_MAX}};
     return oldest;
 }
 
-bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_guard_key *key,
-                           int32_t sequence, int64_t now_ms)
+/* CORRUPT_MESSAGE describes only the first batch, and not every producer retries it. */
+static enum kafka_error error_behind(const struct sequence_guard_entry *entry)
 {
-    const struct sequence_guard_entry *entry = find(guard, key, now_ms);
-    return entry != NULL && sequence > entry->lowest_sequence;
+    return entry->error != KAFKA_CORRUPT_MESSAGE ? entry->error
+                                                 : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+}
+
+/* Returns true if the failure concerned an earlier topic of this name, or an earlier replica. */
+static bool is_outdated(const struct sequence_guard_batch *rejected, const struct uuid *topic_id,
+                        int32_t initial_epoch)
+{
+    return (!uuid_is_zero(&rejected->topic_id) && !uuid_equal(&rejected->topic_id, topic_id)) ||
+           (rejected->leader_epoch >= 0 && rejected->leader_epoch < initial_epoch);
+}
+
+enum kafka_error sequence_guard_admit(struct sequence_guard *guard,
+                                      const struct sequence_guard_batch *batch,
+                                      int32_t initial_epoch, int64_t now_ms)
+{
+    struct sequence_guard_entry *entry = find(guard, &batch->key, now_ms);
+    if (entry == NULL || batch->sequence <= entry->rejected.sequence) {
+        return KAFKA_NONE;
+    }
+    if (is_outdated(&entry->rejected, &batch->topic_id, initial_epoch) ||
+        batch->sequence > entry->rejected.next_sequence ||
+        entry->blocked_count == SEQUENCE_GUARD_MAX_BEHIND ||
+        ARRAY_ANY(sequence, entry->blocked, entry->blocked_count, *sequence == batch->sequence)) {
+        entry->until_ms = 0;
+        return KAFKA_NONE;
+    }
+    entry->blocked[entry->blocked_count++] = batch->sequence;
+    entry->rejected.next_sequence = MAX(entry->rejected.next_sequence, batch->next_sequence);
+    return error_behind(entry);
+}
+
+static void record_failure(struct sequence_guard_entry *entry,
+                           const struct sequence_guard_batch *batch, enum kafka_error error)
+{
+    struct sequence_guard_batch earlier = entry->rejected;
+    entry->rejected = *batch;
+    entry->rejected.sequence = MIN(earlier.sequence, batch->sequence);
+    entry->rejected.next_sequence = MAX(earlier.next_sequence, batch->next_sequence);
+    entry->error = error;
+    entry->blocked_count = 0;
 }
 
 enum kafka_error sequence_guard_record(struct sequence_guard *guard,
-                                       const struct sequence_guard_key *key, int32_t sequence,
+                                       const struct sequence_guard_batch *batch,
                                        enum kafka_error error, int64_t now_ms)
 {
-    struct sequence_guard_entry *entry = find(guard, key, now_ms);
+    struct sequence_guard_entry *entry = find(guard, &batch->key, now_ms);
     if (error != KAFKA_NONE && kafka_error_retriable(error)) {
-        entry = entry != NULL ? entry : replace_oldest(guard, key);
-        entry->lowest_sequence = MIN(sequence, entry->lowest_sequence);
-        entry->error = error;
+        entry = entry != NULL ? entry : replace_oldest(guard, &batch->key);
+        record_failure(entry, batch, error);
         entry->until_ms = guard->until_ms = now_ms + REMEMBER_MS;
-    }
-    if (entry == NULL) {
         return error;
     }
-    if (error == KAFKA_NONE) {
-        entry->lowest_sequence = INT32_MAX;
-        entry->until_ms = sequence < entry->highest_sequence ? entry->until_ms : 0;
+    if (entry != NULL && error == KAFKA_NONE) {
+        entry->rejected.sequence = INT32_MAX;
+        entry->until_ms =
+            batch->next_sequence < entry->rejected.next_sequence ? entry->until_ms : 0;
+    }
+    if (entry == NULL || error != KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) {
         return error;
     }
-    if (sequence > entry->highest_sequence &&
-        (error == entry->error || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)) {
-        entry->highest_sequence = sequence;
-    }
-    /* CORRUPT_MESSAGE describes only the first batch, and not every producer retries it. */
-    bool repeats = error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-                   entry->error != KAFKA_CORRUPT_MESSAGE &&
-                   now_ms < entry->until_ms - REMEMBER_MS + REPEAT_ERROR_MS;
-    return repeats ? entry->error : error;
+    entry->rejected.next_sequence = MAX(entry->rejected.next_sequence, batch->next_sequence);
+    return now_ms < entry->until_ms - REMEMBER_MS + REPEAT_ERROR_MS ? error_behind(entry) : error;
 }

@@ -190,6 +190,8 @@ struct tiered_partition *replica_tiered(const struct replica *replica);
 /* Returns the replica's log directory, or NULL if none is assigned. */
 struct log_dir *replica_dir(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
+/* Returns the partition's leader epoch at the time when this process created the replica. */
+int32_t replica_initial_epoch(const struct replica *replica);
 int32_t replica_leader_id(const struct replica *replica);
 int64_t replica_high_watermark(const struct replica *replica);
 /* Returns the size of the last ISR that the controller confirmed. */

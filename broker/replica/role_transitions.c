@@ -375,6 +375,11 @@ int32_t replica_leader_epoch(const struct replica *replica)
     return replica->leader_epoch;
 }
 
+int32_t replica_initial_epoch(const struct replica *replica)
+{
+    return replica->initial_epoch;
+}
+
 int32_t replica_leader_id(const struct replica *replica)
 {
     return replica->leader_id;

@@ -375,6 +375,24 @@ static void test_new_leader_expects_retries(void **state)
     fixture_free(s);
 }
 
+/* Kafka 4.4.0 accepts the batch. aiokafka 0.15.0 fails every send after an error here. */
+static void test_refusal_does_not_outlive_its_topic(void **state)
+{
+    (void)state;
+    struct fixture *s = fixture_new(2);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        assert_true(id == s->leader ||
+                    produce_idempotent(s, id, 0) == KAFKA_NOT_LEADER_OR_FOLLOWER);
+    }
+    assert_int_equal(produce_idempotent(s, s->leader, 0), KAFKA_NONE);
+    do {
+        brokers_delete_topic(s->cluster, "t");
+        brokers_create_topic(s->cluster, "t");
+    } while (brokers_leader(s->cluster, "t") == s->leader);
+    assert_int_equal(produce_idempotent(s, brokers_leader(s->cluster, "t"), 1), KAFKA_NONE);
+    fixture_free(s);
+}
+
 static void an_unconfirmed_leader_does_not_reset_an_old_consumer(void **state)
 {
     (void)state;
@@ -409,6 +427,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_offset_not_available)),
         cmocka_unit_test(test_connection_closes_inside_handler),
         cmocka_unit_test(test_new_leader_expects_retries),
+        cmocka_unit_test(test_refusal_does_not_outlive_its_topic),
         cmocka_unit_test(an_unconfirmed_leader_does_not_reset_an_old_consumer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

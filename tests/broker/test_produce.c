@@ -223,7 +223,6 @@ static void test_rejected_batch_is_not_overtaken(void **state)
     /* A producer with no rejected batch may start at any sequence number. */
     assert_int_equal(produce(c, other), 0);
     assert_int_equal(produce(c, second), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(produce(c, second), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(produce(c, first), 0);
     assert_int_equal(produce(c, second), 0);
     assert_int_equal(produce(c, first), 0); /* Duplicates are acknowledged. */
