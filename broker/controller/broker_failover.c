@@ -71,6 +71,26 @@ static bool is_affected(const struct failover *failover, const struct image_part
                                         &partition->directories[index]));
 }
 
+int failover_compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct uuid));
+}
+
+static bool is_intact(const struct failover_request *request, const struct image_topic *topic,
+                      const struct image_partition *partition)
+{
+    const struct intact_replicas *intact = &request->intact;
+    int32_t index = ids_index_of(partition->replicas, request->broker_id);
+    if (index < 0 || intact->directory_count == 0 ||
+        ARRAY_SEARCH(&topic->id, intact->unsynced_topics, (size_t)intact->unsynced_count,
+                     failover_compare_ids) != NULL) {
+        return false;
+    }
+    const struct uuid *directory = &partition->directories[index];
+    return uuids_contain(intact->directories, intact->directory_count, directory) ||
+           (intact->has_all_directories && directory_is_reserved(directory));
+}
+
 /* Adds a PartitionChangeRecord if the partition's leader, ISR or ELR must change. */
 static void update_partition(struct failover *failover, const struct image_topic *topic,
                              const struct image_partition *partition)
@@ -83,7 +103,8 @@ static void update_partition(struct failover *failover, const struct image_topic
     struct partition_change change = partition_change_of(
         failover->controller, topic, partition, &arena, is_logged ? failover->reason.text : NULL);
     change.returning = kind == FAILOVER_ELECT ? id : NO_BROKER;
-    change.unclean = kind == FAILOVER_RETIRE_UNCLEAN ? id : NO_BROKER;
+    bool has_kept_records = is_intact(&failover->request, topic, partition);
+    change.unclean = kind == FAILOVER_RETIRE_UNCLEAN && !has_kept_records ? id : NO_BROKER;
     if (kind != FAILOVER_UNHEALTHY) {
         partition_change_exclude(&change, kind == FAILOVER_ELECT ? NO_BROKER : id);
     }
@@ -262,6 +283,12 @@ bool failover_start(struct controller *controller, struct failover_request reque
     failover->request.directories =
         arena_dup(&failover->arena, request.directories,
                   (size_t)request.directory_count * sizeof(struct uuid));
+    failover->request.intact.directories =
+        arena_dup(&failover->arena, request.intact.directories,
+                  (size_t)request.intact.directory_count * sizeof(struct uuid));
+    failover->request.intact.unsynced_topics =
+        arena_dup(&failover->arena, request.intact.unsynced_topics,
+                  (size_t)request.intact.unsynced_count * sizeof(struct uuid));
     list_push(queue, &failover->node);
     controller->failovers.removal_count += is_removal(failover);
     env_post(controller->env, &controller->failovers.resume);
@@ -280,9 +307,11 @@ bool failover_retire(struct controller *controller, struct failover_request requ
 {
     int32_t broker_id = request.broker_id;
     const struct failover *finished = controller->failovers.finished;
-    bool is_done = finished != NULL && finished->request.kind == request.kind &&
-                   finished->request.broker_id == broker_id &&
-                   finished->end_offset == controller->appended_offset;
+    bool is_done =
+        finished != NULL && finished->request.kind == request.kind &&
+        finished->request.broker_id == broker_id &&
+        uuid_equal(&finished->request.intact.incarnation_id, &request.intact.incarnation_id) &&
+        finished->end_offset == controller->appended_offset;
     if (failover_is_pending(controller, broker_id, FAILOVER_DIRECTORIES) ||
         !(is_done || failover_start(controller, request, records))) {
         task_defer(controller);

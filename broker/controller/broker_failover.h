@@ -15,6 +15,16 @@ enum failover_kind {
     FAILOVER_RETIRE_UNCLEAN /* Also removes it from every ELR, because it may have lost data. */
 };
 
+/* The replicas that a restart has left intact. */
+struct intact_replicas {
+    struct uuid incarnation_id; /* Of the registration that says so. */
+    const struct uuid *directories;
+    int32_t directory_count;
+    bool has_all_directories;           /* They include each one of the previous registration. */
+    const struct uuid *unsynced_topics; /* The exceptions, sorted by failover_compare_ids(). */
+    int32_t unsynced_count;
+};
+
 struct failover_request {
     enum failover_kind kind;
     int32_t broker_id; /* For FAILOVER_ELECT, the broker that the caller unfences, or NO_BROKER. */
@@ -23,9 +33,18 @@ struct failover_request {
     int32_t directory_count;
     /* The broker is about to lead again, so its offline partitions need no warning. */
     bool is_clean_restart;
-    struct record_list last; /* At most one record, which follows all changes. Taken over. */
+    struct intact_replicas intact; /* The exceptions to FAILOVER_RETIRE_UNCLEAN. Copied. */
+    struct record_list last;       /* At most one record, which follows all changes. Taken over. */
 };
 
+/* Kafka reserves the first 100 directory ids. */
+static inline bool directory_is_reserved(const struct uuid *id)
+{
+    return ARRAY_ALL(byte, id->bytes, 15, *byte == 0) && id->bytes[15] < 100;
+}
+
+/* Orders two struct uuid. */
+int failover_compare_ids(const void *a, const void *b);
 void failovers_init(struct controller *controller);
 void failovers_drop(struct controller *controller);
 /* Starts a failover, unless the same one is pending. Its first slice may add to `records`, which

@@ -7,8 +7,8 @@
  * enough again.
  *
  * Failure modes and their safeguards:
- * - A broker may lose the end of its logs in an unclean shutdown. It is removed from every ISR and
- *   ELR when it registers again.
+ * - A broker may lose the end of its logs in an unclean shutdown. Those replicas are removed from
+ *   the ISR and ELR when it registers again.
  * - Lowering min.insync.replicas may let the high watermark advance. The same batch clears the ELR.
  * - A leader and the controller could disagree on min.insync.replicas. The feature requires a
  *   cluster-wide value and forbids per-broker values.
@@ -25,9 +25,9 @@
  *    leader counts a follower before proposing it and until its removal is committed.
  * 2. No smaller ISR is ever written, so 1 also holds for a leader that was silent but running. A
  *    wrong suspicion costs only a new election.
- * 3. A member stays in the ELR across a restart only if it has all its log directories, and either
- *    stopped cleanly or synced every write. A crash with flush.messages above 1 removes it.
- * Damage and restored copies are the elected leader's concern (replica/leader_recovery.c). The
+ * 3. A member stays in the ELR across a restart only if it has its log directory, and either
+ * stopped cleanly or synced every write. A crash after its topic had flush.messages above 1 removes
+ * it. Damage and restored copies are the elected leader's concern (replica/leader_recovery.c). The
  * result is an ordinary ELR, which any later controller can use, including Apache Kafka's. If the
  * ISR had already shrunk to the lost replica, that replica may have committed records alone, and
  * the partition needs an unclean election.

@@ -26,12 +26,6 @@ static bool supports(const struct broker_registration_request *request,
            feature->level <= range->max_supported_version;
 }
 
-/* Kafka reserves the first 100 directory ids. */
-static bool is_reserved(const struct uuid *id)
-{
-    return ARRAY_ALL(byte, id->bytes, 15, *byte == 0) && id->bytes[15] < 100;
-}
-
 /* Collects the request's directory ids in `directories`. */
 static bool check_directories(const struct image *image,
                               const struct broker_registration_request *request,
@@ -44,7 +38,7 @@ static bool check_directories(const struct image *image,
         return ERR_FAIL(text, false, "the registration lists more than 1000 log directories");
     }
     for (int32_t i = 0; i < request->log_dirs.count; i++) {
-        if (is_reserved(&request->log_dirs.items[i])) {
+        if (directory_is_reserved(&request->log_dirs.items[i])) {
             return ERR_FAIL(text, false, "the registration lists a reserved log directory id");
         }
         if (!name_set_add(directories, &request->log_dirs.items[i], sizeof(struct uuid))) {
@@ -210,6 +204,80 @@ static bool restarted_cleanly(const struct api_call *call, const struct image_br
                      uuids_contain(request->log_dirs.items, request->log_dirs.count, dir));
 }
 
+/* Returns the replicas that have lost nothing, although the broker as a whole cannot say so. */
+static struct intact_replicas find_intact_replicas(const struct api_call *call,
+                                                   const struct image_broker *existing)
+{
+    const struct broker_registration_request *request = call->request;
+    struct intact_replicas intact = {.incarnation_id = request->incarnation_id};
+    if (existing == NULL || request->intact_broker_epoch != existing->epoch ||
+        request->intact_log_dirs.count > CONTROLLER_LOG_DIRS_MAX) {
+        return intact;
+    }
+    size_t count = (size_t)request->unsynced_topics.count;
+    struct uuid *topics =
+        arena_dup(call->arena, request->unsynced_topics.items, count * sizeof *topics);
+    ARRAY_SORT(topics, count, failover_compare_ids);
+    intact.unsynced_topics = topics;
+    intact.unsynced_count = (int32_t)count;
+    intact.directories = request->intact_log_dirs.items;
+    intact.directory_count = request->intact_log_dirs.count;
+    intact.has_all_directories =
+        existing->log_dir_count > 0 &&
+        ARRAY_ALL(dir, existing->log_dirs, existing->log_dir_count,
+                  uuids_contain(intact.directories, intact.directory_count, dir));
+    return intact;
+}
+
+/* A held replica in a lost directory needs no record, because its broker cannot report it. */
+static bool may_have_lost_held_records(const struct image *image,
+                                       const struct intact_replicas *intact)
+{
+    return intact->directory_count == 0 ||
+           ARRAY_ANY(id, intact->unsynced_topics, intact->unsynced_count,
+                     image_topic_by_id(image, id) == NULL);
+}
+
+/* Removes the broker's previous incarnation from its partitions. Returns the event for the log, or
+ * NULL after deferring the request. */
+static const char *retire_previous(struct controller *controller, const struct api_call *call,
+                                   const struct image_broker *existing, enum logger_level *level,
+                                   struct record_list *records)
+{
+    const struct broker_registration_request *request = call->request;
+    bool is_clean = !elr_enabled(controller->image) || restarted_cleanly(call, existing);
+    struct failover_request retirement = {
+        .kind = is_clean ? FAILOVER_RETIRE : FAILOVER_RETIRE_UNCLEAN,
+        .broker_id = request->broker_id,
+        .event = is_clean ? "restarted" : "restarted and may have lost records",
+        .is_clean_restart = is_clean};
+    const char *event = "registered after a restart";
+    if (!is_clean) {
+        retirement.intact = find_intact_replicas(call, existing);
+        const struct intact_replicas *intact = &retirement.intact;
+        if (intact->directory_count == 0) {
+            event = "registered after an unclean shutdown or the loss of a log directory";
+        } else if (intact->unsynced_count > 0) {
+            event = "registered after a crash, which may have cost records of the topics whose "
+                    "flush.messages was above 1";
+        } else {
+            event = "registered after a restart with other log directories";
+            retirement.event = "restarted with other log directories";
+            retirement.is_clean_restart = intact->has_all_directories;
+        }
+        *level = existing != NULL && (intact->directory_count == 0 || intact->unsynced_count > 0)
+                     ? LOGGER_WARN
+                     : LOGGER_INFO;
+    }
+    if (!failover_retire(controller, retirement, records)) {
+        return NULL;
+    }
+    if (!is_clean && may_have_lost_held_records(controller->image, &retirement.intact)) {
+        deleted_topics_on_unclean_restart(controller->image, request->broker_id, records);
+    }
+    return existing != NULL ? event : "registered for the first time";
+}
+
 void broker_registration_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records)
 {
@@ -235,7 +303,8 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     fill_record(&record, version, request, call->arena);
     bool same_incarnation =
         existing != NULL && uuid_equal(&existing->incarnation_id, &request->incarnation_id);
-    bool unclean = false;
+    const char *event = "updated its registration";
+    enum logger_level level = LOGGER_INFO;
     if (failover_is_pending(controller, request->broker_id, FAILOVER_DIRECTORIES)) {
         task_defer(controller); /* The failover's last record is for the current registration. */
         return;
@@ -247,17 +316,9 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     } else {
         controller->follows_outage |= existing != NULL && !existing->fenced &&
                                       session_if_heard(controller, existing->id) == NULL;
-        unclean = elr_enabled(controller->image) && !restarted_cleanly(call, existing);
-        struct failover_request retirement = {
-            .kind = unclean ? FAILOVER_RETIRE_UNCLEAN : FAILOVER_RETIRE,
-            .broker_id = request->broker_id,
-            .event = unclean ? "restarted and may have lost records" : "restarted",
-            .is_clean_restart = !unclean};
-        if (!failover_retire(controller, retirement, records)) {
+        event = retire_previous(controller, call, existing, &level, records);
+        if (event == NULL) {
             return;
-        }
-        if (unclean) {
-            deleted_topics_on_unclean_restart(controller->image, request->broker_id, records);
         }
         record.fenced = true;
         record.broker_epoch =
@@ -265,13 +326,8 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     }
     record_list_add(records, RECORD_REGISTER_BROKER, version, &record);
     response->broker_epoch = record.broker_epoch;
-    env_log(controller->env, unclean && existing != NULL ? LOGGER_WARN : LOGGER_INFO,
-            "controller: broker %" PRId32 " %s (epoch %" PRId64 ")", request->broker_id,
-            same_incarnation   ? "updated its registration"
-            : existing == NULL ? "registered for the first time"
-            : unclean ? "registered after an unclean shutdown or the loss of a log directory"
-                      : "registered after a restart",
-            record.broker_epoch);
+    env_log(controller->env, level, "controller: broker %" PRId32 " %s (epoch %" PRId64 ")",
+            request->broker_id, event, record.broker_epoch);
 }
 
 DEFINE_REJECT(unregister_broker)

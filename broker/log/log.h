@@ -28,6 +28,14 @@ struct log_dir;
 struct log;
 struct memory_account;
 
+/* States that a broker has lost no records that it acknowledged in an epoch, except in the listed
+ * topics. */
+struct durability_marker {
+    int64_t broker_epoch; /* -1 states nothing. */
+    struct uuid *unsynced_topics;
+    size_t unsynced_count;
+};
+
 struct log_dir_open_result {
     /* ERR_IN_USE if another process holds .lock; ERR_CORRUPT if meta.properties, or both the
      * recovery points and the high watermarks, have no usable version. */
@@ -37,10 +45,11 @@ struct log_dir_open_result {
     struct log_dir_meta meta;
     bool clean_shutdown;                 /* .kafka_cleanshutdown existed; opening removes it */
     int64_t clean_shutdown_broker_epoch; /* -1 if there was no clean shutdown */
-    /* The broker epoch of the previous run, or -1 if that run may have lost acknowledged records.
-     * No records are lost if the broker shut down cleanly, or if it fsynced before every
-     * acknowledgement (log_dir_mark_synced). */
-    int64_t intact_broker_epoch;
+    /* What a clean shutdown or log_dir_write_marker() has left of the previous run. The list
+     * belongs to the directory. */
+    struct durability_marker intact;
+    bool is_empty;     /* It has no partition, and none that is set aside or being deleted. */
+    bool has_remnants; /* See enum log_remnant. */
 };
 
 typedef void log_dir_opened_fn(void *ctx, struct log_dir *dir,
@@ -146,11 +155,10 @@ void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
                       const struct outdated_log *old, log_done_fn *done, void *ctx);
 /* Removes such a directory in the background. A failure is only logged. */
 void log_dir_remove_stray(struct log_dir *dir, const char *path);
-/* Writes a marker stating that, from this broker epoch on, records are synced before they are
- * acknowledged. The caller must wait for log_dir_unmark_synced to succeed before it acknowledges an
- * unsynced record. */
-void log_dir_mark_synced(struct log_dir *dir, int64_t broker_epoch);
-void log_dir_unmark_synced(struct log_dir *dir, void (*done)(void *ctx, enum err error), void *ctx);
+/* Copies the marker, and replaces the stored one. The caller must wait for that to succeed before
+ * it acknowledges an unsynced record of a newly listed topic. `done` may be NULL. */
+void log_dir_write_marker(struct log_dir *dir, const struct durability_marker *marker,
+                          void (*done)(void *ctx, enum err error), void *ctx);
 /* Tells the directory that the broker is shutting down, so that nothing waits for disk space or a
  * long recovery. An interrupted log_open reports ERR_CANCELLED, and log_delete ERR_NO_SPACE. */
 void log_dir_begin_shutdown(struct log_dir *dir);

@@ -11,12 +11,12 @@ void config_cache_free(struct config_cache *cache)
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache)
 {
     const struct replicas_config *config = &replica->manager->config;
-    if (cache->topic == NULL || strcmp(cache->topic, topic) != 0) {
-        config->topic_settings(config->ctx, topic, &cache->settings);
+    if (!uuid_equal(&cache->topic_id, &replica->key.topic_id)) {
+        config->topic_settings(config->ctx, topic, &replica->key.topic_id, &cache->settings);
         throttle_parse_list(cache->settings.leader_throttled, config->broker_id, &cache->leaders);
         throttle_parse_list(cache->settings.follower_throttled, config->broker_id,
                             &cache->followers);
-        cache->topic = topic;
+        cache->topic_id = replica->key.topic_id;
     }
     struct replica_settings settings = cache->settings;
     replica->throttled_leader = throttle_list_has(&cache->leaders, replica->key.partition);

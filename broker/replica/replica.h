@@ -68,8 +68,9 @@ enum { REPLICA_FETCHES_WAITING_MAX = 40 };
 struct replicas_config {
     int32_t broker_id;
     /* Fills in a topic's effective config. Called when a replica is created and when the config
-     * changes. */
-    void (*topic_settings)(void *ctx, const char *topic, struct replica_settings *out);
+     * changes. `hosted_id` is the topic's id, or NULL if no replica will use the result. */
+    void (*topic_settings)(void *ctx, const char *topic, const struct uuid *hosted_id,
+                           struct replica_settings *out);
     /* Fills in the throttles. Called at startup and when a broker config changes. NULL disables
      * throttling. */
     void (*throttle_rates)(void *ctx, struct throttle_rates *rates);

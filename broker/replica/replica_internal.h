@@ -269,14 +269,14 @@ struct throttled_partitions {
 
 /* Caches the last topic's config, so that consecutive partitions of a topic need one lookup. */
 struct config_cache {
-    const char *topic; /* The topic whose config is cached, or NULL if the cache is empty. */
+    struct uuid topic_id; /* Of the cached config, or zero if the cache is empty. */
     struct replica_settings settings;
     struct throttled_partitions leaders;
     struct throttled_partitions followers;
 };
 void config_cache_free(struct config_cache *cache);
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache);
-/* Applies a changed config. `topic` is the replica's topic name, and must outlive the cache. */
+/* Applies a changed config. `topic` is the replica's topic name. */
 void replica_reload_config(struct replica *replica, const char *topic, struct config_cache *cache);
 /* Creates, updates or removes the partition's replica on this broker. */
 void replicas_apply_partition(struct replica_manager *manager, const struct image_topic *topic,

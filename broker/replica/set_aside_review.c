@@ -158,7 +158,7 @@ static void gather_live_facts(struct replica_manager *manager, const struct imag
     int32_t index = facts->item->partition;
     const struct replica *replica = replicas_find(manager, &topic->id, index);
     struct replica_settings settings = {0};
-    manager->config.topic_settings(manager->config.ctx, topic->name, &settings);
+    manager->config.topic_settings(manager->config.ctx, topic->name, NULL, &settings);
     facts->is_live = true;
     facts->partition =
         index >= 0 && index < topic->partition_count ? topic->partitions[index] : NULL;

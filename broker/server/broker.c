@@ -157,6 +157,7 @@ void broker_free(struct broker *broker)
     node_history_free(broker->history);
     clock_check_free(broker);
     memory_budget_close(broker->env);
+    mem_free(broker->durability.unsynced.items);
     mem_free(broker);
 }
 

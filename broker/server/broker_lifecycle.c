@@ -171,20 +171,6 @@ static void fill_online_dirs(struct broker *broker, struct broker_registration_r
     }
 }
 
-/* Returns the previous broker epoch if every log directory confirms that no acknowledged record was
- * lost (KIP-966). Otherwise returns -1, which the controller treats as an unclean shutdown. */
-static int64_t previous_epoch(const struct broker *broker)
-{
-    int64_t epoch = broker->found[0].intact_broker_epoch;
-    FOR_EACH(found, broker->found, broker->dir_count) {
-        if (found->error != ERR_NONE || found->intact_broker_epoch != epoch) {
-            return -1;
-        }
-    }
-    ASSERT(broker->dir_count > 0);
-    return epoch;
-}
-
 void broker_lifecycle_register(struct broker *broker)
 {
     struct registration *self = &broker->registration;
@@ -202,7 +188,7 @@ void broker_lifecycle_register(struct broker *broker)
     request->cluster_id = wire_str(broker->cluster_id);
     request->incarnation_id = self->incarnation_id;
     request->rack = wire_str(settings_string(broker->settings->values, "broker.rack"));
-    request->previous_broker_epoch = previous_epoch(broker);
+    durability_describe_restart(broker, request, &self->request.arena);
     FILL_LISTENERS_AND_FEATURES(broker, API_BROKER, &self->request.arena, request);
     fill_online_dirs(broker, request);
     controller_request_send(&self->request, broker->rpc, on_registered);

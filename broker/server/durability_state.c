@@ -1,56 +1,110 @@
-/* Maintains the durability marker, which records that a crash cannot lose acknowledged records.
+/* Maintains the durability marker, and tells the controller which replicas a restart left intact.
  *
- * Happy path: the broker registers -> all of its topics have flush.messages=1 -> each log directory
- * gets a marker with the broker epoch. After a crash or power loss the broker reports that epoch,
- * as after a clean shutdown, so its replicas remain eligible leaders (KIP-966).
+ * Happy path: the broker registers -> each log directory gets a marker with the broker epoch. After
+ * a crash or power loss the broker reports that epoch, as after a clean shutdown, so its replicas
+ * remain eligible leaders (KIP-966).
+ *
+ * A topic whose flush.messages is above 1 keeps syncing every write until all markers list it. It
+ * stays listed until the next restart, at which only its replicas lose their eligibility.
  *
  * A copy of the directory has the marker too, so it only keeps a replica eligible. The replica
- * still compares its log with the others before it leads (replica/leader_recovery.c).
- *
- * If a topic is configured to sync less often, the markers are removed until the next restart. That
- * topic keeps syncing every write until the removal is durable. */
+ * still compares its log with the others before it leads (replica/leader_recovery.c). */
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/broker_registration.h"
 
-static void on_marker_removed(void *ctx, enum err error)
+/* With more such topics, the markers are removed. */
+enum { UNSYNCED_TOPICS_MAX = 1000 };
+
+static size_t add_topic(struct topic_id_list *list, const struct uuid *topic_id)
+{
+    int64_t index = FIND_INDEX(i, (int64_t)list->count, uuid_equal(&list->items[i], topic_id));
+    if (index < 0 && list->count <= UNSYNCED_TOPICS_MAX) {
+        *MEM_PUSH(list->items, list->count, list->capacity) = *topic_id;
+    }
+    return index >= 0 ? (size_t)index : list->count - 1;
+}
+
+static void write_markers(struct broker *broker);
+
+static void on_marker_written(void *ctx, enum err error)
 {
     struct broker *broker = ctx;
     struct durability_state *self = &broker->durability;
     ASSERT(self->waiting > 0);
-    /* If a full disk prevented the removal of the durability marker file, the broker must keep
-     * fsyncing every write. Other errors need no handling here, because they take the log directory
-     * offline. */
-    self->removal_failed = self->removal_failed || error == ERR_NO_SPACE;
-    if (--self->waiting > 0 || self->removal_failed || broker->phase >= BROKER_STOPPING) {
+    /* Other errors need no handling here, because they take the log directory offline. */
+    self->write_failed |= error == ERR_NO_SPACE;
+    if (--self->waiting > 0 || self->write_failed || broker->phase >= BROKER_STOPPING) {
         return;
     }
-    self->marked = false;
-    replicas_reconfigure(broker->replicas);
+    if (self->listed_count < self->writing_count) {
+        self->listed_count = self->writing_count;
+        replicas_reconfigure(broker->replicas);
+    }
+    if (self->waiting == 0 && self->listed_count < self->unsynced.count) {
+        write_markers(broker);
+    }
 }
 
-static void remove_markers(struct broker *broker)
+static void write_markers(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
-    self->removal_failed = false;
+    struct durability_marker marker = {
+        .broker_epoch = self->unsynced.count <= UNSYNCED_TOPICS_MAX ? self->marked_epoch : -1,
+        .unsynced_topics = self->unsynced.items,
+        .unsynced_count = self->unsynced.count};
+    if (self->waiting == 0) {
+        self->write_failed = false;
+        self->writing_count = self->unsynced.count;
+    }
     for (int i = 0; i < broker->dir_count; i++) {
         if (!log_dir_failed(broker->dirs[i])) {
             self->waiting++;
-            log_dir_unmark_synced(broker->dirs[i], on_marker_removed, broker);
+            log_dir_write_marker(broker->dirs[i], &marker, on_marker_written, broker);
         }
     }
 }
 
-int64_t durability_flush_messages(struct broker *broker, int64_t wanted)
+void durability_write_markers(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
+    ASSERT(broker->registration.broker_epoch >= 0);
+    /* With an unsynced default, a copy from before the first topic would stay eligible for all of
+     * them. That is worth the risk only for a topic that asks to be synced. */
+    if (self->withholds_epoch ||
+        (settings_long(broker->settings->values, "log.flush.interval.messages") != 1 &&
+         !self->has_synced_topic)) {
+        return;
+    }
+    if (!self->is_marked) {
+        self->listed_count = self->unsynced.count; /* No marker of this run has omitted them. */
+    }
+    self->is_marked = true;
+    self->marked_epoch = broker->registration.broker_epoch;
+    write_markers(broker);
+}
+
+int64_t durability_flush_messages(struct broker *broker, const struct uuid *topic_id,
+                                  int64_t wanted)
+{
+    struct durability_state *self = &broker->durability;
+    bool may_write = self->waiting == 0 && broker->phase < BROKER_STOPPING;
     if (wanted == 1) {
+        enum registration_phase phase = broker->registration.phase;
+        self->has_synced_topic = true;
+        if (!self->is_marked && may_write &&
+            (phase == REGISTRATION_FENCED || phase == REGISTRATION_LIVE)) {
+            durability_write_markers(broker);
+        }
         return 1;
     }
-    self->allows_unsynced = true;
-    if (self->marked && self->waiting == 0 && broker->phase < BROKER_STOPPING) {
-        remove_markers(broker);
+    if (add_topic(&self->unsynced, topic_id) < self->listed_count || !self->is_marked) {
+        return wanted;
     }
-    return self->marked ? 1 : wanted;
+    if (may_write) {
+        write_markers(broker);
+    }
+    return 1;
 }
 
 static void note_stray(void *ctx, const char *topic, int32_t partition UNUSED,
@@ -64,26 +118,53 @@ static void note_stray(void *ctx, const char *topic, int32_t partition UNUSED,
 void durability_check_strays(struct broker *broker)
 {
     for (int i = 0; i < broker->dir_count && replicas_count(broker->replicas) == 0; i++) {
-        if (!log_dir_failed(broker->dirs[i]) && broker->found[i].intact_broker_epoch < 0) {
+        const struct durability_marker *intact = &broker->found[i].intact;
+        if (!log_dir_failed(broker->dirs[i]) &&
+            (intact->broker_epoch < 0 || intact->unsynced_count > 0)) {
             log_dir_each_unopened(broker->dirs[i], note_stray, broker);
         }
     }
 }
 
-void durability_write_markers(struct broker *broker)
+/* Returns the broker epoch that every log directory with data confirms, or -1. */
+static int64_t intact_epoch(const struct broker *broker)
 {
-    struct durability_state *self = &broker->durability;
-    ASSERT(broker->registration.broker_epoch >= 0);
-    /* With such a default, the first topic removes the marker, but an earlier backup would keep it.
-     */
-    if (self->allows_unsynced || self->withholds_epoch ||
-        settings_long(broker->settings->values, "log.flush.interval.messages") != 1) {
-        return;
+    int64_t epoch = -1;
+    FOR_EACH(found, broker->found, broker->dir_count) {
+        epoch = found->error == ERR_NONE ? MAX(epoch, found->intact.broker_epoch) : epoch;
     }
-    self->marked = true;
-    for (int i = 0; i < broker->dir_count; i++) {
-        if (!log_dir_failed(broker->dirs[i])) {
-            log_dir_mark_synced(broker->dirs[i], broker->registration.broker_epoch);
+    return ARRAY_ALL(found, broker->found, broker->dir_count,
+                     found->error != ERR_NONE || found->is_empty ||
+                         found->intact.broker_epoch == epoch)
+               ? epoch
+               : -1;
+}
+
+void durability_describe_restart(const struct broker *broker,
+                                 struct broker_registration_request *request, struct arena *arena)
+{
+    int64_t epoch = intact_epoch(broker);
+    size_t topic_count = 0;
+    FOR_EACH(found, broker->found, broker->dir_count) {
+        topic_count += found->intact.unsynced_count;
+    }
+    request->previous_broker_epoch = topic_count == 0 ? epoch : -1;
+    request->intact_broker_epoch = epoch;
+    ITEMS_RESERVE(arena, request->intact_log_dirs, broker->dir_count);
+    ITEMS_RESERVE(arena, request->unsynced_topics, topic_count);
+    for (int i = 0; i < broker->dir_count && epoch >= 0; i++) {
+        const struct log_dir_open_result *found = &broker->found[i];
+        if (found->error != ERR_NONE || found->intact.broker_epoch != epoch) {
+            request->previous_broker_epoch = -1;
+            continue;
+        }
+        /* The metadata may still name this directory for a log that has moved to another. */
+        if (!found->has_remnants) {
+            request->intact_log_dirs.items[request->intact_log_dirs.count++] =
+                *log_dir_id(broker->dirs[i]);
+        }
+        FOR_EACH(topic_id, found->intact.unsynced_topics, found->intact.unsynced_count) {
+            request->unsynced_topics.items[request->unsynced_topics.count++] = *topic_id;
         }
     }
 }

@@ -54,7 +54,8 @@ static void set_tiering(const char *name, bool has_own_policy, struct log_config
         log->copy_lag_bytes < 0 ? log->local_retention_bytes : log->copy_lag_bytes;
 }
 
-void module_config_topic(void *ctx, const char *topic, struct replica_settings *out)
+void module_config_topic(void *ctx, const char *topic, const struct uuid *hosted_id,
+                         struct replica_settings *out)
 {
     struct broker *broker = ctx;
     struct override from = {image_configs(broker->image, IMAGE_RESOURCE_TOPIC, topic)};
@@ -66,10 +67,12 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->log.max_message_bytes = limit_batch_bytes(broker, settings.max_message_bytes);
     /* Kafka and Barnabas 0.9.0 create this topic without the override (internal_topics.c). */
     if (strcmp(topic, REMOTE_LOG_METADATA_TOPIC) == 0 &&
-        override_of(&from, "flush.messages") == NULL) {
-        settings.flush_messages = 1;
+        (override_of(&from, "flush.messages") == NULL || settings.flush_messages == 1)) {
+        out->log.flush_messages = 1;
+    } else if (hosted_id != NULL) {
+        out->log.flush_messages =
+            durability_flush_messages(broker, hosted_id, settings.flush_messages);
     }
-    out->log.flush_messages = durability_flush_messages(broker, settings.flush_messages);
     out->log.set_aside_retention_ms =
         settings_long(broker->settings->values, "log.set.aside.retention.ms");
     out->log.producer_id_expiration_ms =

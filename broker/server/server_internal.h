@@ -95,16 +95,20 @@ struct assignments {
 
 /* Tracks whether all acknowledged records have been synced; see durability_state.c. */
 struct durability_state {
-    /* True if some topic has had flush.messages > 1, so that records may be acknowledged before
-     * they are fsynced. */
-    bool allows_unsynced;
-    /* The log directories contain the marker file which states that all acknowledged records are
-     * fsynced. */
-    bool marked;
-    /* A durability marker file could not be removed because the disk was full. */
-    bool removal_failed;
+    /* The topics that have had flush.messages > 1 in this run. The list only grows. */
+    struct topic_id_list {
+        struct uuid *items;
+        size_t count;
+        size_t capacity;
+    } unsynced;
+    size_t listed_count;  /* So many of the first of these topics are in every marker. */
+    size_t writing_count; /* The same, once the running writes have succeeded. */
+    int64_t marked_epoch;
+    int waiting;    /* The number of running writes. */
+    bool is_marked; /* This run has begun to write markers. */
+    bool has_synced_topic;
+    bool write_failed;    /* A disk was full. */
     bool withholds_epoch; /* See durability_check_strays(). */
-    int waiting; /* The number of log directories whose durability marker file is being removed. */
 };
 
 struct producer_ids {
@@ -392,6 +396,8 @@ void liveness_probe_cancel_all(struct broker *broker); /* Cancels all liveness p
 int64_t producer_ids_next(void *ctx);
 void producer_ids_wait(void *ctx, struct env_post *ready);
 
+struct broker_registration_request;
+
 /* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.
  * Call this once the broker is registered and its replicas are configured. */
 void durability_write_markers(struct broker *broker);
@@ -400,10 +406,13 @@ void durability_write_markers(struct broker *broker);
  * may return, and a new cluster assigns the same first epochs, so the loss would pass for a clean
  * shutdown. */
 void durability_check_strays(struct broker *broker);
-/* Returns the effective flush.messages for a topic whose configured value is `wanted`. The log
- * directories may contain a marker file which promises that all acknowledged records are fsynced.
- * Until those files have been removed, the result is 1. */
-int64_t durability_flush_messages(struct broker *broker, int64_t wanted);
+/* Returns the effective flush.messages of a hosted topic whose configured value is `wanted`. The
+ * result is 1 until the markers list the topic, at which time the replicas are configured again. */
+int64_t durability_flush_messages(struct broker *broker, const struct uuid *topic_id,
+                                  int64_t wanted);
+/* Sets PreviousBrokerEpoch (KIP-966), and the private fields that judge each replica. */
+void durability_describe_restart(const struct broker *broker,
+                                 struct broker_registration_request *request, struct arena *arena);
 
 /* Applies the dynamic broker configs that `delta` changed. */
 void dynamic_config_apply(struct broker *broker, const struct image_delta *delta);
@@ -412,7 +421,8 @@ void dynamic_config_check_overrides(const struct broker *broker,
                                     const struct image_configs *configs);
 
 /* The following functions build each module's configuration from the broker and topic settings. */
-void module_config_topic(void *ctx, const char *topic, struct replica_settings *out);
+void module_config_topic(void *ctx, const char *topic, const struct uuid *hosted_id,
+                         struct replica_settings *out);
 int64_t module_config_hold_limit_ms(void *ctx);
 void module_config_throttle_rates(void *ctx, struct throttle_rates *rates);
 bool module_config_dir_is_cordoned(void *ctx, const struct log_dir *dir);

@@ -1,7 +1,9 @@
 /* Tests outages of a whole cluster, with min.insync.replicas=1 and lost disks. Source: KIP-966. */
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 enum { RECORDS = 5 };
@@ -180,6 +182,106 @@ static void test_unsynced_default_writes_no_marker(void **state)
     }
 }
 
+static void set_log_dirs(struct three_brokers *t, const char *assignment)
+{
+    assert_int_equal(broker_settings_set(brokers_get(t, 1)->settings, assignment, NULL), ERR_NONE);
+    assert_int_equal(broker_settings_check(brokers_get(t, 1)->settings, NULL), ERR_NONE);
+}
+
+struct election_watch {
+    struct three_brokers *cluster;
+    char unclean[8]; /* The names of the topics that were seen in leader recovery. */
+};
+
+static bool note_unclean_elections(void *ctx)
+{
+    struct election_watch *watch = ctx;
+    const struct broker *broker = brokers_get(watch->cluster, 1)->broker;
+    for (const char *name = "tu"; broker->image != NULL && *name != '\0'; name++) {
+        const struct image_topic *topic = image_topic_by_name(broker->image, (char[]){*name, 0});
+        if (topic != NULL && topic->partitions[0]->recovery == IMAGE_RECOVERING &&
+            strchr(watch->unclean, *name) == NULL) {
+            watch->unclean[strlen(watch->unclean)] = *name;
+        }
+    }
+    return false;
+}
+
+/* Starts the only broker, and checks which of the topics "t" and "u" have an unclean election. */
+static void start_and_expect_unclean(struct three_brokers *t, const char *names)
+{
+    struct election_watch watch = {.cluster = t};
+    brokers_start_async(t, 1);
+    (void)sim_run_until(t->sim, note_unclean_elections, &watch, 5000, 0);
+    assert_true(brokers_get(t, 1)->ready);
+    assert_string_equal(watch.unclean, names);
+}
+
+static void test_added_and_removed_directories_are_no_loss(void **state)
+{
+    (void)state;
+    static const char *const steps[] = {"log.dirs=/data/a,/data/b,/data/c",
+                                        "log.dirs=/data/a,/data/b",
+                                        "log.dirs=/data/d,/data/a,/data/b"};
+    for (int is_killed = 0; is_killed < 2; is_killed++) {
+        struct three_brokers *t = three_brokers_new_with(
+            1, ONE_BROKER, (const char *[]){"metadata.log.dir=/data/a", NULL});
+        brokers_create_topic(t, "t");
+        brokers_produce(t, "t", RECORDS);
+        FOR_EACH(step, steps, ARRAY_LENGTH(steps)) {
+            (is_killed ? brokers_kill : brokers_stop)(t, 1);
+            set_log_dirs(t, *step);
+            start_and_expect_unclean(t, "");
+            assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+        }
+        three_brokers_free(t);
+    }
+}
+
+static void test_lost_directory_affects_only_its_replicas(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start_cluster(ONE_BROKER);
+    brokers_create_topic(t, "u");
+    brokers_produce(t, "u", RECORDS);
+    const char *lost = brokers_in_second_dir(t, 1, "t") ? "t" : "u";
+    const char *kept = lost[0] == 't' ? "u" : "t";
+    assert_true(brokers_in_second_dir(t, 1, lost) && !brokers_in_second_dir(t, 1, kept));
+    brokers_stop(t, 1);
+    sim_disk_remove(brokers_get(t, 1)->node, "/data/b");
+    start_and_expect_unclean(t, "");
+    assert_int_equal(brokers_read(t, 1, kept, 0), RECORDS);
+    const struct image_partition *partition = brokers_partition(t, 1, lost);
+    assert_true(partition->leader == -1 && partition->isr.count + partition->elr.count == 0);
+    three_brokers_free(t);
+}
+
+/* The topic's current flush.messages says nothing about its earlier writes. */
+static void test_crash_affects_only_the_topics_that_were_unsynced(void **state)
+{
+    (void)state;
+    static const char *const defaults[] = {NULL, "log.flush.interval.messages=1000"};
+    FOR_EACH(setting, defaults, ARRAY_LENGTH(defaults)) {
+        struct three_brokers *t =
+            three_brokers_new_with(1, ONE_BROKER, (const char *[]){*setting, NULL});
+        brokers_create_topic(t, "u");
+        brokers_set_topic_config(t, "u", "flush.messages", "1");
+        brokers_stop(t, 1);
+        brokers_start(t, 1);
+        brokers_create_topic(t, "t");
+        brokers_set_topic_config(t, "t", "flush.messages", "1000");
+        brokers_run(t, 1000);
+        assert_int_equal(brokers_replica(t, 1, "t")->settings->log.flush_messages, 1000);
+        brokers_produce(t, "t", RECORDS);
+        brokers_produce(t, "u", RECORDS);
+        brokers_set_topic_config(t, "t", "flush.messages", "1");
+        brokers_kill(t, 1);
+        start_and_expect_unclean(t, "t");
+        assert_int_equal(brokers_read(t, 1, "u", 0), RECORDS);
+        three_brokers_free(t);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +292,9 @@ TEST_MAIN()
         cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
         cmocka_unit_test(test_unclean_election_counts_delayed_writes),
         cmocka_unit_test(test_unsynced_default_writes_no_marker),
+        cmocka_unit_test(test_added_and_removed_directories_are_no_loss),
+        cmocka_unit_test(test_lost_directory_affects_only_its_replicas),
+        cmocka_unit_test(test_crash_affects_only_the_topics_that_were_unsynced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

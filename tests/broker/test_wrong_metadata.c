@@ -348,9 +348,10 @@ static void wrong_metadata_hides_no_unclean_shutdown(UNUSED void **state)
     brokers_kill(t, 1);
     mount_old_metadata();
     restart(1);
-    assert_false(sim_disk_exists(disk(1), "/data/a/.barnabas-synced"));
+    assert_true(brokers_get(t, 1)->broker->durability.withholds_epoch);
     boot_with_real_metadata();
-    assert_int_equal(brokers_get(t, 1)->broker->found[0].intact_broker_epoch, -1);
+    const struct durability_marker *intact = &brokers_get(t, 1)->broker->found[0].intact;
+    assert_true(intact->broker_epoch == -1 || intact->unsynced_count == 1);
 }
 
 static void a_full_disk_erases_no_stray(UNUSED void **state)

@@ -154,6 +154,7 @@ void log_dir_free(struct log_dir *dir)
     env_post_cancel(dir->env, &dir->active.release_post);
     env_post_cancel(dir->env, &dir->close.post);
     dir_drop_deletions(dir);
+    mem_free(dir->unsynced_topics);
     remnants_free(&dir->remnants);
     missing_logs_free(dir);
     set_aside_free(dir);

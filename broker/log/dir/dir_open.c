@@ -67,6 +67,7 @@ static void open_release(struct task *task)
         mem_free(t->deletions[i]);
     }
     mem_free(t->deletions);
+    mem_free(t->found.intact.unsynced_topics);
     remnants_free(&t->remnants);
     bytes_free(&t->content);
 }
@@ -222,7 +223,9 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
 static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);
-    t->found.intact_broker_epoch = e == ERR_NONE ? durability_marker_parse(&t->content) : -1;
+    if (e == ERR_NONE) {
+        t->found.intact = durability_marker_parse(&t->content);
+    }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
@@ -236,7 +239,7 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
     RETURN_IF_ERROR(e);
     t->found.clean_shutdown = true;
     t->found.clean_shutdown_broker_epoch = clean_shutdown_parse(t->content.data, t->content.size);
-    t->found.intact_broker_epoch = t->found.clean_shutdown_broker_epoch;
+    durability_marker_reset(&t->found.intact, t->found.clean_shutdown_broker_epoch);
     return ERR_NONE;
 }
 
@@ -554,7 +557,7 @@ static void note_absence(struct log_dir *dir, struct open_task *t, const struct 
         held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
         return;
     }
-    t->found.intact_broker_epoch = -1;
+    durability_marker_reset(&t->found.intact, -1);
     env_warn(dir->env,
              "%s/%s is missing, although it had records up to offset %lld. Unless the replica was "
              "deleted or moved, it copies what the other replicas have. If there are none, the "
@@ -636,11 +639,13 @@ static void open_finished(struct task *task)
         }
         /* A broker that has shut down cleanly since the crash has made up for any loss. */
         if (!journal_replay_report(&t->replay, env_logger(dir->env)) && !t->found.clean_shutdown) {
-            t->found.intact_broker_epoch = -1;
+            durability_marker_reset(&t->found.intact, -1);
         }
         dir->meta = t->found.meta;
         dir->set_aside.volume_id = t->volume_id;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
+        t->found.has_remnants = !list_empty(&t->remnants);
+        t->found.is_empty = t->entry_count + t->deletion_count == 0 && !t->found.has_remnants;
         list_splice(&dir->remnants, &t->remnants);
         for (size_t i = 0; i < t->deletion_count; i++) {
             list_or_remove(dir, t->deletions[i]);
@@ -660,7 +665,10 @@ static void open_finished(struct task *task)
         dir_start_checkpoints(dir);
         cleaner_start(dir);
     }
-    dir->opened(dir->ctx, dir, &t->found);
+    struct log_dir_open_result found = t->found;
+    dir->unsynced_topics = found.intact.unsynced_topics;
+    t->found.intact.unsynced_topics = NULL;
+    dir->opened(dir->ctx, dir, &found);
 }
 
 static void dir_submit_open(struct log_dir *dir, bool must_be_formatted)
@@ -668,6 +676,7 @@ static void dir_submit_open(struct log_dir *dir, bool must_be_formatted)
     static const struct task_ops task_ops = {open_run, open_finished, open_release};
     struct open_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->must_be_formatted = must_be_formatted;
+    task->found.intact.broker_epoch = -1;
     list_init(&task->remnants);
     task_submit(&task->task, dir->bulk_queue);
 }

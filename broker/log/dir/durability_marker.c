@@ -1,27 +1,64 @@
 /* Writes and removes .barnabas-synced. The marker names a broker epoch in which records were synced
  * before they were acknowledged, so a crash in that epoch lost no acknowledged records.
  *
- * That is true only after the journal has been replayed. */
+ * That is true only after the journal has been replayed, and not of the topics that it lists. Such
+ * a list comes first, so that release 0.11.0 finds no epoch. */
 #include "broker/log/dir/durability_marker.h"
 
 #include "broker/log/log_internal.h"
+#include "common/base/crc32c.h"
 
-struct synced_task {
+#define TOPIC_PREFIX "unsynced "
+
+enum { TOPIC_LINE_BYTES = sizeof TOPIC_PREFIX - 1 + UUID_TEXT_BYTES };
+
+struct marker_task {
     struct task task;
-    int64_t broker_epoch; /* -1 removes the marker */
+    struct bytes content; /* Empty to remove the marker. */
+    bool lists_topics;
     void (*done)(void *ctx, enum err error);
     void *ctx;
 };
 
-int64_t durability_marker_parse(const struct bytes *content)
+static void encode_marker(const struct durability_marker *marker, struct bytes *out)
 {
-    char line[32] = "";
-    char *end = NULL;
-    if (content->size > 0 && content->size < sizeof line) {
-        memcpy(line, content->data, content->size);
+    FOR_EACH(topic_id, marker->unsynced_topics, marker->unsynced_count) {
+        bytes_printf(out, TOPIC_PREFIX "%s\n", UUID_TEXT(topic_id));
     }
-    int64_t epoch = strtoll(line, &end, 10);
-    return end != line && *end == '\n' && epoch >= 0 ? epoch : -1;
+    bytes_printf(out, "%" PRId64 "\n", marker->broker_epoch);
+    if (marker->unsynced_count > 0) {
+        bytes_printf(out, "%08" PRIx32 "\n", crc32c(out->data, out->size));
+    }
+}
+
+struct durability_marker durability_marker_parse(const struct bytes *content)
+{
+    LOCAL_BYTES(text);
+    bytes_append(&text, content->data, content->size);
+    bytes_append(&text, "", 1);
+    struct uuid *topics = mem_zalloc((content->size / TOPIC_LINE_BYTES + 1) * sizeof *topics);
+    struct durability_marker marker = {.unsynced_topics = topics};
+    char *line = (char *)text.data;
+    for (char *end; starts_with(line, TOPIC_PREFIX) && (end = strchr(line, '\n')) != NULL;
+         line = end + 1) {
+        *end = '\0';
+        marker.unsynced_count +=
+            uuid_parse(line + strlen(TOPIC_PREFIX), &topics[marker.unsynced_count]);
+    }
+    marker.broker_epoch = strtoll(line, NULL, 10);
+    LOCAL_BYTES(expected);
+    encode_marker(&marker, &expected);
+    if (marker.broker_epoch < 0 || expected.size != content->size ||
+        memcmp(expected.data, content->data, expected.size) != 0) {
+        durability_marker_reset(&marker, -1);
+    }
+    return marker;
+}
+
+void durability_marker_reset(struct durability_marker *marker, int64_t broker_epoch)
+{
+    mem_free(marker->unsynced_topics);
+    *marker = (struct durability_marker){.broker_epoch = broker_epoch};
 }
 
 enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text)
@@ -30,47 +67,43 @@ enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struc
     return env_fs_sync_dir(fs, dir_path, text);
 }
 
-static void synced_run(struct task *task, struct env_fs *fs)
+static void marker_run(struct task *task, struct env_fs *fs)
 {
-    struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
-    if (t->broker_epoch < 0) {
-        task->error = durability_marker_remove(fs, task->path, &task->text);
-        return;
+    struct marker_task *t = CONTAINER_OF(task, struct marker_task, task);
+    if (t->content.size > 0) {
+        task->error = file_replace_in(fs, task->path, DIR_SYNCED_FILE, &t->content, &task->text);
     }
-    LOCAL_BYTES(content);
-    bytes_printf(&content, "%" PRId64 "\n", t->broker_epoch);
-    task->error = file_replace_in(fs, task->path, DIR_SYNCED_FILE, &content, &task->text);
+    /* Without a marker, every topic counts as unsynced. */
+    if (t->content.size == 0 || (task->error == ERR_NO_SPACE && t->lists_topics)) {
+        task->error = durability_marker_remove(fs, task->path, &task->text);
+    }
 }
 
-static void synced_finished(struct task *task)
+static void marker_finished(struct task *task)
 {
-    struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
+    struct marker_task *t = CONTAINER_OF(task, struct marker_task, task);
     (void)task_handle_write_error(task, "update the durability marker of");
     if (t->done != NULL) {
         t->done(t->ctx, task->error);
     }
 }
 
-static void submit(struct log_dir *dir, int64_t broker_epoch,
-                   void (*done)(void *ctx, enum err error), void *ctx)
+static void marker_release(struct task *task)
 {
-    static const struct task_ops task_ops = {synced_run, synced_finished, NULL};
+    bytes_free(&CONTAINER_OF(task, struct marker_task, task)->content);
+}
+
+void log_dir_write_marker(struct log_dir *dir, const struct durability_marker *marker,
+                          void (*done)(void *ctx, enum err error), void *ctx)
+{
+    static const struct task_ops task_ops = {marker_run, marker_finished, marker_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
-    struct synced_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
-    task->broker_epoch = broker_epoch;
+    struct marker_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    if (marker->broker_epoch >= 0) {
+        encode_marker(marker, &task->content);
+    }
+    task->lists_topics = marker->unsynced_count > 0;
     task->done = done;
     task->ctx = ctx;
     task_submit(&task->task, dir->checkpoint_queue);
-}
-
-void log_dir_mark_synced(struct log_dir *dir, int64_t broker_epoch)
-{
-    ASSERT(broker_epoch >= 0);
-    submit(dir, broker_epoch, NULL, NULL);
-}
-
-void log_dir_unmark_synced(struct log_dir *dir, void (*done)(void *ctx, enum err error), void *ctx)
-{
-    ASSERT(done != NULL);
-    submit(dir, -1, done, ctx);
 }

@@ -228,6 +228,7 @@ struct log_dir {
     void (*opened)(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found);
     void *ctx;
     struct log_dir_meta meta;
+    struct uuid *unsynced_topics; /* The list in the result of log_dir_open(). */
     struct env_file *lock;
     bool ready; /* the directory was opened successfully */
     bool failed;

@@ -42,7 +42,8 @@ static struct log_fixture *open_log(uint64_t seed)
     fx->journal_bytes = JOURNAL_BYTES;
     fx->config.segment_bytes = 64 << 20;
     assert_true(fixture_open(fx));
-    log_dir_mark_synced(fx->dir, BROKER_EPOCH);
+    log_dir_write_marker(fx->dir, &(struct durability_marker){.broker_epoch = BROKER_EPOCH}, NULL,
+                         NULL);
     log_begin_epoch(fx->log, fx->epoch);
     commit(fx, 1, 100);
     assert_true(fixture_run(fx, 500));
@@ -87,7 +88,7 @@ static void check_after_power_loss(struct log_fixture *fx)
     fixture_crash(fx, SIM_POWER);
     reopen(fx);
     assert_true(fixture_check(fx));
-    assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+    assert_int_equal(fx->found.intact.broker_epoch, BROKER_EPOCH);
 }
 
 static void test_small_commit_is_one_synced_write(void **state)
@@ -240,7 +241,7 @@ static void test_truncated_records_do_not_return(void **state)
         fixture_crash(fx, SIM_POWER);
         reopen(fx);
         assert_true(fixture_check_exact(fx));
-        assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+        assert_int_equal(fx->found.intact.broker_epoch, BROKER_EPOCH);
         fixture_free(fx);
     }
 }
@@ -283,7 +284,7 @@ static void expect_unclean_end(struct log_fixture *fx, int64_t end_offset)
 {
     reopen(fx);
     assert_int_equal(log_end(fx->log), end_offset);
-    assert_int_equal(fx->found.intact_broker_epoch, -1);
+    assert_int_equal(fx->found.intact.broker_epoch, -1);
     fixture_free(fx);
 }
 
@@ -330,7 +331,7 @@ static void test_replay_after_cleanup_job(void **state)
     reopen(fx);
     assert_int_equal(log_end(fx->log), 6);
     assert_true(fixture_check_exact(fx));
-    assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+    assert_int_equal(fx->found.intact.broker_epoch, BROKER_EPOCH);
     assert_int_equal(set_aside_journals(fx), 0);
     fixture_free(fx);
 }
@@ -354,7 +355,7 @@ static void test_replay_with_damaged_topic_id(void **state)
         }
         fixture_restart(fx);
         assert_true(fixture_open_dir(fx));
-        assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+        assert_int_equal(fx->found.intact.broker_epoch, BROKER_EPOCH);
         assert_int_equal(set_aside_journals(fx), 0);
         assert_int_equal(file_size(fx, SEGMENT), 6 * batch_bytes);
         fixture_free(fx);
@@ -457,7 +458,7 @@ static void test_no_replay_after_another_broker(void **state)
         }
         reopen(fx);
         assert_int_equal(log_end(fx->log), 1);
-        assert_int_equal(fx->found.intact_broker_epoch, -1);
+        assert_int_equal(fx->found.intact.broker_epoch, -1);
         assert_int_equal(set_aside_journals(fx), 1);
         fixture_free(fx);
     }
@@ -615,7 +616,7 @@ static void test_old_journal_does_not_undo_compaction(void **state)
     bytes_free(&journal);
     reopen(fx);
     assert_int_equal(file_size(fx, SEGMENT), compacted_size);
-    assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+    assert_int_equal(fx->found.intact.broker_epoch, BROKER_EPOCH);
     fixture_free(fx);
 }
 
@@ -645,7 +646,7 @@ static void test_damaged_journal(void **state)
         }
         reopen(fx);
         assert_int_equal(log_end(fx->log), cases[i].end_offset);
-        assert_int_equal(fx->found.intact_broker_epoch, cases[i].intact_broker_epoch);
+        assert_int_equal(fx->found.intact.broker_epoch, cases[i].intact_broker_epoch);
         if (cases[i].intact_broker_epoch < 0 && cases[i].end_offset == 6) {
             check_damage(fx, cases[i].blocks[0] - 1, cases[i].blocks[0]);
         }

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/dir/durability_marker.h"
 #include "broker/log/log_internal.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
@@ -276,7 +277,7 @@ static void test_crash_during_deletion(void **state)
 }
 
 /* If a partition is listed in the checkpoint files but its directory is empty or missing, the
- * broker has lost records. The log directory must report this by setting intact_broker_epoch to
+ * broker has lost records. The log directory must report this by setting the intact epoch to
  * -1. */
 static void test_empty_directory_means_data_loss(void **state)
 {
@@ -288,7 +289,7 @@ static void test_empty_directory_means_data_loss(void **state)
         log_begin_epoch(fx->log, 0);
         fill(fx, 5);
         log_set_high_watermark(fx->log, log_end(fx->log));
-        log_dir_mark_synced(fx->dir, 5);
+        log_dir_write_marker(fx->dir, &(struct durability_marker){.broker_epoch = 5}, NULL, NULL);
         assert_true(fixture_run(fx, 10000));
         fixture_crash(fx, SIM_KILL);
         if (variant != INTACT) {
@@ -299,9 +300,35 @@ static void test_empty_directory_means_data_loss(void **state)
         }
         fixture_restart(fx);
         assert_true(fixture_open_dir(fx));
-        assert_int_equal(fx->found.intact_broker_epoch, variant == INTACT ? 5 : -1);
+        assert_int_equal(fx->found.intact.broker_epoch, variant == INTACT ? 5 : -1);
         fixture_free(fx);
     }
+}
+
+/* A damaged list must not pass for a shorter one. Release 0.11.0 reads a number at the start. */
+static void test_marker_lists_unsynced_topics(void **state)
+{
+    (void)state;
+    struct uuid topics[] = {uuid_from_number(500), uuid_from_number(501)};
+    struct log_fixture *fx = fixture_new(9);
+    assert_true(fixture_open(fx));
+    log_dir_write_marker(fx->dir, &(struct durability_marker){5, topics, 2}, NULL, NULL);
+    assert_true(fixture_run(fx, 1000));
+    fixture_crash(fx, SIM_KILL);
+    fixture_restart(fx);
+    assert_true(fixture_open_dir(fx));
+    assert_int_equal(fx->found.intact.broker_epoch, 5);
+    assert_int_equal(fx->found.intact.unsynced_count, 2);
+    assert_memory_equal(fx->found.intact.unsynced_topics, topics, sizeof topics);
+    LOCAL_BYTES(content);
+    assert_true(sim_disk_get(fx->node, "/data/logs/" DIR_SYNCED_FILE, &content));
+    assert_int_equal(content.data[0], 'u');
+    for (size_t bit = 0; bit < 8 * content.size; bit++) {
+        content.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
+        assert_int_equal(durability_marker_parse(&content).broker_epoch, -1);
+        content.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
+    }
+    fixture_free(fx);
 }
 
 /* After a clean shutdown, opening a log checks its batches only if config.verify is set. */
@@ -353,6 +380,7 @@ TEST_MAIN()
         cmocka_unit_test(test_delete_in_place),
         cmocka_unit_test(test_crash_during_deletion),
         cmocka_unit_test(test_empty_directory_means_data_loss),
+        cmocka_unit_test(test_marker_lists_unsynced_topics),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
