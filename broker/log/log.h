@@ -13,7 +13,7 @@
  * state, and takes the log offline until the broker restarts (log_failed).
  *
  * A full disk is not a failure. Queued batches are retried every second, new appends are rejected
- * (log_dir_full), and reads continue. A queued batch may therefore be written after its producer
+ * (log_full), and reads continue. A queued batch may therefore be written after its producer
  * has received an error; an idempotent producer's retry is then detected as a duplicate. */
 #pragma once
 
@@ -185,6 +185,7 @@ struct log_config {
     bool cleanup_delete;    /* cleanup.policy includes "delete" */
     bool compacted;         /* cleanup.policy includes "compact", and the log is not tiered */
     bool tiered;            /* the owner's decision, from remote.storage.enable */
+    bool frees_space;       /* its records let others be deleted, so it may use reserved space */
     bool log_append_time;   /* message.timestamp.type=LogAppendTime */
     bool recompress;        /* compression.type is not "producer" */
     enum batch_codec codec; /* compression.type, if recompress is set */
@@ -279,6 +280,8 @@ int64_t log_end(const struct log *log); /* the log end offset */
 int64_t log_durable_end(const struct log *log);
 int64_t log_bytes(const struct log *log); /* the total size of the .log files */
 bool log_failed(const struct log *log);
+/* Returns true if the log rejects appends for lack of space. See also log_config.frees_space. */
+bool log_full(const struct log *log);
 /* Returns the checkpointed high watermark found on open, clamped to the log's offset range. */
 int64_t log_recovered_high_watermark(const struct log *log);
 /* Sets the high watermark, which is checkpointed periodically and limits compaction. */

@@ -65,6 +65,7 @@ struct log_writer {
     struct sync_member sync; /* membership in a write round */
     struct list batches;     /* batches waiting to be written, with file positions assigned */
     bool busy;               /* a write or truncation job is in flight */
+    bool lacks_space;        /* the last write has failed because the disk was full */
     struct env_post post;
     /* Links the log into file_cache.waiting_logs while it waits to open a segment file. */
     struct list file_wait_node;

@@ -101,7 +101,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
                              "the leader has changed; retry this producer's earlier batches first");
     }
     if (result.error != KAFKA_NONE) {
-        if (log_dir_full(replica->dir)) {
+        if (log_full(replica->log)) {
             handoff_request(replica);
         }
         return reject_append(append, result.error, result.message);

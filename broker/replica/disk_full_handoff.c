@@ -200,7 +200,7 @@ void handoff_request(struct replica *replica)
 
 bool handoff_blocks_fetch(const struct replica *replica)
 {
-    return replica->needs_handoff && log_dir_full(replica->dir) &&
+    return replica->needs_handoff && log_full(replica->log) &&
            !isr_has(replica, replica->manager->config.broker_id);
 }
 

@@ -56,7 +56,7 @@ static void update_writing(struct replica *replica)
     }
     following->write_overdue = following->write_overdue && !writes_finished(replica);
     bool writing =
-        !writes_finished(replica) && !log_dir_full(replica->dir) && !following->write_overdue;
+        !writes_finished(replica) && !log_full(replica->log) && !following->write_overdue;
     bool was_writing = !list_empty(&following->writing);
     if (writing != was_writing ||
         (writing && following->stored_offset != replica_local_end(replica))) {

@@ -59,7 +59,10 @@ static int64_t spare_bytes(int64_t total_bytes)
 static void apply_free_space(struct replica *replica, struct follower *follower,
                              const struct describe_log_dirs_response_result *dir)
 {
-    if (dir->usable_bytes == 0 && is_behind_in_isr(replica, follower)) {
+    bool uses_reserve = replica->settings->log.frees_space;
+    if (is_full(follower) && uses_reserve && follower->end != follower->disk_full_end) {
+        follower->fault = FOLLOWER_NO_FAULT;
+    } else if (dir->usable_bytes == 0 && is_behind_in_isr(replica, follower)) {
         follower->fault = FOLLOWER_DISK_FULL;
         follower->disk_full_end = follower->end;
         full_followers_watch(replica);

@@ -41,6 +41,7 @@ static void set_tiering(const char *name, bool has_own_policy, struct log_config
     bool is_internal =
         internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0;
     log->tiered = log->remote_storage_enable && !(log->compacted && has_own_policy) && !is_internal;
+    log->frees_space = strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0; /* An upload needs a record. */
     log->compacted = log->compacted && !log->tiered;
     log->backup_target_ms = is_internal ? -1 : log->backup_target_ms;
     if (log->local_retention_ms == -2) {

@@ -161,6 +161,39 @@ static void a_broker_starts_with_a_failing_store_and_reports_it(void **state)
     three_brokers_free(t);
 }
 
+/* An upload needs a committed record, and only an upload can free the disks. */
+static void disks_that_fill_during_an_outage_drain_after_it(void **state)
+{
+    (void)state;
+    enum { RECORD_BYTES = 20000, FREE_BYTES = 1 << 20 };
+    struct three_brokers *t = tiered_brokers_new(
+        1, THREE_BROKERS,
+        (const char *[]){"rlmm.config.remote.log.metadata.topic.min.isr=3", NULL});
+    tiered_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "internal.segment.bytes", "100000");
+    brokers_create_topic(t, "other");
+    brokers_produce(t, "other", 1);
+    sim_store_set_fault(
+        t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .error = ERR_NO_SPACE});
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        brokers_set_free_space(t, id, FREE_BYTES);
+    }
+    brokers_run(t, 6000);
+    for (int i = 0; i < 2 * FREE_BYTES / RECORD_BYTES; i++) {
+        (void)brokers_produce_bytes(t, brokers_leader(t, "t"), "t", RECORD_BYTES);
+        brokers_run(t, 200);
+    }
+    assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", RECORD_BYTES),
+                     KAFKA_KAFKA_STORAGE_ERROR);
+    tiered_set_outage(t, false);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        tiered_await_local_start(t, id, "t", 20);
+    }
+    assert_in_range(brokers_seconds_until_writable(t, 1, "t"), 0, 30);
+    assert_in_range(brokers_seconds_until_writable(t, 1, "other"), 0, 30);
+    three_brokers_free(t);
+}
+
 static void a_hung_store_is_reported_and_does_not_delay_shutdown(void **state)
 {
     (void)state;
@@ -770,6 +803,7 @@ TEST_MAIN()
         cmocka_unit_test(an_outage_keeps_local_segments_and_is_reported),
         cmocka_unit_test(failed_copies_do_not_pile_up),
         cmocka_unit_test(a_broker_starts_with_a_failing_store_and_reports_it),
+        cmocka_unit_test(disks_that_fill_during_an_outage_drain_after_it),
         cmocka_unit_test(a_hung_store_is_reported_and_does_not_delay_shutdown),
         cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),
         cmocka_unit_test(copying_waits_for_either_lag),

@@ -3,6 +3,7 @@
  * A write that fails with ENOSPC stays pending. The directory is marked as full, and its free space
  * is polled once a second. Meanwhile appends are rejected, reads continue, and deletions skip their
  * checkpoint and delay. When space is available, all pending writes are retried.
+ * The metadata log may use the reserved space, and a log that frees space may use half of it.
  * Reclaimable items (set_aside.h) are erased first, and until then appends only wait.
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
@@ -26,6 +27,18 @@ int64_t log_reserved_bytes(int64_t total_bytes)
     return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
 }
 
+bool disk_space_may_use_reserve(const struct log *log)
+{
+    return log->owner.events->full == NULL || log->config->frees_space;
+}
+
+bool log_full(const struct log *log)
+{
+    const struct log_writer *writer = &log->activity->writer;
+    return log_dir_full(log->dir) && log->owner.events->full != NULL &&
+           (!log->config->frees_space || (writer->lacks_space && log->written < log->assigned));
+}
+
 /* The metadata log skips the free space check, because the reserved disk space is meant for it. A
  * log that is closing also skips the check, so that it can shut down cleanly. */
 bool disk_space_charge(struct log *log, int64_t bytes)
@@ -35,7 +48,7 @@ bool disk_space_charge(struct log *log, int64_t bytes)
     bool sample_is_stale = now - dir->space.sampled_ms >= POLL_INTERVAL_MS;
     volume_charge(dir, bytes);
     if (log->owner.events->full == NULL || log->state != LOG_OPEN ||
-        (!sample_is_stale &&
+        (!sample_is_stale && !dir->space.full &&
          dir->space.free_bytes >= LOW_SPACE_FACTOR * log_reserved_bytes(dir->space.total_bytes))) {
         return false;
     }
@@ -123,13 +136,14 @@ static int64_t waiting_bytes(const struct log_dir *dir)
     return bytes;
 }
 
-/* Retries the work that may proceed on a full disk: metadata log writes and segment deletions. */
+/* Retries the work that may proceed on a full disk: writes to the reserve, and segment deletions.
+ */
 static void retry_urgent_work(struct log_dir *dir)
 {
     for (size_t i = 0; i < dir->stored_count; i++) {
         struct log *log = dir->stored[i]->log;
         if (log == NULL ||
-            (log->owner.events->full != NULL && log->activity->retention.checkpoint == 0)) {
+            (!disk_space_may_use_reserve(log) && log->activity->retention.checkpoint == 0)) {
             continue;
         }
         write_queue_schedule(log);
@@ -220,7 +234,8 @@ void disk_space_refresh(struct log_dir *dir)
 void disk_space_notify_blocked(struct log *log)
 {
     if (log->state == LOG_OPEN && !log->failed && !log->activity->writer.busy &&
-        log->written < log->assigned && !log->dir->space.is_reclaiming) {
+        log->written < log->assigned && !log->dir->space.is_reclaiming &&
+        (!log->config->frees_space || log_full(log))) {
         log_notify_owner(log, LOG_EVENT_FULL);
     }
 }

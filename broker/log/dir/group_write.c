@@ -66,7 +66,8 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
         write->log_path = mem_strdup(log->path);
     }
     write->checks_space = disk_space_charge(log, write->bytes);
-    write->preallocate_bytes = bytes_to_preallocate(log, write);
+    write->frees_space = log->config->frees_space;
+    write->preallocate_bytes = write->frees_space ? 0 : bytes_to_preallocate(log, write);
     file_cache_mark_busy(segment);
     log_activate(log)->writer.busy = true;
     log->entry->clean = false;
@@ -77,7 +78,7 @@ static enum err check_free_space(struct segment_write *write, struct env_fs *fs,
                                  struct err_text *text)
 {
     enum err e = env_fs_space(fs, path, &write->free_bytes, &write->total_bytes, text);
-    int64_t reserved = log_reserved_bytes(write->total_bytes);
+    int64_t reserved = log_reserved_bytes(write->total_bytes) / (write->frees_space ? 2 : 1);
     write->free_bytes -= write->bytes;
     if (e == ERR_NONE && reserved > 0 && write->free_bytes < reserved) {
         e = ERR_FAIL(
@@ -234,6 +235,7 @@ bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
     if (log->failed) {
         return false;
     }
+    log_activate(log)->writer.lacks_space = !write->succeeded;
     if (!write->succeeded) {
         handle_full_disk(log, item);
         return false;

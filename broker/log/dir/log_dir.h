@@ -372,6 +372,7 @@ enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, 
 
 /* Records a new sample of the volume's free space. */
 void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);
+bool disk_space_may_use_reserve(const struct log *log);
 /* Subtracts `bytes` from the free space estimate. Returns true if the write must measure the free
  * space first. */
 bool disk_space_charge(struct log *log, int64_t bytes);

@@ -201,6 +201,9 @@ static void load_finished(struct task *task)
     apply_load(log, load);
     log->state = LOG_OPEN;
     damage_list_adopt(log, &load->damage);
+    if (log->config->frees_space) {
+        (void)partition_ensure_created(log); /* A full directory creates no partitions. */
+    }
     if (log->epoch_file.is_new || log_has_unsaved_epoch(log, log->written)) {
         epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
     }

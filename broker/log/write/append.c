@@ -158,7 +158,7 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
         reject(result, KAFKA_KAFKA_STORAGE_ERROR, "the log directory is offline");
         return;
     }
-    if (log_dir_full(log->dir) && log->owner.events->full != NULL) {
+    if (log_full(log)) {
         reject(result, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
         return;
     }
@@ -244,7 +244,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         err_set(text, "log %s is offline: %s", log->name, log_error_text(log)->text);
         return log->failed ? log->error : ERR_CLOSED;
     }
-    if (log_dir_full(log->dir) && log->owner.events->full != NULL) {
+    if (log_full(log)) {
         err_set(text, "%s: log directory %s is full", log->name, log->dir->path);
         return ERR_NO_SPACE;
     }

@@ -208,9 +208,8 @@ static bool can_start_job(const struct log *log)
 
 bool write_queue_is_ready(const struct log *log)
 {
-    /* The metadata log keeps trying on a full disk, because it may use the reserved space. */
     return !list_empty(&log->activity->writer.batches) && can_start_job(log) && log->created &&
-           (!log->dir->space.full || log->owner.events->full == NULL);
+           (!log->dir->space.full || disk_space_may_use_reserve(log));
 }
 
 static void submit_rolls(struct log *log)
