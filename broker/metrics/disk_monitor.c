@@ -99,12 +99,18 @@ void disk_monitor_add(struct disk_monitor *monitor, const struct disk_sample *sa
     monitor->unqueued_wait_ms = estimate_unqueued_wait_ms(monitor->unqueued_wait_ms, recent);
     monitor->verdicts[slot] =
         judge_interval(recent, monitor->unqueued_wait_ms, sample->pending_io_ms);
+    monitor->is_working = recent.busy_percent >= BUSY_MIN_PERCENT && recent.bytes_per_second > 0;
     monitor->samples[slot] = *sample;
     monitor->sample_count++;
     monitor->load = (struct disk_load){.verdict = (int8_t)judge_window(monitor),
                                        .requests_per_second = (int64_t)window.requests_per_second,
                                        .bytes_per_second = (int64_t)window.bytes_per_second,
                                        .wait_us = (int64_t)(window.wait_ms * 1000)};
+}
+
+bool disk_monitor_is_working(const struct disk_monitor *monitors, int index)
+{
+    return monitors != NULL && monitors[index].is_working;
 }
 
 const struct disk_load *disk_monitor_load(const struct disk_monitor *monitors, int index)

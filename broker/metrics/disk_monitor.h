@@ -29,6 +29,7 @@ struct disk_sample {
 struct disk_monitor {
     struct disk_load load;   /* Over the window. */
     double unqueued_wait_ms; /* What a request takes without a queue. */
+    bool is_working;
     int64_t sample_count;
     struct disk_sample samples[DISK_WINDOW_SAMPLES];
     enum disk_verdict verdicts[DISK_WINDOW_SAMPLES]; /* Of the interval before each sample. */
@@ -36,5 +37,8 @@ struct disk_monitor {
 
 /* Adds a sample, which must be later than the previous one, and updates the load. */
 void disk_monitor_add(struct disk_monitor *monitor, const struct disk_sample *sample);
+/* Returns true if the device of monitors[index] was busy in the last interval, and completed
+ * requests. Accepts NULL. */
+bool disk_monitor_is_working(const struct disk_monitor *monitors, int index);
 /* Returns the load of monitors[index], or NULL if it is unknown. Accepts NULL. */
 const struct disk_load *disk_monitor_load(const struct disk_monitor *monitors, int index);

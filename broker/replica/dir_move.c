@@ -12,6 +12,7 @@
  * Failure modes: a failed move is logged and not retried. A future directory that is found at
  * startup, whether from Kafka or from Barnabas, is deleted and its move starts again. */
 #include "broker/log/move/log_move.h"
+#include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 
@@ -73,6 +74,7 @@ static void on_ended(void *ctx, enum err error, const struct err_text *text)
                          replica->topic, replica->key.partition, log_dir_path(replica->dir),
                          log_dir_path(move->copy_dir), (long long)log_bytes(replica->log));
         replica->dir = move->copy_dir;
+        follower_on_dir_changed(replica);
         dir_assignment_update(replica);
     } else if (error != ERR_CANCELLED) {
         replica_log_line(

@@ -12,6 +12,7 @@
  * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
  * - After OFFSET_MOVED_TO_TIERED_STORAGE, it skips the remote records (tiered_follower.c).
  * - A new or restored replica that does not fit on its disk discards the response, and waits.
+ * - So does any replica whose disk has too many records to store (receive_budget.h).
  * - Any other error causes a backoff.
  * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/follower.h"
@@ -46,6 +47,32 @@ static bool writes_finished(const struct replica *replica)
     return log_assigned_end(replica->log) == replica_local_end(replica);
 }
 
+static bool is_in_isr(const struct replica *replica)
+{
+    return isr_has(replica, replica->manager->config.broker_id);
+}
+
+/* Returns the offsets that the follower lacks for joining the ISR. */
+static int64_t catch_up_lag(const struct replica *replica)
+{
+    int64_t lag = replica->following->leader_high_watermark - log_assigned_end(replica->log);
+    return lag > 0 && !is_in_isr(replica) ? lag : 0;
+}
+
+static void update_budget(struct replica *replica)
+{
+    struct following *following = replica->following;
+    receive_budget_update(&following->share, replica_local_end(replica),
+                          log_assigned_end(replica->log),
+                          following->behind || following->write_overdue || !is_in_isr(replica));
+}
+
+/* On a full disk, the records that use up the budget wait for the space that some logs free. */
+static bool ignores_budget(const struct replica *replica)
+{
+    return replica->settings->log.frees_space;
+}
+
 /* Updates whether the fetcher expects this partition's records to be stored soon. It does not if
  * the disk is full, since waiting could block its other partitions indefinitely. */
 static void update_writing(struct replica *replica)
@@ -64,6 +91,7 @@ static void update_writing(struct replica *replica)
         fetcher_set_writing(following, writing);
         fetcher_mark_changed(replica);
     }
+    update_budget(replica);
 }
 
 void follower_stop_awaiting_write(struct replica *replica)
@@ -485,6 +513,49 @@ int64_t follower_move_rate(const struct replica *replica)
                : move_throttle_rate(replica, replica->manager->config.broker_id);
 }
 
+static void set_behind(struct replica *replica, bool behind)
+{
+    if (behind != replica->following->behind) {
+        replica->following->behind = behind;
+        log_set_separate_commit(replica->log, behind);
+        fetcher_leave(replica);
+        fetcher_join(replica);
+        update_writing(replica);
+    }
+}
+
+static void on_budget_available(struct receive_share *share, bool is_lagging)
+{
+    struct following *following = CONTAINER_OF(share, struct following, share);
+    set_behind(following->replica, following->behind || is_lagging);
+    fetcher_mark_changed(following->replica);
+}
+
+static void join_budget(struct replica *replica)
+{
+    struct replica_manager *manager = replica->manager;
+    int index = FIND_INDEX(i, manager->dir_count, manager->dirs[i] == replica->dir);
+    ASSERT(index >= 0);
+    replica->following->share.resume = on_budget_available;
+    receive_budget_join(&manager->receive_budgets[index], &replica->following->share);
+}
+
+void follower_on_dir_changed(struct replica *replica)
+{
+    if (replica->following != NULL) {
+        receive_budget_leave(&replica->following->share);
+        join_budget(replica);
+        fetcher_mark_changed(replica);
+    }
+}
+
+static bool take_budget(struct replica *replica, int32_t bytes)
+{
+    update_budget(replica);
+    return ignores_budget(replica) ||
+           receive_budget_take(&replica->following->share, bytes, catch_up_lag(replica));
+}
+
 /* Moves a lagging partition to a separate catch-up fetcher, so that it does not delay in-sync
  * partitions. A partition is lagging if it is still below the leader's high watermark after a large
  * Fetch response. It moves back once it reaches the high watermark. A partition whose single
@@ -501,17 +572,11 @@ static void update_catch_up(struct replica *replica, int32_t received)
      * watermark waits for it. */
     bool awaits_isr = following->behind && following->state == FETCH_REPLICATING &&
                       following->leader_high_watermark < log_assigned_end(replica->log) &&
-                      !isr_has(replica, replica->manager->config.broker_id);
+                      !is_in_isr(replica);
     bool behind = awaits_isr || now_ms < following->isolated_until_ms ||
                   ((large_response || following->behind) &&
                    following->leader_high_watermark > log_assigned_end(replica->log));
-    if (behind != following->behind) {
-        following->behind = behind;
-        log_set_separate_commit(replica->log, behind);
-        fetcher_leave(replica);
-        fetcher_join(replica);
-        update_writing(replica);
-    }
+    set_behind(replica, behind);
 }
 
 /* A restore can end without a follower that lacks space. Once all replicas have been in sync, one
@@ -635,7 +700,9 @@ int32_t follower_handle_response(struct replica *replica,
     }
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
-    int32_t appended_bytes = part->records.size > 0 ? append_records(replica, part, frame) : 0;
+    int32_t appended_bytes = part->records.size > 0 && take_budget(replica, part->records.size)
+                                 ? append_records(replica, part, frame)
+                                 : 0;
     if (following->failures == failures_before) {
         following->failures = 0;
     }
@@ -730,8 +797,7 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
     bool in_sync = following->leader_high_watermark >= 0 &&
                    log_assigned_end(replica->log) >= following->leader_high_watermark;
     /* Producers wait for an ISR member, which knows no high watermark yet in a new leader epoch. */
-    bool throttled = replica->throttled_follower && !in_sync &&
-                     !isr_has(replica, replica->manager->config.broker_id) &&
+    bool throttled = replica->throttled_follower && !in_sync && !is_in_isr(replica) &&
                      throttle_exceeded(&replica->manager->follower_throttle, now_ms);
     if (following->retry_at_ms <= now_ms && (throttled || is_kept_out_of_isr(replica))) {
         following->retry_at_ms = now_ms + PAUSE_MS;
@@ -741,6 +807,9 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
     if (following->retry_at_ms <= now_ms && delay_ms > 0) {
         following->retry_at_ms = now_ms + delay_ms;
     }
+    if (!ignores_budget(replica) && follower_ready(replica, now_ms)) {
+        receive_budget_review(&following->share, catch_up_lag(replica));
+    }
 }
 
 static bool accepts_records(const struct replica *replica, int64_t now_ms)
@@ -749,7 +818,7 @@ static bool accepts_records(const struct replica *replica, int64_t now_ms)
     /* A fetch tells the leader that the log survives a crash up to the fetch offset. */
     return following->probe == NULL && !log_is_restarting(replica->log) &&
            following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
-           !is_kept_out_of_isr(replica);
+           !is_kept_out_of_isr(replica) && !receive_budget_is_waiting(&following->share);
 }
 
 bool follower_ready(const struct replica *replica, int64_t now_ms)
@@ -762,8 +831,7 @@ bool follower_may_pipeline(const struct replica *replica, int64_t now_ms)
     const struct following *following = replica->following;
     /* A throttled follower must decide on each response, before the leader sends it. */
     bool is_throttled =
-        follower_move_rate(replica) > 0 ||
-        (replica->throttled_follower && !isr_has(replica, replica->manager->config.broker_id));
+        follower_move_rate(replica) > 0 || (replica->throttled_follower && !is_in_isr(replica));
     return following->source == replica->leader_id && !is_throttled &&
            following->next_offset == log_assigned_end(replica->log) &&
            (writes_finished(replica) || !list_empty(&following->writing)) &&
@@ -790,6 +858,7 @@ void follower_start(struct replica *replica, int32_t source)
     following->isolated_until_ms = INT64_MIN;
     following->leader_high_watermark = -1;
     following->leader_log_start = -1;
+    join_budget(replica);
     if (follower_move_rate(replica) > 0) {
         following->behind = true;
         log_set_separate_commit(replica->log, true);
@@ -809,6 +878,7 @@ void follower_stop(struct replica *replica)
         return;
     }
     dir_account_release(&following->space);
+    receive_budget_leave(&following->share);
     probe_free(&following->probe);
     probe_free(&following->start_probe);
     fetcher_leave(replica);

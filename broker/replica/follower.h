@@ -5,6 +5,7 @@
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/log.h"
 #include "broker/log/trim/tiering.h"
+#include "broker/replica/receive_budget.h"
 #include "broker/rpc/rpc.h"
 
 struct fetch_response_partition;
@@ -88,6 +89,7 @@ struct following {
     int64_t stored_offset; /* The end of the stored records when that entry was made. */
     int64_t stored_ms;
     struct disk_claim space;
+    struct receive_share share;
     int64_t retry_at_ms; /* The earliest time of the next fetch. */
     int32_t failures;    /* Consecutive fetch failures. */
     bool write_overdue;  /* The fetcher has stopped waiting for the pending writes. */
@@ -112,6 +114,8 @@ void follower_start(struct replica *replica, int32_t source);
 void follower_stop(struct replica *replica);
 /* Lets the fetcher continue without this partition until its pending writes have finished. */
 void follower_stop_awaiting_write(struct replica *replica);
+/* Call this when the replica has moved to another log directory. Does nothing unless it follows. */
+void follower_on_dir_changed(struct replica *replica);
 /* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */
 void follower_advance(struct replica *replica);
 /* If a full disk keeps the follower from fetching, asks the leader for its log start offset and
@@ -120,8 +124,8 @@ void follower_request_log_start(struct replica *replica);
 /* Returns the bytes per second at which a self-healing move copies this replica, or 0 if it is not
  * limited. The limit ends once the replica has caught up, because producers then wait for it. */
 int64_t follower_move_rate(const struct replica *replica);
-/* Delays the next fetch if the replication quota is exceeded (KIP-73) or the disk is still full
- * after a leadership handoff. */
+/* Delays the next fetch if the replication quota is exceeded (KIP-73), the disk is still full
+ * after a leadership handoff, or it has too many records to store. */
 void follower_maybe_pause(struct replica *replica, int64_t now_ms);
 /* Returns true if the partition can be fetched: no write, offset lookup or backoff is pending. */
 bool follower_ready(const struct replica *replica, int64_t now_ms);

@@ -199,7 +199,8 @@ struct replica_manager {
     struct intern_table shared;          /* The topic names, configs, replica lists and ISRs. */
     struct change_table changes;
     struct list fetchers;
-    struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
+    struct receive_budget *receive_budgets; /* Indexed like `dirs`. */
+    struct logger_limit fetch_warning;      /* Rate limit for per-partition fetch warnings. */
     struct logger_limit compaction_warning;
     struct isr_sender isr_sender;
     struct leader_recoveries recoveries;

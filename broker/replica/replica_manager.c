@@ -488,6 +488,10 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     list_init(&manager->removed);
     remote_reads_start(manager);
     list_init(&manager->fetchers);
+    manager->receive_budgets = mem_array((size_t)dir_count, sizeof *manager->receive_budgets);
+    FOR_EACH_MUTABLE(budget, manager->receive_budgets, dir_count) {
+        receive_budget_init(budget, env, &manager->config.replication.fetch_response_max_bytes);
+    }
     isr_sender_init(manager);
     leader_recoveries_init(manager);
     handoff_init(manager);
@@ -598,6 +602,10 @@ void replicas_free(struct replica_manager *manager)
     }
     dir_preferences_free(manager);
     fetchers_stop(manager);
+    FOR_EACH_MUTABLE(budget, manager->receive_budgets, manager->dir_count) {
+        receive_budget_free(budget);
+    }
+    mem_free(manager->receive_budgets);
     stop_background_work(manager);
     image_free(manager->image);
     metadata_update_free(&manager->update);

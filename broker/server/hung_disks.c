@@ -7,6 +7,7 @@
  * wait for another timeout before they rejoin, and twice as long after each recurrence.
  *
  * Failure modes:
+ * - One sync can have much to write, so it gets several timeouts while the device makes progress.
  * - If the metadata log hangs, the node gives up the leadership of the quorum. It learns from the
  *   heartbeat responses which partitions it has lost, and redirects their clients.
  * - An Apache Kafka controller ignores the report. The broker then requests fencing, provided that
@@ -26,7 +27,8 @@ enum {
     SAMPLE_MIN_MS = 10,
     SAMPLE_MAX_MS = 1000,
     WARNING_INTERVAL_MS = 30000,
-    /* The next four are multiples of the timeout. */
+    /* The next five are multiples of the timeout. */
+    WORKING_SYNC_WAIT = 6,
     REJOIN_DELAY_MAX = 16,
     RECURRENCE_WINDOW = 60,
     SHUTDOWN_WAIT = 2,
@@ -134,6 +136,13 @@ static void log_stall(struct hung_disks *self, int index, bool became_hung)
     }
 }
 
+static bool is_sync_progressing(const struct hung_disks *self, int index)
+{
+    const struct disk_stall *stall = &self->dirs[index].stall;
+    return stall->operation == DISK_SYNC && stall->age_ms < WORKING_SYNC_WAIT * self->timeout_ms &&
+           disk_monitor_is_working(self->broker->api.statistics.disks, index);
+}
+
 /* Returns true if the directory became hung or has recovered. */
 static bool update_dir(struct hung_disks *self, int index)
 {
@@ -146,8 +155,9 @@ static bool update_dir(struct hung_disks *self, int index)
     dir->blocked_ms = is_blocked ? dir->blocked_ms + self->interval_ms : 0;
     bool blocks_metadata = index == broker->settings->metadata_dir_index &&
                            self->metadata.blocked_ms >= self->timeout_ms / 2;
+    bool blocks_records = dir->blocked_ms >= self->timeout_ms / 2 || blocks_metadata;
     dir->is_hung = dir->stall.age_ms >= self->timeout_ms &&
-                   (was_hung || dir->blocked_ms >= self->timeout_ms / 2 || blocks_metadata);
+                   (was_hung || (blocks_records && !is_sync_progressing(self, index)));
     if (was_hung && !dir->is_hung) {
         begin_rejoin_delay(self, &dir->rejoin);
     }

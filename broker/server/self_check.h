@@ -1,6 +1,7 @@
 /* Samples the node's state every few seconds for the conditions of common/wire/node_conditions.h,
  * so that a console's first request learns what has lasted. The results are in
- * broker->api.statistics. No decision of the node depends on them. Event-loop thread only. */
+ * broker->api.statistics. Of the node's decisions, only that on hung disks depends on them.
+ * Event-loop thread only. */
 #pragma once
 
 #include "broker/metrics/disk_monitor.h"

@@ -1,6 +1,7 @@
 /* Tests hung disks in the cases that `sim --hung-disk` does not reach. */
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/server/hung_disks.h"
+#include "broker/server/self_check.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
@@ -60,6 +61,36 @@ static void test_stall_without_blocked_records_is_no_hang(void **state)
         assert_false(hung_disks_has_dir(b->broker, 0));
     }
     assert_true(hung_disks_stall_ms(b->broker, 0) > 2 * TIMEOUT_MS);
+    one_broker_free(b);
+}
+
+static struct disk_counters device;
+
+static struct disk_counters read_busy_device(UNUSED uint64_t volume_id)
+{
+    device.requests += 32;
+    device.bytes += 8 << 20;
+    device.busy_ms += DISK_SAMPLE_MS;
+    return device;
+}
+
+static struct process_facts inspect_nothing(UNUSED void *ctx)
+{
+    return (struct process_facts){0};
+}
+
+static void test_long_sync_of_a_working_device_is_no_hang(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(3, (const char *[]){"log.journal.bytes=0", NULL});
+    self_check_start(b->broker, inspect_nothing, read_busy_device);
+    produce_and_leave(b, "t", 1);
+    sim_disk_hang(b->node, 1U << SIM_SYNC, NULL, INT64_C(60000000));
+    produce_and_leave(b, "t", 1);
+    one_broker_run(b, 5 * TIMEOUT_MS);
+    assert_false(hung_disks_has_dir(b->broker, 0));
+    one_broker_run(b, 2 * TIMEOUT_MS);
+    assert_true(hung_disks_has_dir(b->broker, 0));
     one_broker_free(b);
 }
 
@@ -146,6 +177,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sole_replica_keeps_leading_with_bounded_memory),
         cmocka_unit_test(test_stall_without_blocked_records_is_no_hang),
+        cmocka_unit_test(test_long_sync_of_a_working_device_is_no_hang),
         cmocka_unit_test(test_slow_operations_are_no_hang),
         cmocka_unit_test(test_pause_of_the_process_is_no_hang),
         cmocka_unit_test(test_shutdown_abandons_a_hung_disk),

@@ -1,6 +1,7 @@
 /* Counts the partitions that leaders check for their followers, which must be proportional to the
  * partitions that change. */
 #include "broker/api/fetch_session.h"
+#include "broker/log/dir/dir_statistics.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/fetcher_internal.h"
 #include "broker/replica/replica_internal.h"
@@ -143,6 +144,65 @@ static void test_partitions_are_divided_over_the_fetchers(void **state UNUSED)
     three_brokers_free(t);
 }
 
+enum { BEHIND = 60, WINDOW_BYTES = 100000, BATCH_BYTES = 6000 };
+
+static const struct image_topic *bulk_topic(struct three_brokers *t)
+{
+    return image_topic_by_name(brokers_get(t, 1)->broker->image, "bulk");
+}
+
+static void produce_to_bulk(struct three_brokers *t, int32_t partition)
+{
+    LOCAL_ARENA(arena);
+    struct raw_conn *conn =
+        raw_conn_new(brokers_get(t, bulk_topic(t)->partitions[partition]->leader));
+    struct produce_request *request = new_produce_request(&arena, -1, BATCH_BYTES);
+    request->topic_data.items->name = wire_str("bulk");
+    request->topic_data.items->partition_data.items->index = partition;
+    const struct produce_response *response = raw_conn_call(conn, WIRE_PRODUCE, 9, request, &arena);
+    assert_int_equal(response->responses.items->partition_responses.items->error_code, KAFKA_NONE);
+    raw_conn_free(conn);
+}
+
+static int count_in_sync(struct three_brokers *t)
+{
+    return ARRAY_SUM(int, partition, bulk_topic(t)->partitions, BEHIND,
+                     (*partition)->isr.count == THREE_BROKERS);
+}
+
+/* Release 0.11.0 took nearly the whole backlog into memory. */
+static void test_returning_follower_fetches_at_the_pace_of_its_disk(void **state UNUSED)
+{
+    struct three_brokers *t = three_brokers_new_with(
+        1, THREE_BROKERS,
+        (const char *[]){"replica.fetch.response.max.bytes=100000", "replica.fetch.max.bytes=20000",
+                         "log.dirs=/data/a", NULL});
+    create_topic(t, "bulk", BEHIND);
+    brokers_create_topic(t, "small");
+    brokers_stop(t, 3);
+    brokers_run(t, 1000);
+    for (int i = 0; i < 4 * BEHIND; i++) {
+        produce_to_bulk(t, i % BEHIND);
+    }
+    brokers_produce(t, "small", 1);
+    brokers_start(t, 3);
+    sim_disk_latency(brokers_get(t, 3)->node, SIM_WRITE,
+                     (struct sim_latency){.min_us = 100000, .max_us = 100000});
+    int64_t peak_bytes = 0;
+    int in_sync_before_small = 0;
+    for (int ms = 0; count_in_sync(t) < BEHIND; ms += 10) {
+        assert_in_range(ms, 0, 120000);
+        brokers_run(t, 10);
+        peak_bytes = MAX(peak_bytes, log_dir_unwritten_bytes(brokers_get(t, 3)->broker->dirs[0]));
+        if (brokers_partition(t, 1, "small")->isr.count < THREE_BROKERS) {
+            in_sync_before_small = count_in_sync(t);
+        }
+    }
+    assert_in_range(peak_bytes, WINDOW_BYTES / 2, (RECEIVE_LAGGING_WINDOWS + 1) * WINDOW_BYTES);
+    assert_in_range(in_sync_before_small, 0, BEHIND / 4);
+    three_brokers_free(t);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +210,7 @@ TEST_MAIN()
         cmocka_unit_test(test_expired_session_is_freed_in_slices),
         SLOW_TEST(cmocka_unit_test(test_catching_up_checks_each_partition_a_few_times)),
         cmocka_unit_test(test_partitions_are_divided_over_the_fetchers),
+        cmocka_unit_test(test_returning_follower_fetches_at_the_pace_of_its_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/api/fetch_progress.h"
+#include "broker/log/log_internal.h"
 #include "broker/replica/fetcher_internal.h"
 #include "broker/replica/follower_tracking.h"
 #include "broker/replica/replica_internal.h"
@@ -68,6 +69,39 @@ void __wrap_follower_stop(struct replica *replica)
     __real_follower_stop(replica);
 }
 
+/* Returns the bytes that a log directory's followers outside the ISR have yet to write. The count
+ * is independent of the broker's own, and omits the records of earlier leader epochs. */
+static int64_t count_catch_up_bytes(const struct replica_manager *manager,
+                                    const struct log_dir *dir)
+{
+    int64_t bytes = 0;
+    for (const struct replica *other = manager->first; other != NULL; other = other->next) {
+        if (other->dir != dir || other->following == NULL || other->settings->log.frees_space ||
+            other->following->leader_high_watermark < 0 || !other->following->behind) {
+            continue;
+        }
+        LIST_FOREACH_ENTRY(pending, &other->log->activity->writer.batches,
+                           const struct pending_batch, node) {
+            bytes += pending->batch.size;
+        }
+    }
+    return bytes;
+}
+
+static void check_catch_up_bound(const struct replica *replica, int64_t unwritten_bytes)
+{
+    const struct replica_manager *manager = replica->manager;
+    int64_t limit =
+        RECEIVE_IN_SYNC_WINDOWS * (int64_t)manager->config.replication.fetch_response_max_bytes;
+    if (unwritten_bytes > limit && !replica->settings->log.frees_space) {
+        report_violation(&observed->status,
+                         "broker %d appends to %s-%d, although %" PRId64
+                         " bytes for catching up wait for its disk, where the limit is %" PRId64,
+                         manager->config.broker_id, replica->topic, replica->key.partition,
+                         unwritten_bytes, limit);
+    }
+}
+
 /* The truncated partition is probing, so the other responses of its session are in flight. */
 int32_t __wrap_follower_handle_response(struct replica *replica,
                                         const struct fetch_response_partition *part,
@@ -75,7 +109,12 @@ int32_t __wrap_follower_handle_response(struct replica *replica,
 {
     const struct fetcher *fetcher = replica->following->fetcher;
     int64_t end = log_assigned_end(replica->log);
+    int64_t unwritten_bytes =
+        part->records.size > 0 ? count_catch_up_bytes(replica->manager, replica->dir) : 0;
     int32_t appended_bytes = __real_follower_handle_response(replica, part, frame);
+    if (appended_bytes > 0) {
+        check_catch_up_bound(replica, unwritten_bytes);
+    }
     observed->stats->pipelining.truncations += fetcher->is_pipelined && fetcher->call_count > 0 &&
                                                replica->following != NULL &&
                                                log_assigned_end(replica->log) < end;
