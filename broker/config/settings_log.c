@@ -20,7 +20,11 @@ const struct setting_def table_log[] = {
         CLUSTER | OURS | UNLISTED,
         "States the current Unix time. A node whose wall clock is in doubt trusts it again if it "
         "is within a minute of this value, unless most nodes have another time. Each value takes "
-        "effect once."),
+        "effect once. It also ends the wait of clock.trust.delay.ms."),
+    NUMBER("clock.trust.delay.ms", LONG, "86400000", 0, INT64_MAX / 2, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "Specifies how long a node must run with a new time before data expires by it. That "
+           "applies after a jump of all clocks, and after a stop of over an hour."),
     TEXT("delete.topic.enable", BOOL, "true", IMPLEMENTED, 0,
          "Controls whether clients may delete topics with the DeleteTopics API."),
     NUMBER("deleted.topic.retention.ms", LONG, NULL, 0, INT64_MAX / 2, "ms", IMPLEMENTED,

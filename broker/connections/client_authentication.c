@@ -297,7 +297,7 @@ static enum sasl_outcome run_mechanism(struct authentication *auth)
         .image = credentials_of(auth->conn),
         .keys = listener->sasl.keys != NULL ? jwks_cache_keys(listener->sasl.keys) : NULL,
         .wall_ms = env_wall_ms(server->env),
-        .timestamp_ms = env_timestamp_ms(server->env)};
+        .timestamp_ms = env_retention_start_ms(server->env)};
     env_random_bytes(server->env, context.nonce, sizeof context.nonce);
     struct slice message = {.data = body->auth_bytes.data, .size = (size_t)body->auth_bytes.size};
     return sasl_exchange_step(&auth->exchange, &context, message);

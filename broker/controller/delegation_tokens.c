@@ -45,7 +45,7 @@ static bool prepare_index(struct controller *controller, enum kafka_error *error
 /* Returns the time `period_ms` from now, but no later than `limit_ms`. */
 static int64_t time_after(const struct controller *controller, int64_t period_ms, int64_t limit_ms)
 {
-    int64_t at_ms = env_deadline_ms(env_timestamp_ms(controller->env), period_ms);
+    int64_t at_ms = env_deadline_ms(env_retention_start_ms(controller->env), period_ms);
     return at_ms < limit_ms ? at_ms : limit_ms;
 }
 
@@ -150,7 +150,7 @@ static struct image_token build_token(struct controller *controller, struct api_
                                 .requester = call->client_principal,
                                 .renewers = renewers,
                                 .renewer_count = request->renewers.count,
-                                .issue_ms = env_timestamp_ms(controller->env),
+                                .issue_ms = env_retention_start_ms(controller->env),
                                 .expiry_ms = time_after(controller, config->expiry_time_ms, max_ms),
                                 .max_ms = max_ms};
 }
@@ -230,7 +230,7 @@ static int64_t set_expiry(struct controller *controller, struct api_call *call,
     add_token_record(records, &changed, call->arena);
     controller_audit(controller, call, "set delegation token %s of %s to expire in %" PRId64 " ms",
                      token->id, token->owner,
-                     changed.expiry_ms - env_timestamp_ms(controller->env));
+                     changed.expiry_ms - env_retention_start_ms(controller->env));
     return changed.expiry_ms;
 }
 
@@ -250,7 +250,7 @@ void renew_delegation_token_handle(struct controller *controller, struct api_cal
     if (token == NULL) {
         return;
     }
-    if (image_token_is_expired(token, env_timestamp_ms(controller->env))) {
+    if (image_token_is_expired(token, env_retention_start_ms(controller->env))) {
         response->error_code = KAFKA_DELEGATION_TOKEN_EXPIRED;
     } else if (!may_change(token, call->client_principal)) {
         response->error_code = KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
@@ -280,11 +280,11 @@ void expire_delegation_token_handle(struct controller *controller, struct api_ca
     if (!may_change(token, call->client_principal)) {
         response->error_code = KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
     } else if (request->expiry_time_period_ms < 0) {
-        response->expiry_timestamp_ms = env_timestamp_ms(controller->env);
+        response->expiry_timestamp_ms = env_retention_start_ms(controller->env);
         add_removal_record(controller, records, token->id);
         controller_audit(controller, call, "deleted delegation token %s of %s", token->id,
                          token->owner);
-    } else if (image_token_is_expired(token, env_timestamp_ms(controller->env))) {
+    } else if (image_token_is_expired(token, env_retention_start_ms(controller->env))) {
         response->error_code = KAFKA_DELEGATION_TOKEN_EXPIRED;
     } else {
         response->expiry_timestamp_ms =

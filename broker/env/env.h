@@ -29,18 +29,19 @@ int64_t env_now_ms(const struct env *env);
 int64_t env_wall_ms(const struct env *env);
 /* The next three functions return the wall clock's time while that is trusted, and otherwise the
  * time of a majority of the nodes. Without a majority, either the wall clock or the trusted time
- * (trusted_clock.h) may be the right one, and they differ.
+ * (trusted_clock.h) may be the right one, and they differ. So may the times before and after a
+ * recent leap of all clocks.
  *
  * Returns the Unix time by which anything expires: the earlier of the two. A node that has never
  * had a trusted time counts from 0. */
 int64_t env_expiry_ms(const struct env *env);
-/* Returns the Unix time to store with data that expires later: the later of the two. */
+/* Returns the Unix time to store with data that expires later, and by which credentials expire: the
+ * later of the two. */
 int64_t env_retention_start_ms(const struct env *env);
-/* Returns the Unix time for everything else, such as timeouts and tokens: the trusted time, which
- * does not jump. After a start, that lags by the downtime, so a later wall clock is preferred. */
+/* Returns the Unix time for everything else, such as timeouts: the trusted time, which jumps only
+ * with all clocks. After a start, that lags by the downtime, so a later wall clock is preferred. */
 int64_t env_timestamp_ms(const struct env *env);
-/* Returns the later of env_wall_ms() and env_timestamp_ms(). A client's clock may agree with
- * either. */
+/* Returns the latest of all these times. A client's clock may agree with any. */
 int64_t env_latest_ms(const struct env *env);
 /* Returns true while a node that has started waits for a comparison with its peers' clocks. */
 bool env_clock_is_unchecked(const struct env *env);

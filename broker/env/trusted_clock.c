@@ -7,6 +7,9 @@
  * corrections therefore never add up to a jump, but a quick series of steps does. */
 enum { SLEW_DIVISOR = 100 };
 
+/* A node that has never had a trusted time counts from 0, and stores that. */
+#define KNOWN_TIME_MIN_MS (INT64_C(365) * 86400000)
+
 bool clock_times_agree(int64_t a_ms, int64_t b_ms)
 {
     return a_ms - b_ms <= CLOCK_TOLERANCE_MS && b_ms - a_ms <= CLOCK_TOLERANCE_MS;
@@ -25,12 +28,13 @@ struct trusted_clock trusted_clock_start(int64_t steady_ms, int64_t wall_ms,
     enum clock_state state = clock_is_in_doubt(stored_state) ? stored_state
                              : is_behind                     ? CLOCK_JUMPED
                                                              : CLOCK_STARTING;
-    return (struct trusted_clock){.state = state,
-                                  .trusted_offset_ms = stored_ms - steady_ms,
-                                  .expected_offset_ms =
-                                      (state == CLOCK_STARTING ? wall_ms : stored_ms) - steady_ms,
-                                  .is_lagging = true,
-                                  .wall_offset_ms = wall_ms - steady_ms};
+    return (struct trusted_clock){
+        .proven = {.is_known = stored_ms >= KNOWN_TIME_MIN_MS, .offset_ms = stored_ms - steady_ms},
+        .state = state,
+        .trusted_offset_ms = stored_ms - steady_ms,
+        .expected_offset_ms = (state == CLOCK_STARTING ? wall_ms : stored_ms) - steady_ms,
+        .is_lagging = true,
+        .wall_offset_ms = wall_ms - steady_ms};
 }
 
 /* How the reports relate to one clock. A witness is a node whose clock has not jumped. */
@@ -55,8 +59,7 @@ static struct tally count_votes(const struct clock_report *reports, size_t count
     return tally;
 }
 
-struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count,
-                                              bool is_complete)
+static struct clock_comparison find_majority(const struct clock_report *reports, size_t count)
 {
     struct tally witnessed = {0};
     struct tally largest = {0};
@@ -70,14 +73,35 @@ struct clock_comparison trusted_clock_compare(const struct clock_report *reports
         largest = tally.supporters > largest.supporters ? tally : largest;
     }
     if (witnessed.witnesses_for > 0 && witnessed.supporters > MAX(witnessed.witnesses_against, 1)) {
-        return (struct clock_comparison){CLOCK_VOTE_MAJORITY, witnessed.offset_ms};
+        return (struct clock_comparison){.vote = CLOCK_VOTE_MAJORITY,
+                                         .offset_ms = witnessed.offset_ms};
     }
-    /* The clocks were stepped together. A silent node might be the one with the right time. */
-    if (is_complete && largest.supporters == count && count > 1) {
-        return (struct clock_comparison){CLOCK_VOTE_MAJORITY, largest.offset_ms};
+    /* The clocks were stepped together. If that was wrong, the proven time protects the data. */
+    if (count > 0 && largest.supporters == count && largest.witnesses_for == 0) {
+        return (struct clock_comparison){.vote = CLOCK_VOTE_MAJORITY,
+                                         .offset_ms = largest.offset_ms};
     }
-    return (struct clock_comparison){
-        witnessed.witnesses_against > 0 ? CLOCK_VOTE_SPLIT : CLOCK_VOTE_NONE, 0};
+    return (struct clock_comparison){.vote = witnessed.witnesses_against > 0 ? CLOCK_VOTE_SPLIT
+                                                                             : CLOCK_VOTE_NONE};
+}
+
+struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count)
+{
+    struct clock_comparison comparison = find_majority(reports, count);
+    FOR_EACH(report, reports, count) {
+        if (report->has_proven &&
+            (!comparison.has_proven || report->proven_offset_ms > comparison.proven_offset_ms)) {
+            comparison.has_proven = true;
+            comparison.proven_offset_ms = report->proven_offset_ms;
+        }
+    }
+    return comparison;
+}
+
+static int64_t slew(int64_t offset_ms, int64_t target_ms, int64_t elapsed_ms)
+{
+    int64_t limit_ms = elapsed_ms / SLEW_DIVISOR;
+    return offset_ms + MAX(-limit_ms, MIN(target_ms - offset_ms, limit_ms));
 }
 
 static struct trusted_clock anchored(enum clock_state state, int64_t offset_ms)
@@ -103,10 +127,8 @@ static struct trusted_clock observe(struct trusted_clock clock, const struct clo
         clock.state = CLOCK_STARTING;
         return clock;
     }
-    int64_t limit_ms = facts->elapsed_ms / SLEW_DIVISOR;
-    int64_t step_ms = facts->wall_offset_ms - clock.trusted_offset_ms;
     return anchored(CLOCK_TRUSTED,
-                    clock.trusted_offset_ms + MAX(-limit_ms, MIN(step_ms, limit_ms)));
+                    slew(clock.trusted_offset_ms, facts->wall_offset_ms, facts->elapsed_ms));
 }
 
 /* Judges a clock by the other nodes and the operator. */
@@ -129,12 +151,67 @@ static struct trusted_clock consult(struct trusted_clock clock, const struct clo
     return clock;
 }
 
+/* Returns the latest time up to `trusted_ms` that needs no wait. All values are offsets. */
+static int64_t find_proven_offset(const struct trusted_clock *before, int64_t trusted_ms,
+                                  const struct clock_facts *facts)
+{
+    const struct proven_clock *proven = &before->proven;
+    const struct clock_comparison *peers = &facts->peers;
+    if (facts->is_confirmed && clock_times_agree(trusted_ms, facts->wall_offset_ms)) {
+        return trusted_ms;
+    }
+    int64_t peers_ms = peers->has_proven ? MIN(peers->proven_offset_ms, trusted_ms) : trusted_ms;
+    if (!proven->is_known) {
+        return peers_ms;
+    }
+    int64_t offset_ms = proven->offset_ms;
+    int64_t downtime_ms = trusted_ms - offset_ms - proven->pending_ms;
+    if (before->is_lagging && downtime_ms > 0 && downtime_ms <= CLOCK_SHORT_DOWNTIME_MS) {
+        offset_ms += downtime_ms;
+    }
+    return peers->has_proven && peers_ms > offset_ms + CLOCK_TOLERANCE_MS ? peers_ms : offset_ms;
+}
+
+/* A further leap waits until the pending one is accepted, so a node that is stopped every night
+ * still makes progress. */
+static struct proven_clock prove(const struct trusted_clock *before, int64_t trusted_ms,
+                                 const struct clock_facts *facts)
+{
+    struct proven_clock proven = before->proven;
+    proven.offset_ms = find_proven_offset(before, trusted_ms, facts);
+    proven.is_known = true;
+    int64_t leap_ms = trusted_ms - proven.offset_ms;
+    if (clock_times_agree(trusted_ms, proven.offset_ms)) {
+        return (struct proven_clock){
+            .is_known = true, .offset_ms = slew(proven.offset_ms, trusted_ms, facts->elapsed_ms)};
+    }
+    proven.has_jump |= (!before->is_lagging || before->state == CLOCK_JUMPED) &&
+                       !clock_times_agree(trusted_ms, before->trusted_offset_ms);
+    if (proven.pending_ms == 0 || (proven.pending_ms > 0) != (leap_ms > 0)) {
+        proven.pending_ms = leap_ms;
+        proven.held_ms = 0;
+    } else {
+        proven.pending_ms =
+            leap_ms > 0 ? MIN(proven.pending_ms, leap_ms) : MAX(proven.pending_ms, leap_ms);
+        proven.held_ms += facts->elapsed_ms;
+    }
+    if (proven.held_ms >= facts->delay_ms) {
+        proven.offset_ms += proven.pending_ms;
+        proven.pending_ms = proven.held_ms = 0;
+    }
+    return proven;
+}
+
 struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
                                          const struct clock_facts *facts)
 {
+    struct trusted_clock before = clock;
     clock = consult(observe(clock, facts), facts);
     clock.has_majority = facts->peers.vote == CLOCK_VOTE_MAJORITY;
     clock.wall_offset_ms = facts->wall_offset_ms;
+    bool has_time = clock.state == CLOCK_TRUSTED || clock.has_majority || facts->is_confirmed ||
+                    (before.is_lagging && !clock.is_lagging);
+    clock.proven = has_time ? prove(&before, clock.trusted_offset_ms, facts) : before.proven;
     return clock;
 }
 
@@ -150,6 +227,16 @@ int64_t clock_trusted_ms(const struct env *env)
     return is_trusted ? env->wall_ms : trusted_ms;
 }
 
+int64_t clock_unproven_ms(const struct env *env)
+{
+    const struct trusted_clock *clock = env->trusted_clock;
+    if (clock == NULL || !clock->proven.is_known ||
+        clock_times_agree(clock->trusted_offset_ms, clock->proven.offset_ms)) {
+        return 0;
+    }
+    return clock->trusted_offset_ms - clock->proven.offset_ms;
+}
+
 static bool has_majority(const struct env *env)
 {
     return env->trusted_clock != NULL && env->trusted_clock->has_majority;
@@ -158,13 +245,14 @@ static bool has_majority(const struct env *env)
 /* A jump may be the correction of a clock that was wrong when the node came to trust it. */
 int64_t env_expiry_ms(const struct env *env)
 {
-    int64_t trusted_ms = clock_trusted_ms(env);
+    int64_t trusted_ms = clock_trusted_ms(env) - MAX(clock_unproven_ms(env), 0);
     return has_majority(env) ? trusted_ms : MIN(env->wall_ms, trusted_ms);
 }
 
 int64_t env_retention_start_ms(const struct env *env)
 {
-    return has_majority(env) ? env_timestamp_ms(env) : env_latest_ms(env);
+    int64_t time_ms = has_majority(env) ? env_timestamp_ms(env) : env_latest_ms(env);
+    return MAX(time_ms, clock_trusted_ms(env) - clock_unproven_ms(env));
 }
 
 int64_t env_timestamp_ms(const struct env *env)
@@ -179,7 +267,8 @@ int64_t env_timestamp_ms(const struct env *env)
 
 int64_t env_latest_ms(const struct env *env)
 {
-    return MAX(env->wall_ms, env_timestamp_ms(env));
+    return MAX(MAX(env->wall_ms, env_timestamp_ms(env)),
+               clock_trusted_ms(env) - clock_unproven_ms(env));
 }
 
 bool env_clock_is_unchecked(const struct env *env)

@@ -2,7 +2,10 @@
  * functions are pure; broker/server/clock_check.c gathers the facts and stores the result.
  *
  * A clock is described by its offset: Unix time minus the node's steady time, which is monotonic
- * time plus the time for which the machine has slept. An offset changes only when a clock jumps. */
+ * time plus the time for which the machine has slept. An offset changes only when a clock jumps.
+ *
+ * Nodes share a time server, so their agreement does not make a time true. The trusted time says
+ * what time it is. Expiry follows a leap of it only after that has held for a while. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -11,6 +14,8 @@ struct env;
 
 /* Two clocks agree if they differ by at most this much. */
 enum { CLOCK_TOLERANCE_MS = 60000 };
+/* A node believes at once that it was stopped for this long. */
+enum { CLOCK_SHORT_DOWNTIME_MS = 3600000 };
 
 /* The values are stored, and sent in pings.
  *
@@ -27,7 +32,18 @@ static inline bool clock_is_in_doubt(enum clock_state state)
     return state == CLOCK_JUMPED || state == CLOCK_DISAGREES;
 }
 
+/* The trusted time without its recent leaps. */
+struct proven_clock {
+    bool is_known; /* False until a new node has a trusted time. */
+    bool
+        has_jump; /* A running node has seen one of these leaps. The others were gaps at a start. */
+    int64_t offset_ms;
+    int64_t pending_ms; /* The leap that is accepted next, which may be negative, or 0 for none. */
+    int64_t held_ms;    /* The running time for which that leap has held. */
+};
+
 struct trusted_clock {
+    struct proven_clock proven;
     enum clock_state state;
     int64_t trusted_offset_ms;  /* Gives the last trusted time plus the steady time since. */
     int64_t expected_offset_ms; /* The wall clock's offset unless it has jumped. */
@@ -46,23 +62,28 @@ struct clock_report {
     enum clock_state state;
     int64_t offset_ms;
     int64_t received_ms; /* Steady time. */
+    bool has_proven;
+    int64_t proven_offset_ms;
 };
 
 /* The values are sent in pings. */
 enum clock_vote {
-    CLOCK_VOTE_NONE,     /* There are no two clocks to compare, apart from those that jumped. */
-    CLOCK_VOTE_MAJORITY, /* At least two nodes, and most of those that count, agree. */
+    CLOCK_VOTE_NONE,     /* No clock has a second one for or against it. */
+    CLOCK_VOTE_MAJORITY, /* Most nodes that count agree, or all clocks have jumped alike. */
     CLOCK_VOTE_SPLIT     /* Nodes that saw no jump disagree, and there is no majority. */
 };
 
 struct clock_comparison {
     enum clock_vote vote;
     int64_t offset_ms; /* The majority's. */
+    bool has_proven;
+    int64_t proven_offset_ms; /* The latest of any node. */
 };
 
 struct clock_facts {
     int64_t wall_offset_ms;
     int64_t elapsed_ms; /* Time that has passed, and that no earlier decision has counted. */
+    int64_t delay_ms;   /* For how long a leap must hold. */
     struct clock_comparison peers;
     bool has_waited;   /* The node has no peers to hear, or has had its time to hear them. */
     bool is_confirmed; /* An operator has just stated a time that agrees with the wall clock. */
@@ -74,16 +95,16 @@ int64_t clock_steady_ms(const struct env *env);
 /* Returns the wall clock's time if that is trusted, and otherwise the trusted time: the last one,
  * or a majority's, plus the steady time since. */
 int64_t clock_trusted_ms(const struct env *env);
+/* Returns the trusted time minus the proven time, or 0 if they agree. */
+int64_t clock_unproven_ms(const struct env *env);
 
-/* Returns the clock of a node that starts. The other arguments are what it had stored, or
- * CLOCK_STARTING and 0. */
+/* Returns the clock of a node that starts. The other arguments are the state and the proven time
+ * that it had stored, or CLOCK_STARTING and 0. */
 struct trusted_clock trusted_clock_start(int64_t steady_ms, int64_t wall_ms,
                                          enum clock_state stored_state, int64_t stored_ms);
 /* Compares the reports of different nodes. A clock that has jumped is no evidence against another
- * one. Clocks that have all jumped are accepted only if they are unanimous and `is_complete`, which
- * states that every node of the cluster has reported. */
-struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count,
-                                              bool is_complete);
+ * one. Clocks that have all jumped are accepted if they are unanimous. */
+struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count);
 /* Returns the next state of `clock`. */
 struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
                                          const struct clock_facts *facts);

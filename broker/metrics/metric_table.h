@@ -23,6 +23,8 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "1 if the node is ready, as /readyz reports it, and otherwise 0.")                           \
     X(METRIC_CLOCK_IN_DOUBT, "barnabas_clock_in_doubt", "gauge", "",                               \
       "1 if the wall clock has jumped or disagrees with other nodes, so that expiry ignores it.")  \
+    X(METRIC_CLOCK_UNCONFIRMED, "barnabas_clock_unconfirmed", "gauge", "",                         \
+      "1 if the time has leapt so far that it must be checked before data expires by it.")         \
     X(METRIC_UNACKNOWLEDGED_LOSSES, "barnabas_unacknowledged_losses", "gauge", "",                 \
       "Reports of lost records in this broker's history that no operator has acknowledged.")       \
     X(METRIC_BROKER_STATE, "kafka_server_kafkaserver_brokerstate", "gauge", "",                    \

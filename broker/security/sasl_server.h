@@ -15,7 +15,7 @@ struct sasl_context {
     const struct jwks *keys;         /* the listener's OAuth signing keys, or NULL */
     uint8_t nonce[SASL_NONCE_BYTES]; /* fresh output of a cryptographic random generator */
     int64_t wall_ms;      /* For OAuth tokens, whose times come from outside the cluster. */
-    int64_t timestamp_ms; /* env_timestamp_ms(), for delegation tokens. */
+    int64_t timestamp_ms; /* env_retention_start_ms(), for delegation tokens. */
 };
 
 /* One authentication. Zero-initialise it and set `mechanism`. The other public fields are results.

@@ -1,6 +1,7 @@
 /* Happy path: each ping carries its sender's wall clock -> the quorum leader compares the recent
  * ones with its own, and returns the result -> each node judges its clock by that result and by its
- * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the trusted time.
+ * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the proven time, and
+ * LEAP_FILE the time for which a leap has held.
  *
  * Failure modes: a ping or a response that was delayed, as by a paused process, is ignored. Apache
  * Kafka sends no clock, and while it leads the quorum, a node notices only its own jumps. If the
@@ -12,6 +13,7 @@
 #include "common/base/crc32c.h"
 
 #define CLOCK_FILE      ".barnabas-clock"
+#define LEAP_FILE       ".barnabas-clock-leap"
 #define CONFIRM_SETTING "clock.confirmed.time.ms"
 
 enum {
@@ -34,10 +36,17 @@ enum {
 /* With this limit, no sum of the times that another node sends can overflow. */
 #define TIME_MAX_MS (INT64_C(1) << 60)
 
+/* The content of either file. */
+struct clock_file {
+    uint8_t flags;
+    int64_t values[2];
+};
+
 struct stored_clock {
     enum clock_state state;
-    int64_t trusted_ms;   /* Unix time. */
+    int64_t proven_ms;    /* Unix time. */
     int64_t confirmed_ms; /* The last value of CONFIRM_SETTING that took effect. */
+    struct clock_file leap;
 };
 
 /* Times are steady times (trusted_clock.h), unless they are described otherwise. */
@@ -48,6 +57,7 @@ struct clock_check {
     int64_t wait_end_ms;  /* INT64_MAX until the node has the current metadata. */
     int64_t confirmed_ms; /* As in struct stored_clock. */
     bool is_stopped;
+    bool is_alone; /* The quorum leader compares no clocks. */
 
     /* The quorum leader's last comparison, and the nodes that it found in doubt. */
     struct clock_comparison comparison;
@@ -76,6 +86,8 @@ struct clock_check {
     /* A worker uses the fields below while the job runs. */
     struct env_job job;
     char *path;
+    char *leap_path;
+    bool has_leap_file;
     struct stored_clock stored;
     enum err error;
     struct err_text text;
@@ -86,50 +98,70 @@ static bool is_valid_time(int64_t time_ms)
     return time_ms >= 0 && time_ms < TIME_MAX_MS;
 }
 
-static void read_file(struct env_job *job, struct env_fs *fs)
+static enum err read_file(struct env_fs *fs, const char *path, struct clock_file *file,
+                          struct err_text *text)
 {
-    struct clock_check *self = CONTAINER_OF(job, struct clock_check, job);
     LOCAL_BYTES(content);
-    self->error = env_fs_read_file(fs, self->path, FILE_BYTES, &content, &self->text);
-    if (self->error != ERR_NONE) {
-        return;
-    }
+    RETURN_IF_ERROR(env_fs_read_file(fs, path, FILE_BYTES, &content, text));
     struct wire_in in = wire_in_of(content.data, content.size);
     int8_t version = wire_get_i8(&in);
-    uint8_t state = (uint8_t)wire_get_i8(&in);
-    int64_t trusted_ms = wire_get_i64(&in);
-    int64_t confirmed_ms = wire_get_i64(&in);
+    file->flags = (uint8_t)wire_get_i8(&in);
+    file->values[0] = wire_get_i64(&in);
+    file->values[1] = wire_get_i64(&in);
     uint32_t crc = wire_get_u32(&in);
     if (in.error != ERR_NONE || crc != crc32c(content.data, FILE_BYTES - sizeof crc) ||
-        version != FILE_VERSION || state >= CLOCK_STATES || !is_valid_time(trusted_ms)) {
-        self->error = ERR_FAIL(&self->text, ERR_CORRUPT, "%s is damaged", self->path);
-        return;
+        version != FILE_VERSION || file->flags >= CLOCK_STATES || !is_valid_time(file->values[0])) {
+        *file = (struct clock_file){0};
+        return ERR_FAIL(text, ERR_CORRUPT, "%s is damaged", path);
     }
-    self->stored = (struct stored_clock){state, trusted_ms, confirmed_ms};
+    return ERR_NONE;
 }
 
-static void write_file(struct env_job *job, struct env_fs *fs)
+static void read_files(struct env_job *job, struct env_fs *fs)
 {
     struct clock_check *self = CONTAINER_OF(job, struct clock_check, job);
+    struct clock_file file = {0};
+    self->error = read_file(fs, self->path, &file, &self->text);
+    self->stored = (struct stored_clock){
+        .state = file.flags, .proven_ms = file.values[0], .confirmed_ms = file.values[1]};
+    /* Without this file, a leap only has to hold for the whole delay again. */
+    self->has_leap_file = read_file(fs, self->leap_path, &self->stored.leap, NULL) != ERR_NOT_FOUND;
+}
+
+static enum err write_file(struct env_fs *fs, const char *path, struct clock_file content,
+                           struct err_text *text)
+{
     LOCAL_WIRE_OUT(out);
     wire_put_i8(&out, FILE_VERSION);
-    wire_put_i8(&out, (int8_t)self->stored.state);
-    wire_put_i64(&out, self->stored.trusted_ms);
-    wire_put_i64(&out, self->stored.confirmed_ms);
+    wire_put_i8(&out, (int8_t)content.flags);
+    wire_put_i64(&out, content.values[0]);
+    wire_put_i64(&out, content.values[1]);
     wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
     ASSERT(out.bytes.size == FILE_BYTES);
-    self->error = env_fs_replace(fs, self->path, out.bytes.data, FILE_BYTES, &self->text);
+    enum err error = env_fs_replace(fs, path, out.bytes.data, FILE_BYTES, text);
     /* A full disk has no space for a second file, but can overwrite the first. */
-    struct env_file *file = NULL;
-    if (self->error == ERR_NO_SPACE &&
-        env_fs_open(fs, self->path, ENV_OPEN_WRITE, &file, NULL) == ERR_NONE) {
-        struct env_iov iov = {.data = out.bytes.data, .size = FILE_BYTES};
-        self->error = env_fs_write(fs, file, &iov, 1, 0, &self->text);
-        if (self->error == ERR_NONE) {
-            self->error = env_fs_sync_data(fs, file, &self->text);
-        }
-        env_file_unref(file);
+    LOCAL_FILE(file);
+    if (error != ERR_NO_SPACE || env_fs_open(fs, path, ENV_OPEN_WRITE, &file, NULL) != ERR_NONE) {
+        return error;
     }
+    struct env_iov iov = {.data = out.bytes.data, .size = FILE_BYTES};
+    RETURN_IF_ERROR(env_fs_write(fs, file, &iov, 1, 0, text));
+    return env_fs_sync_data(fs, file, text);
+}
+
+/* The leap comes first, so that a crash cannot leave an accepted leap's time to count for another.
+ */
+static void write_files(struct env_job *job, struct env_fs *fs)
+{
+    struct clock_check *self = CONTAINER_OF(job, struct clock_check, job);
+    const struct stored_clock *stored = &self->stored;
+    self->has_leap_file |= stored->leap.values[1] != 0;
+    enum err leap_error =
+        self->has_leap_file ? write_file(fs, self->leap_path, stored->leap, &self->text) : ERR_NONE;
+    self->has_leap_file = stored->leap.values[1] != 0 || leap_error != ERR_NONE;
+    struct clock_file file = {(uint8_t)stored->state, {stored->proven_ms, stored->confirmed_ms}};
+    self->error = write_file(fs, self->path, file, &self->text);
+    self->error = self->error != ERR_NONE ? self->error : leap_error;
 }
 
 static void submit_job(struct clock_check *self, struct env_job job)
@@ -153,16 +185,21 @@ static void on_written(struct env_job *job);
 static void store(struct clock_check *self, int64_t interval_ms)
 {
     struct env *env = self->broker->env;
+    const struct proven_clock *proven = &self->clock.proven;
     bool has_changed =
         clock_is_in_doubt(self->clock.state) != clock_is_in_doubt(self->stored.state) ||
         self->confirmed_ms != self->stored.confirmed_ms ||
+        (proven->pending_ms == 0) != (self->stored.leap.values[1] == 0) ||
         (self->clock.state == CLOCK_TRUSTED && self->stored.state != CLOCK_TRUSTED);
     if (self->queue == NULL &&
         (has_changed || clock_steady_ms(env) - self->stored_at_ms >= interval_ms)) {
-        self->stored = (struct stored_clock){self->clock.state, MAX(clock_trusted_ms(env), 0),
-                                             self->confirmed_ms};
+        self->stored = (struct stored_clock){
+            .state = self->clock.state,
+            .proven_ms = MAX(clock_trusted_ms(env) - clock_unproven_ms(env), 0),
+            .confirmed_ms = self->confirmed_ms,
+            .leap = {proven->has_jump, {proven->held_ms, proven->pending_ms}}};
         self->stored_at_ms = clock_steady_ms(env);
-        submit_job(self, (struct env_job){.run = write_file, .done = on_written});
+        submit_job(self, (struct env_job){.run = write_files, .done = on_written});
     }
 }
 
@@ -198,6 +235,34 @@ static void log_state(const struct clock_check *self)
                  self->clock.state == CLOCK_JUMPED ? "has jumped" : "disagrees with other nodes",
                  MAX(ahead_s, -ahead_s), ahead_s < 0 ? "behind" : "ahead of");
     }
+}
+
+static void log_leap(const struct clock_check *self)
+{
+    struct env *env = self->broker->env;
+    int64_t leap_s = clock_unproven_ms(env) / 1000;
+    if (leap_s == 0) {
+        env_info(env, "clock: data expires by the wall clock again");
+        return;
+    }
+    env_log(env, self->clock.proven.has_jump ? LOGGER_WARN : LOGGER_INFO,
+            "clock: the time is %" PRId64 " s %s than expected after a %s. Data expires by the "
+            "earlier of the two times until the new one has held for clock.trust.delay.ms. If it "
+            "is right, you can confirm it with: barnabas cluster alter-config " CONFIRM_SETTING
+            "=$(date +%%s000)",
+            MAX(leap_s, -leap_s), leap_s < 0 ? "earlier" : "later",
+            self->clock.proven.has_jump ? "jump" : "start");
+}
+
+/* Returns the Unix time that other nodes may expire data by, or -1. One that is ahead of the
+ * trusted time was probably wrong. */
+static int64_t reported_proven_ms(const struct clock_check *self)
+{
+    const struct env *env = self->broker->env;
+    return self->clock.proven.is_known && clock_unproven_ms(env) >= 0 &&
+                   !(self->clock.is_lagging && self->clock.state == CLOCK_JUMPED)
+               ? clock_steady_ms(env) + self->clock.proven.offset_ms
+               : -1;
 }
 
 static bool has_comparison(const struct clock_check *self)
@@ -245,22 +310,32 @@ static void publish_doubts(const struct clock_check *self)
 static void judge(struct clock_check *self, int64_t elapsed_ms)
 {
     struct env *env = self->broker->env;
-    struct clock_facts facts = {.wall_offset_ms = env_wall_ms(env) - clock_steady_ms(env),
-                                .elapsed_ms = elapsed_ms,
-                                .has_waited = has_waited(self),
-                                .is_confirmed = take_confirmation(self)};
+    struct clock_facts facts = {
+        .wall_offset_ms = env_wall_ms(env) - clock_steady_ms(env),
+        .elapsed_ms = elapsed_ms,
+        .delay_ms = settings_long(self->broker->settings->values, "clock.trust.delay.ms"),
+        .has_waited = has_waited(self),
+        .is_confirmed = take_confirmation(self)};
     if (has_comparison(self)) {
         facts.peers = self->comparison;
+    } else if (self->is_alone && self->clock.state == CLOCK_JUMPED) {
+        facts.peers = (struct clock_comparison){.vote = CLOCK_VOTE_MAJORITY,
+                                                .offset_ms = facts.wall_offset_ms};
     }
+    bool had_leap = clock_unproven_ms(env) != 0;
     bool was_in_doubt = clock_is_in_doubt(self->clock.state);
     self->clock = trusted_clock_judge(self->clock, &facts);
     bool is_in_doubt = clock_is_in_doubt(self->clock.state);
     if (is_in_doubt != was_in_doubt) {
         log_state(self);
     }
+    bool has_leap = clock_unproven_ms(env) != 0;
+    if (has_leap != had_leap) {
+        log_leap(self);
+    }
     publish_doubts(self);
-    store(self,
-          is_in_doubt || self->has_store_failed ? DOUBT_STORE_INTERVAL_MS : STORE_INTERVAL_MS);
+    store(self, is_in_doubt || has_leap || self->has_store_failed ? DOUBT_STORE_INTERVAL_MS
+                                                                  : STORE_INTERVAL_MS);
 }
 
 void clock_check_update(struct broker *broker)
@@ -271,7 +346,7 @@ void clock_check_update(struct broker *broker)
 }
 
 static void add_report(struct clock_check *self, int32_t node_id, enum clock_state state,
-                       int64_t wall_ms)
+                       int64_t wall_ms, int64_t proven_ms)
 {
     int64_t now_ms = clock_steady_ms(self->broker->env);
     size_t i = 0;
@@ -282,27 +357,13 @@ static void add_report(struct clock_check *self, int32_t node_id, enum clock_sta
         (void)MEM_PUSH(self->reports, self->report_count, self->report_capacity);
     }
     if (i < self->report_count) {
-        self->reports[i] = (struct clock_report){node_id, state, wall_ms - now_ms, now_ms};
+        self->reports[i] = (struct clock_report){.node_id = node_id,
+                                                 .state = state,
+                                                 .offset_ms = wall_ms - now_ms,
+                                                 .received_ms = now_ms,
+                                                 .has_proven = is_valid_time(proven_ms),
+                                                 .proven_offset_ms = MAX(proven_ms, 0) - now_ms};
     }
-}
-
-/* Returns true if every voter and every registered broker has a recent report. */
-static bool has_all_reports(const struct clock_check *self)
-{
-    const struct broker *broker = self->broker;
-    const struct quorum_voter_set *voters = quorum_voters(broker->quorum);
-    int32_t voter_count = 0;
-    size_t broker_count = 0;
-    if (!quorum_caught_up(broker->quorum) || !broker->has_caught_up) {
-        return false; /* The image may lack brokers. */
-    }
-    FOR_EACH(report, self->reports, self->report_count) {
-        broker_count += image_broker(broker->image, report->node_id) != NULL;
-        FOR_EACH(voter, voters->voters, voters->count) {
-            voter_count += voter->id == report->node_id;
-        }
-    }
-    return voter_count == voters->count && broker_count == image_broker_count(broker->image);
 }
 
 /* The quorum leader's part. */
@@ -320,12 +381,13 @@ static void compare_reports(struct clock_check *self)
         self->leader_epoch = quorum_epoch(broker->quorum);
         self->leading_since_ms = now_ms;
     }
-    add_report(self, broker->node_id, self->clock.state, env_wall_ms(broker->env));
+    add_report(self, broker->node_id, self->clock.state, env_wall_ms(broker->env),
+               reported_proven_ms(self));
+    self->is_alone = false;
     if (now_ms - self->leading_since_ms < COLLECT_MS) {
         return;
     }
-    self->comparison =
-        trusted_clock_compare(self->reports, self->report_count, has_all_reports(self));
+    self->comparison = trusted_clock_compare(self->reports, self->report_count);
     self->compared_ms = now_ms;
     self->doubted_count = 0;
     FOR_EACH(report, self->reports, self->report_count) {
@@ -354,6 +416,7 @@ void clock_check_fill_ping(struct broker *broker, struct ping_request *request)
     self->sent = (struct ping_request_clock){
         .state = (int8_t)self->clock.state,
         .wall_ms = env_wall_ms(broker->env),
+        .proven_ms = reported_proven_ms(self),
         .echo_ms = self->echo_epoch == request->leader_epoch ? self->echo_ms : -1};
     self->sent_ms = clock_steady_ms(broker->env);
     request->clock = &self->sent;
@@ -372,14 +435,16 @@ void clock_check_answer_ping(struct broker *broker, struct request *request,
     /* The sender read its clock after the response that it echoes, which bounds the delay. */
     bool is_recent = in->echo_ms >= 0 && now_ms - in->echo_ms <= DELAY_MAX_MS;
     if (is_recent && in->state >= 0 && in->state < CLOCK_STATES && is_valid_time(in->wall_ms)) {
-        add_report(self, ping->node_id, (enum clock_state)in->state, in->wall_ms);
+        add_report(self, ping->node_id, (enum clock_state)in->state, in->wall_ms, in->proven_ms);
     }
-    struct ping_response_clock out = {.steady_ms = now_ms};
+    struct ping_response_clock out = {.steady_ms = now_ms, .proven_ms = -1};
     /* A comparison by an earlier leader must not be passed on, or it would never grow old. */
     if (has_comparison(self) && self->leader_epoch == quorum_epoch(broker->quorum) &&
         self->compared_ms > self->leading_since_ms) {
         out.vote = (int8_t)self->comparison.vote;
         out.majority_ms = now_ms + self->comparison.offset_ms;
+        out.proven_ms =
+            self->comparison.has_proven ? now_ms + self->comparison.proven_offset_ms : -1;
         out.doubted_ids.items =
             arena_dup(&request->arena, self->doubted_ids, sizeof self->doubted_ids);
         out.doubted_ids.count = self->doubted_count;
@@ -393,8 +458,9 @@ void clock_check_on_response(struct broker *broker, int32_t epoch,
     struct clock_check *self = broker->clock_check;
     const struct ping_response_clock *in = response != NULL ? response->clock : NULL;
     int64_t now_ms = clock_steady_ms(broker->env);
-    if (in == NULL) {
-        self->wait_end_ms = MIN(self->wait_end_ms, now_ms); /* This leader compares no clocks. */
+    self->is_alone = in == NULL;
+    if (self->is_alone) {
+        self->wait_end_ms = MIN(self->wait_end_ms, now_ms);
         return;
     }
     self->echo_ms = in->steady_ms;
@@ -404,7 +470,10 @@ void clock_check_on_response(struct broker *broker, int32_t epoch,
         return;
     }
     self->comparison =
-        (struct clock_comparison){(enum clock_vote)in->vote, in->majority_ms - now_ms};
+        (struct clock_comparison){.vote = (enum clock_vote)in->vote,
+                                  .offset_ms = in->majority_ms - now_ms,
+                                  .has_proven = is_valid_time(in->proven_ms),
+                                  .proven_offset_ms = MAX(in->proven_ms, 0) - now_ms};
     self->compared_ms = now_ms;
     self->doubted_count = MIN(in->doubted_ids.count, STATISTICS_MAX_CLOCKS);
     for (int32_t i = 0; i < self->doubted_count; i++) {
@@ -423,7 +492,10 @@ static void on_read(struct env_job *job)
     }
     self->stored_at_ms = clock_steady_ms(env);
     self->clock = trusted_clock_start(self->stored_at_ms, env_wall_ms(env), self->stored.state,
-                                      self->stored.trusted_ms);
+                                      self->stored.proven_ms);
+    self->clock.proven.has_jump = self->stored.leap.flags != 0;
+    self->clock.proven.held_ms = self->stored.leap.values[0];
+    self->clock.proven.pending_ms = self->stored.leap.values[1];
     self->confirmed_ms = self->stored.confirmed_ms;
     env->trusted_clock = &self->clock;
     if (clock_is_in_doubt(self->clock.state)) {
@@ -440,8 +512,9 @@ void clock_check_load(struct broker *broker, void (*done)(struct broker *broker)
     broker->clock_check =
         MEM_NEW(struct clock_check, .broker = broker, .timer.fire = on_timer, .loaded = done,
                 .wait_end_ms = INT64_MAX, .echo_ms = -1, .leader_epoch = -1,
-                .path = path_join(log_dir_path(server_metadata_dir(broker)), CLOCK_FILE));
-    submit_job(broker->clock_check, (struct env_job){.run = read_file, .done = on_read});
+                .path = path_join(log_dir_path(server_metadata_dir(broker)), CLOCK_FILE),
+                .leap_path = path_join(log_dir_path(server_metadata_dir(broker)), LEAP_FILE));
+    submit_job(broker->clock_check, (struct env_job){.run = read_files, .done = on_read});
 }
 
 void clock_check_stop(struct broker *broker)
@@ -476,6 +549,7 @@ void clock_check_free(struct broker *broker)
         broker->env->trusted_clock = NULL;
         mem_free(self->reports);
         mem_free(self->path);
+        mem_free(self->leap_path);
     }
     MEM_FREE_AND_NULL(broker->clock_check);
 }

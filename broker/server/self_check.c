@@ -1,11 +1,13 @@
 #include "broker/server/self_check.h"
 
+#include "broker/env/trusted_clock.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
@@ -216,6 +218,51 @@ static void check_process(struct self_check *self)
     }
 }
 
+/* Returns true if the oldest segment of a local log has expired only by the unproven time. */
+static bool leap_would_delete_records(const struct broker *broker)
+{
+    const struct change_table *table = replicas_changes(broker->replicas);
+    int64_t trusted_ms = clock_trusted_ms(broker->env);
+    for (int32_t i = 0; i < MIN(table->count, REPLICAS_PER_SAMPLE); i++) {
+        const struct replica *replica = change_table_at(table, i);
+        const struct log *log =
+            replica != NULL && !replica_is_deleted(replica) ? replica_log(replica) : NULL;
+        struct log_segment_info oldest;
+        if (log != NULL && log_configuration(log)->cleanup_delete &&
+            log_configuration(log)->retention_ms >= 0 && log_find_segment(log, 0, &oldest) &&
+            oldest.bytes > 0 &&
+            oldest.largest_timestamp_ms < trusted_ms - log_configuration(log)->retention_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check_clock(struct self_check *self)
+{
+    const struct broker *broker = self->broker;
+    int64_t leap_ms = clock_unproven_ms(broker->env);
+    if (leap_ms == 0) {
+        return;
+    }
+    const struct proven_clock *proven = &broker->env->trusted_clock->proven;
+    int64_t size_ms = MAX(leap_ms, -leap_ms);
+    int64_t left_ms =
+        settings_long(broker->settings->values, "clock.trust.delay.ms") - proven->held_ms;
+    /* A day is enough to expire a held topic. */
+    bool is_suspect = proven->has_jump || leap_ms < 0
+                          ? size_ms >= DAY_MS || (leap_ms > 0 && leap_would_delete_records(broker))
+                          : size_ms > (int64_t)HEALTH_DOWNTIME_DAYS * DAY_MS;
+    bool is_days = size_ms >= 2 * (int64_t)DAY_MS;
+    observe(self, is_suspect ? NODE_CLOCK_LEAP : NODE_EXPIRY_DELAYED,
+            "%s %" PRId64 " %s; expiry ignores that for %" PRId64 " more minutes",
+            leap_ms < 0        ? "its clock went back"
+            : proven->has_jump ? "its clock jumped ahead"
+                               : "its clock says that it was stopped for",
+            size_ms / (is_days ? DAY_MS : 60000), is_days ? "days" : "minutes",
+            MAX(left_ms, 0) / 60000 + 1);
+}
+
 static void check_purges(struct self_check *self)
 {
     int count = 0;
@@ -241,6 +288,7 @@ static void take_sample(struct env_timer *timer)
     check_replicas(self, NODE_LEADER_RECOVERY, &self->recovery_slot);
     check_replicas(self, NODE_COMPACTION_WAIT, &self->compaction_slot);
     check_errors(self);
+    check_clock(self);
     if (quorum_leader(broker->quorum) == broker->node_id) {
         check_purges(self);
     }

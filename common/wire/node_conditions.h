@@ -14,6 +14,7 @@
 #define HEALTH_ERROR_MINUTES      10
 #define HEALTH_DAMAGE_MINUTES     60
 #define HEALTH_SCRUB_MINUTES      60
+#define HEALTH_DOWNTIME_DAYS      7
 #define HEALTH_COMPACTION_MINUTES 25
 
 enum node_condition {
@@ -32,6 +33,8 @@ enum node_condition {
     NODE_REMOTE_READS,
     NODE_DEAD_LETTERS,
     NODE_PURGE,
+    NODE_CLOCK_LEAP,
+    NODE_EXPIRY_DELAYED,
     NODE_CONDITION_COUNT
 };
 

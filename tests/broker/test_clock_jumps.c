@@ -67,7 +67,8 @@ static struct env *env_of(struct three_brokers *t, int32_t id)
 
 static bool doubts(struct three_brokers *t, int32_t id)
 {
-    return clock_is_in_doubt(env_of(t, id)->trusted_clock->state);
+    return clock_is_in_doubt(env_of(t, id)->trusted_clock->state) ||
+           clock_unproven_ms(env_of(t, id)) != 0;
 }
 
 static struct log *log_of(struct three_brokers *t, int32_t id)
@@ -125,7 +126,8 @@ static void test_records_expire_on_time_with_a_wrong_leader(void **state)
             for (int32_t id = 1; id <= count; id++) {
                 const struct api_statistics *shown = &brokers_get(t, id)->broker->api.statistics;
                 assert_int_equal(doubts(t, id), id == leader);
-                assert_true(shown->doubted_clock_count == 1 && shown->doubted_clocks[0] == leader);
+                assert_true(count == ONE_BROKER || (shown->doubted_clock_count == 1 &&
+                                                    shown->doubted_clocks[0] == leader));
             }
             expect_start(t, 0);
             brokers_run(t, 2 * SETTLE_MS);
@@ -248,17 +250,55 @@ static void test_offsets_outlast_the_coordinators_clock(void **state)
     }
 }
 
+static void set_delay(struct three_brokers *t, const char *delay_ms)
+{
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "clock.trust.delay.ms", delay_ms);
+}
+
+static void set_all_clocks(struct three_brokers *t, int64_t offset_ms)
+{
+    for (int32_t id = 1; id <= t->count; id++) {
+        set_clock(t, id, offset_ms);
+        brokers_run(t, 1000);
+    }
+}
+
+static void test_a_brief_error_of_the_time_server_expires_nothing(void **state)
+{
+    (void)state;
+    FOR_EACH(jump_ms, decades_ms, 2) {
+        struct three_brokers *t = start(THREE_BROKERS);
+        struct uuid before = brokers_create_topic(t, "before");
+        struct uuid during = brokers_create_topic(t, "during");
+        brokers_delete_topic(t, "before");
+        set_all_clocks(t, *jump_ms);
+        brokers_run(t, SETTLE_MS);
+        assert_int_equal(env_timestamp_ms(env_of(t, 1)), env_wall_ms(env_of(t, 1)));
+        brokers_delete_topic(t, "during");
+        set_all_clocks(t, 0);
+        brokers_run(t, SETTLE_MS);
+        const struct image *image = brokers_get(t, 1)->broker->image;
+        assert_true(held_topic_exists(image, &before) && held_topic_exists(image, &during));
+        assert_false(doubts(t, 1) || doubts(t, 2) || doubts(t, 3));
+        expect_start(t, 0);
+        three_brokers_free(t);
+    }
+}
+
 static void test_a_step_of_all_clocks_needs_no_operator(void **state)
 {
     (void)state;
     struct three_brokers *t = start(THREE_BROKERS);
+    set_delay(t, "10000");
     set_clock(t, 1, DAY_MS);
     set_clock(t, 2, DAY_MS);
     brokers_run(t, 20000);
     assert_true(doubts(t, 1) && doubts(t, 2) && !doubts(t, 3));
-    expect_start(t, 0);
     set_clock(t, 3, DAY_MS);
-    brokers_run(t, SETTLE_MS);
+    brokers_run(t, 2 * SETTLE_MS);
+    assert_true(doubts(t, 1) && doubts(t, 2) && doubts(t, 3));
+    expect_start(t, 0);
+    brokers_run(t, 2 * SETTLE_MS);
     assert_false(doubts(t, 1) || doubts(t, 2) || doubts(t, 3));
     expect_start(t, 3);
     three_brokers_free(t);
@@ -269,17 +309,51 @@ static void test_a_month_of_downtime_needs_no_operator(void **state)
     (void)state;
     for (int count = ONE_BROKER; count <= THREE_BROKERS; count += 2) {
         struct three_brokers *t = start(count);
+        set_delay(t, "30000");
         for (int32_t id = 1; id <= count; id++) {
             set_clock(t, id, 30 * DAY_MS);
         }
-        brokers_cycle_power(t);
-        brokers_run(t, 2 * SETTLE_MS);
+        for (int run = 0; run < 2; run++) { /* The delay counts across a crash. */
+            expect_start(t, 0);
+            brokers_cycle_power(t);
+            brokers_run(t, 25000);
+        }
         for (int32_t id = 1; id <= count; id++) {
             assert_false(doubts(t, id));
         }
         expect_start(t, 3);
         three_brokers_free(t);
     }
+}
+
+static void test_a_node_that_returns_to_a_running_cluster_does_not_wait(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start(THREE_BROKERS);
+    brokers_stop(t, 3);
+    set_all_clocks(t, 30 * DAY_MS);
+    brokers_run(t, 4 * SETTLE_MS);
+    confirm(t, 1);
+    brokers_run(t, 2 * CLOCK_TOLERANCE_MS);
+    brokers_start(t, 3);
+    brokers_run(t, SETTLE_MS);
+    assert_false(doubts(t, 3));
+    three_brokers_free(t);
+}
+
+static void test_a_new_node_adopts_the_proven_time(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start(THREE_BROKERS);
+    brokers_stop(t, 3);
+    sim_disk_remove(brokers_get(t, 3)->node, "/data/a/.barnabas-clock");
+    set_all_clocks(t, 30 * DAY_MS);
+    brokers_run(t, 4 * SETTLE_MS);
+    brokers_start(t, 3);
+    brokers_run(t, SETTLE_MS);
+    assert_true(doubts(t, 1) && doubts(t, 2) && doubts(t, 3));
+    expect_start(t, 0);
+    three_brokers_free(t);
 }
 
 static bool any_doubts(void *ctx)
@@ -556,7 +630,10 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_a_node_starts_with_a_wrong_clock)),
         SLOW_TEST(cmocka_unit_test(test_a_held_topic_outlasts_the_controllers_clock)),
         cmocka_unit_test(test_offsets_outlast_the_coordinators_clock),
+        cmocka_unit_test(test_a_brief_error_of_the_time_server_expires_nothing),
         cmocka_unit_test(test_a_step_of_all_clocks_needs_no_operator),
+        SLOW_TEST(cmocka_unit_test(test_a_node_that_returns_to_a_running_cluster_does_not_wait)),
+        cmocka_unit_test(test_a_new_node_adopts_the_proven_time),
         cmocka_unit_test(test_a_month_of_downtime_needs_no_operator),
         SLOW_TEST(cmocka_unit_test(test_a_pause_causes_no_doubt)),
         SLOW_TEST(cmocka_unit_test(test_a_follower_leaves_retention_to_its_leader)),

@@ -22,7 +22,7 @@
 static void test_comparisons(void **state)
 {
     (void)state;
-    /* A letter is the first of a state, and a digit is an offset. "--" is a silent node. */
+    /* A letter is the first of a state, and a digit is an offset. */
     static const struct {
         const char *nodes;
         enum clock_vote vote;
@@ -30,7 +30,7 @@ static void test_comparisons(void **state)
     } cases[] = {
         {"", NONE, 0},
         {"T0", NONE, 0},
-        {"J8", NONE, 0},
+        {"J8", MAJORITY, 8},
         {"S0S0", MAJORITY, 0},
         {"T0J8", NONE, 0}, /* A jump puts no other node in doubt. */
         {"T0S8", SPLIT, 0},
@@ -47,9 +47,6 @@ static void test_comparisons(void **state)
         {"D3J8J8", NONE, 0},
         {"J3J8J8", NONE, 0},
         {"J8J8J8", MAJORITY, 8},
-        {"J8J8--", NONE, 0}, /* The silent node may have the right time. */
-        {"S8S8--", MAJORITY, 8},
-        {"T0J0--", MAJORITY, 0},
         {"T0J0S8", MAJORITY, 0},
         {"T0S1S2", SPLIT, 0},
         {"T0T0S8S8", SPLIT, 0},
@@ -58,8 +55,7 @@ static void test_comparisons(void **state)
         {"T0T0S8J8J8", MAJORITY, 0},
     };
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
-        size_t count = strcspn(c->nodes, "-") / 2;
-        bool is_complete = strchr(c->nodes, '-') == NULL;
+        size_t count = strlen(c->nodes) / 2;
         for (size_t first = 0; first < MAX(count, 1); first++) {
             struct clock_report reports[5];
             for (size_t i = 0; i < count; i++) {
@@ -68,7 +64,7 @@ static void test_comparisons(void **state)
                     .state = (enum clock_state)strcspn("STJD", (char[]){node[0], 0}),
                     .offset_ms = (node[1] - '0') * DAY_MS};
             }
-            struct clock_comparison result = trusted_clock_compare(reports, count, is_complete);
+            struct clock_comparison result = trusted_clock_compare(reports, count);
             if (result.vote != c->vote || result.offset_ms != c->days * DAY_MS) {
                 fail_msg("%s: vote %d for %" PRId64, c->nodes, result.vote, result.offset_ms);
             }
@@ -119,10 +115,11 @@ static void test_decisions(void **state)
         bool lags = (c->flags & LAGS) != 0;
         struct trusted_clock clock = {
             .state = c->from, .trusted_offset_ms = lags ? -30 * DAY_MS : 0, .is_lagging = lags};
-        struct clock_facts facts = {.wall_offset_ms = c->wall_days * DAY_MS,
-                                    .peers = {c->vote, c->majority_days * DAY_MS},
-                                    .has_waited = (c->flags & WAITED) != 0,
-                                    .is_confirmed = (c->flags & CONFIRMED) != 0};
+        struct clock_facts facts = {
+            .wall_offset_ms = c->wall_days * DAY_MS,
+            .peers = {.vote = c->vote, .offset_ms = c->majority_days * DAY_MS},
+            .has_waited = (c->flags & WAITED) != 0,
+            .is_confirmed = (c->flags & CONFIRMED) != 0};
         clock = trusted_clock_judge(clock, &facts);
         if (clock.state != c->to || clock.trusted_offset_ms != c->trusted_days * DAY_MS) {
             fail_msg("case %td: state %d at %" PRId64, c - cases, clock.state,
@@ -176,13 +173,77 @@ static void test_times_in_doubt(void **state)
     } cases[] = {{8, NONE, 0, 8}, {-8, NONE, -8, 0}, {8, MAJORITY, 0, 0}, {-8, MAJORITY, 0, 0}};
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct env env = {.wall_ms = NOW_MS + c->wall_days * DAY_MS};
-        struct trusted_clock clock = {TRUSTED, NOW_MS, NOW_MS, false, true, NOW_MS};
-        struct clock_facts facts = {.wall_offset_ms = env.wall_ms, .peers = {c->vote, NOW_MS}};
+        struct trusted_clock clock = {.state = TRUSTED,
+                                      .trusted_offset_ms = NOW_MS,
+                                      .expected_offset_ms = NOW_MS,
+                                      .has_majority = true,
+                                      .wall_offset_ms = NOW_MS};
+        struct clock_facts facts = {.wall_offset_ms = env.wall_ms,
+                                    .peers = {.vote = c->vote, .offset_ms = NOW_MS}};
         clock = trusted_clock_judge(clock, &facts);
         env.trusted_clock = &clock;
         assert_int_equal(env_expiry_ms(&env), NOW_MS + c->expiry_days * DAY_MS);
         assert_int_equal(env_retention_start_ms(&env), NOW_MS + c->retention_start_days * DAY_MS);
         assert_int_equal(env_timestamp_ms(&env), NOW_MS);
+    }
+}
+
+/* Each step lets all clocks agree on an offset for some hours. Results are in hours too. */
+static void test_leaps_must_hold_for_a_day(void **state)
+{
+    (void)state;
+    enum { HOUR_MS = 3600000, START = 1, CONFIRM = 2, PEER = 4 /* A peer has proven the time. */ };
+    static const struct {
+        struct {
+            int offset, duration, flags;
+        } steps[3];
+        int expiry, retention_start;
+    } cases[] = {
+        {{{720, 23, 0}}, 0, 720},
+        {{{720, 24, 0}}, 720, 720},
+        {{{720, 1, 0}, {0, 1, 0}}, 0, 0},
+        {{{720, 23, 0}, {0, 1, 0}, {720, 23, 0}}, 0, 720},
+        {{{720, 23, 0}, {48, 1, 0}}, 48, 48},
+        {{{48, 23, 0}, {720, 2, 0}}, 48, 720}, /* The second leap has not held for a day. */
+        {{{720, 0, CONFIRM}}, 720, 720},
+        {{{720, 0, START | PEER}}, 720, 720},
+        {{{-720, 23, 0}}, -720, 0},
+        {{{-720, 24, 0}}, -720, -720},
+        {{{-720, 23, 0}, {720, 23, 0}}, 0, 720},
+        {{{1, 0, START}}, 1, 1},
+        {{{1, 0, 0}}, 0, 1},
+        {{{60, 23, START}}, 0, 60},
+        {{{60, 12, START}, {61, 12, START}}, 61, 61},
+        {{{16, 12, START}, {32, 13, START}}, 16, 32},
+    };
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct trusted_clock clock = trusted_clock_start(0, NOW_MS, TRUSTED, NOW_MS);
+        struct clock_facts facts = {
+            .wall_offset_ms = NOW_MS, .delay_ms = DAY_MS, .has_waited = true};
+        clock = trusted_clock_judge(clock, &facts);
+        for (int i = 0; i < 3 && (i == 0 || c->steps[i].duration > 0); i++) {
+            int flags = c->steps[i].flags;
+            int64_t offset_ms = NOW_MS + c->steps[i].offset * (int64_t)HOUR_MS;
+            if (flags & START) {
+                struct proven_clock stored = clock.proven;
+                clock = trusted_clock_start(0, offset_ms, TRUSTED, stored.offset_ms);
+                clock.proven = stored;
+            }
+            facts.wall_offset_ms = offset_ms;
+            facts.peers = (struct clock_comparison){MAJORITY, offset_ms, flags & PEER, offset_ms};
+            facts.is_confirmed = flags & CONFIRM;
+            for (int hour = 0; hour <= c->steps[i].duration; hour++) {
+                facts.elapsed_ms = hour > 0 ? HOUR_MS : 0;
+                clock = trusted_clock_judge(clock, &facts);
+            }
+        }
+        struct env env = {.wall_ms = facts.wall_offset_ms, .trusted_clock = &clock};
+        if (env_expiry_ms(&env) != NOW_MS + c->expiry * (int64_t)HOUR_MS ||
+            env_retention_start_ms(&env) != NOW_MS + c->retention_start * (int64_t)HOUR_MS ||
+            env_timestamp_ms(&env) != env.wall_ms) {
+            fail_msg("case %td: expiry at %" PRId64 " h", c - cases,
+                     (env_expiry_ms(&env) - NOW_MS) / HOUR_MS);
+        }
     }
 }
 
@@ -210,6 +271,7 @@ TEST_MAIN()
         cmocka_unit_test(test_decisions),
         cmocka_unit_test(test_times_after_a_start),
         cmocka_unit_test(test_times_in_doubt),
+        cmocka_unit_test(test_leaps_must_hold_for_a_day),
         cmocka_unit_test(test_a_jump_is_ignored_at_once_but_sleep_counts),
         cmocka_unit_test(test_only_quick_steps_add_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from tests.support.cluster import BARNABAS, Cluster
+from tests.support.cluster import BARNABAS, Cluster, wait_for
 
 pytestmark = pytest.mark.needs('kcat')
 DECADE_S = 3650 * 86400
@@ -19,16 +19,28 @@ def test_a_jump_expires_nothing_until_it_is_confirmed():
     node = cluster.broker(1)
     node.kcat('-P', '-t', 'orders', data=b'paid\n')
     node.clock.set_offset(DECADE_S)
-    node.wait_log('the wall clock is in doubt, because it has jumped')
+    node.wait_log('s later than expected after a jump')
     assert node.stop() == 0
     node.start()
-    health = check(node)
-    assert 'the clock of node 1 is in doubt' in health and 'clock.confirmed.time.ms' in health
+    health = wait_for('the warning', lambda: 'its clock jumped ahead 3650 days' in (text := check(node)) and text)
+    assert 'node 1 has an unconfirmed time' in health and 'clock.confirmed.time.ms' in health
     assert node.kcat('-C', '-t', 'orders', '-e') == b'paid\n'
 
     cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + DECADE_S))
     node.wait_log('retention advances the log start offset of orders-0')
-    assert 'in doubt' not in check(node)
+    wait_for('the end of the warning', lambda: 'unconfirmed' not in check(node))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('days, status, text', [(2, 'ok', 'delays expiry'), (30, 'warning', 'has an unconfirmed time')])
+def test_only_a_long_shutdown_is_a_warning(days, status, text):
+    cluster = Cluster(1, own_clock=True).start()
+    node = cluster.broker(1)
+    assert node.stop() == 0
+    node.clock.set_offset(days * 86400 + 60)
+    node.start()
+    health = wait_for('the condition', lambda: text in (output := check(node)) and output)
+    assert health.startswith(status) and 'stopped for %d days' % days in health
 
 
 def test_records_outlast_the_correction_of_a_clock_that_was_ahead_at_the_start():

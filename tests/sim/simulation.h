@@ -94,6 +94,7 @@ struct server {
         bool was_alone;       /* At the last jump of years, the server knew no other. */
         uint64_t data_losses; /* At that time. */
         bool has_started;     /* Since that time. */
+        bool had_no_time;     /* It has since started without a stored time. */
         bool is_shared;       /* Other servers made the same jump. */
         /* The server has trusted a clock that was wrong by this much, and may have stored it. */
         int64_t misled_ms;

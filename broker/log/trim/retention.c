@@ -6,6 +6,7 @@
  *
  * Local retention of a tiered log advances only the local log start offset. After a restart, that
  * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
+#include "broker/env/trusted_clock.h"
 #include "broker/log/dir/delayed_delete.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
@@ -270,7 +271,9 @@ static void roll_by_age(struct log *log)
     if (since < active->created_ms || since > now) {
         since = active->created_ms;
     }
-    if (now - since > policy_roll_after_ms(log->config, active)) {
+    /* After the clock has gone back, new records must not join those that it dated ahead. */
+    if (now - since > policy_roll_after_ms(log->config, active) ||
+        since - now > CLOCK_TOLERANCE_MS) {
         write_queue_roll(log, active->end_offset);
         write_queue_schedule(log);
     }

@@ -327,6 +327,9 @@ static void add_node(struct scrape *scrape)
     samples_add(out, METRIC_READY, NULL, broker_status(broker).is_ready);
     const struct trusted_clock *clock = broker->env->trusted_clock;
     samples_add(out, METRIC_CLOCK_IN_DOUBT, NULL, clock != NULL && clock_is_in_doubt(clock->state));
+    samples_add(out, METRIC_CLOCK_UNCONFIRMED, NULL,
+                broker->api.statistics.conditions != NULL &&
+                    broker->api.statistics.conditions[NODE_CLOCK_LEAP].phase == CONDITION_REPORTED);
     samples_add(out, METRIC_UNACKNOWLEDGED_LOSSES, NULL, node_history_loss_count(broker->history));
     bool is_open = has_open_dirs(broker);
     if (is_open) {

@@ -15,6 +15,7 @@ request ping_request versions 0 flexible 0- key 20002
     state int8 0-  # enum clock_state
     wall_ms int64 0-
     echo_ms int64 0-  # steady_ms of this leader's last response, or -1.
+    proven_ms int64 0- tag 0 0- default -1  # The Unix time by which the sender's data expires.
 response ping_response versions 0 flexible 0- key 20002
   error_code int16 0-
   session_timeout_ms int32 0-  # The silence that the controller now allows the sender's broker; 0 for a whole session.
@@ -25,3 +26,4 @@ response ping_response versions 0 flexible 0- key 20002
     vote int8 0-  # enum clock_vote
     majority_ms int64 0-  # The majority's Unix time, if there is a majority.
     doubted_ids []int32 0-  # Some of the nodes whose clocks are in doubt.
+    proven_ms int64 0- tag 0 0- default -1  # The latest proven_ms of any node.

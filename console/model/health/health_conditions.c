@@ -780,6 +780,19 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "the difference. Compare `date -u` on the hosts, and check their time service. "
                 "Correct the clock that is wrong, or [confirm](runbooks.md#wrong-clock) one "
                 "that is right."}},
+    [MODEL_REASON_CLOCK_UNCONFIRMED] = {
+        .key = "clock_unconfirmed", .severity = MODEL_HEALTH_WARNING,
+        .what = "unconfirmed times",
+        .cause = "the time has leapt, and data expires by the new time once that has held",
+        .advice = "correct the clock, or confirm it: barnabas cluster alter-config "
+            "clock.confirmed.time.ms=$(date +%s000); see " RUNBOOK_WRONG_CLOCK,
+        .alerts[0] = {.name = "BarnabasClockUnconfirmed", .duration = "5m",
+            .expr = "barnabas_clock_unconfirmed > 0",
+            .summary = "The time of {{ $labels.instance }} has leapt, and data will expire by it.",
+            .runbook = "All clocks have jumped together, or the node has started long after its "
+                "last run. Check the time service now: once `clock.trust.delay.ms` has passed, "
+                "data expires by the new time. [Confirm](runbooks.md#wrong-clock) a time that is "
+                "right."}},
     [MODEL_REASON_LIMIT_EXHAUSTED] = {
         .key = "shared_limit_exhausted", .severity = MODEL_HEALTH_WARNING,
         .what = "shared limit exhausted",
@@ -1112,6 +1125,13 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "`barnabas broker list-dirs` shows how often it has done so. Check `dmesg`, "
                 "`smartctl` and the host's memory. If the count keeps rising, empty the "
                 "directory and replace the disk."}},
+    [MODEL_REASON_EXPIRY_DELAYED] = {
+        .key = "expiry_delayed", .severity = MODEL_HEALTH_OK,
+        .what = "nodes delaying expiry",
+        .cause = "after a shutdown or a small step of the clocks, data expires later for a while",
+        .advice = "wait, or confirm the time: barnabas cluster alter-config "
+            "clock.confirmed.time.ms=$(date +%s000)",
+        .no_alert = "The delay ends by itself."},
     [MODEL_REASON_PURGE] = {
         .key = "purge_unfinished", .severity = MODEL_HEALTH_OK,
         .what = "purges unfinished",

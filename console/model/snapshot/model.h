@@ -108,6 +108,7 @@ enum model_reason_id {
     MODEL_REASON_LOST_RECORDS,
     MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
+    MODEL_REASON_CLOCK_UNCONFIRMED,
     MODEL_REASON_LIMIT_EXHAUSTED,
     MODEL_REASON_WRITES_FAIL,
     MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
@@ -137,6 +138,7 @@ enum model_reason_id {
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
     MODEL_REASON_DAMAGE_FOUND,
+    MODEL_REASON_EXPIRY_DELAYED,
     MODEL_REASON_PURGE,
     MODEL_REASON_MAINTENANCE,
     MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */

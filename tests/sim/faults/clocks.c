@@ -1,6 +1,6 @@
-/* Any number of clocks may be wrong by minutes, and a cluster may rightly adopt such a time. Of a
- * node's wall clock and its trusted time, at most one is wrong by years, and one registered broker
- * never shares the others' error. No node may therefore expire data by such a time. */
+/* Any number of clocks may be wrong by minutes, and a cluster may rightly adopt such a time. Any
+ * number may also share an error of years, but for much less than clock.trust.delay.ms. No node
+ * that has ever had the right time may therefore expire data by such a time. */
 #include "tests/sim/faults/clocks.h"
 
 #include "broker/env/trusted_clock.h"
@@ -50,6 +50,7 @@ static void set_years(struct server *server, int64_t years_ms, int64_t for_ms)
     server->clock.was_alone = server->broker == NULL || server_is_only_node(server->broker);
     server->clock.data_losses = server->data_losses;
     server->clock.has_started = false;
+    server->clock.had_no_time = false;
 }
 
 bool clocks_are_trusted(const struct simulation *run)
@@ -83,13 +84,27 @@ static void jump_all_but(struct server *witness)
     }
 }
 
+/* The time server is wrong, and the servers follow it within a few seconds. */
+static void jump_all(struct simulation *run)
+{
+    int64_t years_ms = choose_years_ms(run->servers);
+    FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
+        server->clock.minutes_ms = run->servers->clock.minutes_ms;
+        set_years(server, years_ms, WITNESS_PAUSE_MS + random_below(run, 3000));
+        server->clock.is_shared = true;
+    }
+}
+
 int64_t clocks_begin(struct simulation *run)
 {
-    if (!run->clock_jumps || run->server_count < 3 || !clocks_are_trusted(run) ||
-        !random_chance(run, SHARED_PERCENT)) {
+    if (!run->clock_jumps || !clocks_are_trusted(run) || !random_chance(run, SHARED_PERCENT)) {
         return 0;
     }
-    jump_all_but(&run->servers[random_below(run, run->broker_count)]);
+    if (run->server_count < 3 || random_chance(run, SHARED_PERCENT)) {
+        jump_all(run);
+    } else {
+        jump_all_but(&run->servers[random_below(run, run->broker_count)]);
+    }
     return WITNESS_PAUSE_MS;
 }
 
@@ -159,11 +174,14 @@ static void confirm_clock(struct server *server)
 }
 
 /* Ends an error of years when it is due, or before a node acts on one that it cannot notice: the
- * node has started alone, or has lost its doubt and could meet nodes with the same error. */
+ * node has started alone without a stored time, or has lost its doubt and could meet nodes with the
+ * same error. */
 static void correct_years(struct server *server)
 {
+    server->clock.had_no_time |= has_state(server, CLOCK_STARTING) &&
+                                 !sim_node_env(server->node)->trusted_clock->proven.is_known;
     bool is_misled =
-        server->clock.was_alone && server->clock.has_started && has_state(server, CLOCK_TRUSTED);
+        server->clock.was_alone && server->clock.had_no_time && has_state(server, CLOCK_TRUSTED);
     bool has_lost_doubt = server->clock.is_shared && server->clock.has_started &&
                           (has_state(server, CLOCK_STARTING) || has_state(server, CLOCK_DISAGREES));
     server->clock.misled_ms = is_misled ? server->clock.years_ms : server->clock.misled_ms;
@@ -183,8 +201,8 @@ void clocks_step(struct simulation *run)
             continue;
         }
         check_server(server);
-        /* Only a single node needs an operator. */
-        if (run->recovering && run->server_count == 1 && has_state(server, CLOCK_JUMPED)) {
+        /* The run is much shorter than clock.trust.delay.ms. */
+        if (run->recovering && clock_unproven_ms(sim_node_env(server->node)) != 0) {
             confirm_clock(server);
         }
     }

@@ -70,6 +70,7 @@ public class SettingsTable {
         intend("extra", "self.healing.rebuild.mode");
         // Kafka cannot undo the deletion of a topic.
         intend("extra", "clock.confirmed.time.ms");
+        intend("extra", "clock.trust.delay.ms");
         intend("extra", "deleted.topic.retention.ms");
         // Kafka has no backups.
         intend("extra", "remote.backup.history.ms", "remote.backup.interval.ms", "remote.backup.target.min.ms", "remote.backup.target.ms");
