@@ -158,12 +158,16 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
     } else if (error == 0) {
         error = KAFKA_INVALID_REQUEST;
     }
+    if (error == KAFKA_NONE || error == KAFKA_INVALID_VOTER_KEY) {
+        quorum_note_search(quorum, peer, error == KAFKA_NONE);
+    }
     struct quorum_endpoint at;
     if (quorum_handle_leader_info(quorum, error, leader_id, epoch,
                                   QUORUM_FIND_ENDPOINT(vote->node_endpoints, leader_id, &at))) {
         return;
     }
-    if (error == KAFKA_BROKER_NOT_AVAILABLE) { /* the voter is probably starting up */
+    /* The voter is probably starting up, or is another of the bootstrap servers. */
+    if (error == KAFKA_BROKER_NOT_AVAILABLE || (error != KAFKA_NONE && peer->search.is_guessing)) {
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.election_timeout_ms / 10;
         return;
     }

@@ -19,11 +19,14 @@ void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_ke
     peer->token = ++quorum->last_token;
     peer->api_key = api_key;
     peer->repair = false;
+    const struct quorum_endpoint *guess =
+        api_key == WIRE_VOTE && peer->pre_vote ? quorum_guess_address(quorum, peer) : NULL;
+    peer->search.is_guessing = guess != NULL;
     struct quorum_outbound_request send = {
         .token = peer->token,
         .to = peer->voter.id,
-        .host = peer->voter.host,
-        .port = peer->voter.port,
+        .host = guess != NULL ? guess->host : peer->voter.host,
+        .port = guess != NULL ? guess->port : peer->voter.port,
         .api_key = api_key,
         .min_version = min_version,
         .max_version = max_version,
@@ -69,6 +72,12 @@ bool quorum_handle_leader_info(struct quorum *quorum, enum kafka_error kafka_err
 
 static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
+    if (peer->api_key == WIRE_VOTE) {
+        quorum_note_search(quorum, peer, false);
+    }
+    if (peer->search.is_guessing) {
+        return; /* The failure says nothing about the voter. */
+    }
     if (peer->api_key == WIRE_API_VERSIONS) {
         quorum_on_api_versions_failed(quorum, peer, error);
     } else if (peer->api_key >= WIRE_ADD_RAFT_VOTER) {

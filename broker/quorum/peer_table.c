@@ -2,6 +2,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_set.h"
+#include "common/base/hash.h"
 
 int32_t quorum_next_voter(const struct quorum *quorum, int32_t after)
 {
@@ -100,7 +101,8 @@ static struct quorum_peer *new_peer(struct quorum *quorum)
     *peer = (struct quorum_peer){.used = true,
                                  .progress = quorum_unknown_progress,
                                  .last_contact_ms = -1,
-                                 .last_response_ms = -1};
+                                 .last_response_ms = -1,
+                                 .search.guess = -1};
     return peer;
 }
 
@@ -119,6 +121,27 @@ static void remove_unused_peers(struct quorum *quorum)
     }
 }
 
+static void set_address(struct quorum_peer *peer, const struct quorum_endpoint *at)
+{
+    memcpy(peer->voter.host, at->host, sizeof peer->voter.host);
+    peer->voter.port = at->port;
+}
+
+/* A voter that was found at another address stays there until its stored address changes. */
+static void update_voter(struct quorum_peer *peer, const struct quorum_voter *voter)
+{
+    uint64_t stored_address = hash_bytes(voter->host, strlen(voter->host)) + voter->port;
+    struct quorum_endpoint found = {.port = peer->voter.port};
+    memcpy(found.host, peer->voter.host, sizeof found.host);
+    peer->search.is_found &= stored_address == peer->search.stored_address &&
+                             uuid_equal(&peer->voter.directory_id, &voter->directory_id);
+    peer->search.stored_address = stored_address;
+    peer->voter = *voter;
+    if (peer->search.is_found) {
+        set_address(peer, &found);
+    }
+}
+
 static void add_voter(struct quorum *quorum, const struct quorum_voter *voter)
 {
     struct quorum_peer *peer = quorum_find_peer(quorum, voter->id);
@@ -134,7 +157,7 @@ static void add_voter(struct quorum *quorum, const struct quorum_voter *voter)
         peer->has_empty_log = false;
         peer->epoch_known = false;
     }
-    peer->voter = *voter;
+    update_voter(peer, voter);
     peer->is_voter = true;
     const struct quorum_observer *observer =
         quorum_find_observer(quorum, voter->id, &voter->directory_id);
@@ -177,8 +200,7 @@ struct quorum_peer *quorum_add_peer(struct quorum *quorum, int32_t id,
     }
     /* A static voter always keeps its configured address. */
     if (at != NULL && (!peer->is_voter || quorum_kraft_version(quorum) > 0)) {
-        memcpy(peer->voter.host, at->host, sizeof peer->voter.host);
-        peer->voter.port = at->port;
+        set_address(peer, at);
     }
     return peer;
 }
@@ -187,6 +209,52 @@ static bool is_local_endpoint(const struct quorum *quorum, const struct quorum_e
 {
     return ARRAY_ANY(endpoint, quorum->config.endpoints, quorum->config.endpoint_count,
                      endpoint->port == at->port && strcmp(endpoint->host, at->host) == 0);
+}
+
+static bool has_moved(const struct quorum *quorum)
+{
+    const struct quorum_voter *stored =
+        quorum_set_find(quorum_voters(quorum), quorum->config.node_id);
+    struct quorum_voter self;
+    quorum_voter_self(quorum, &self);
+    return quorum_kraft_version(quorum) > 0 && stored != NULL &&
+           (stored->port != self.port || strcmp(stored->host, self.host) != 0);
+}
+
+/* A clone has its original's key, so only the operator can tell them apart. A list with at most one
+ * address for each voter does that as controller.quorum.voters would. */
+const struct quorum_endpoint *quorum_guess_address(struct quorum *quorum, struct quorum_peer *peer)
+{
+    const struct quorum_config *config = &quorum->config;
+    int64_t now_ms = env_now_ms(quorum->env);
+    if (peer->search.is_found || config->bootstrap_count > quorum->voter_count ||
+        !has_moved(quorum)) {
+        return NULL;
+    }
+    if (now_ms >= peer->search.guess_ends_ms) {
+        /* The index after the last server stands for the stored address. */
+        do {
+            peer->search.guess = (peer->search.guess + 1) % (config->bootstrap_count + 1);
+        } while (peer->search.guess < config->bootstrap_count &&
+                 is_local_endpoint(quorum, &config->bootstrap[peer->search.guess]));
+        peer->search.guess_ends_ms = now_ms + 2 * (int64_t)config->request_timeout_ms;
+    }
+    return peer->search.guess < config->bootstrap_count ? &config->bootstrap[peer->search.guess]
+                                                        : NULL;
+}
+
+void quorum_note_search(struct quorum *quorum, struct quorum_peer *peer, bool is_found)
+{
+    const struct quorum_endpoint *at =
+        peer->search.is_guessing ? &quorum->config.bootstrap[peer->search.guess] : NULL;
+    peer->search.guess_ends_ms = 0;
+    if (is_found && at != NULL) {
+        env_info(quorum->env, "quorum: found voter %" PRId32 " at %s:%u instead of %s:%u",
+                 peer->voter.id, at->host, (unsigned)at->port, peer->voter.host,
+                 (unsigned)peer->voter.port);
+        set_address(peer, at);
+    }
+    peer->search.is_found |= is_found && (at != NULL || has_moved(quorum));
 }
 
 void quorum_peers_init(struct quorum *quorum)

@@ -30,6 +30,12 @@ bool quorum_self_is_voter(const struct quorum *quorum);
 bool quorum_can_be_candidate(const struct quorum *quorum);
 void quorum_peers_init(struct quorum *quorum);
 void quorum_peers_set_voters(struct quorum *quorum, const struct quorum_voter_set *set);
+/* If all voters move at once, no leader can store their new addresses. A node that has itself moved
+ * therefore offers a voter's pre-vote to each bootstrap server in turn. Returns the server to try,
+ * or NULL for the voter's own address. */
+const struct quorum_endpoint *quorum_guess_address(struct quorum *quorum, struct quorum_peer *peer);
+/* Notes that the last pre-vote has reached the voter, or has found that it is not there. */
+void quorum_note_search(struct quorum *quorum, struct quorum_peer *peer, bool is_found);
 /* Finds or adds a peer, which need not be a voter, and updates its address. Returns NULL if the
  * peer is unknown and `at` is NULL. */
 struct quorum_peer *quorum_add_peer(struct quorum *quorum, int32_t id,

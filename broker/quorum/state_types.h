@@ -185,6 +185,14 @@ struct quorum_peer {
     /* The peer has reported its epoch. A node with a wiped disk needs every voter's epoch before it
      * may vote (see quorum.h). */
     bool epoch_known;
+    /* The search for a voter that is no longer at its stored address (peer_table.h). */
+    struct {
+        uint64_t stored_address; /* A hash of the address in the voter set. */
+        int32_t guess;           /* An index into the bootstrap servers. */
+        int64_t guess_ends_ms;
+        bool is_guessing; /* The request in flight went to that server. */
+        bool is_found;    /* The voter has responded under its key at `voter`'s address. */
+    } search;
     /* The correlation token of the request in flight to this peer, or 0 if there is none. */
     uint64_t token;
     int16_t api_key;

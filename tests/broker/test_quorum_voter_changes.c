@@ -549,6 +549,51 @@ static void test_new_quorum_replaces_a_voter_with_another_directory_id(void **st
     }
 }
 
+#define MOVED "10.0.0.1:9193,10.0.0.2:9193,10.0.0.3:9193"
+
+/* Stops a quorum of three, and starts it on other ports with these bootstrap servers. */
+static void move_all_voters(uint64_t seed, const char *bootstrap_servers)
+{
+    start_cluster(seed, 3, 0);
+    FOR_EACH_MUTABLE(member, cluster.members, 3) {
+        member_close(member);
+    }
+    FOR_EACH_MUTABLE(member, cluster.members, 3) {
+        cluster.settings =
+            arena_printf(&cluster.arena,
+                         "listeners=CONTROLLER://%s:9193\ncontroller.quorum.bootstrap.servers=%s",
+                         member->server->host, bootstrap_servers);
+        member_start(member);
+    }
+}
+
+static bool stores_new_ports(struct cluster *c)
+{
+    const struct member *leader = cluster_leader(c);
+    return leader != NULL &&
+           ARRAY_ALL(voter, quorum_voters(leader->quorum)->voters, 3, voter->port == 9193);
+}
+
+static void test_all_voters_move_at_once(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 5; seed++) {
+        move_all_voters(seed, MOVED);
+        cluster_expect_progress(&cluster, 15000);
+        assert_true(cluster_run(&cluster, stores_new_ports, 15000));
+        cluster_destroy(&cluster);
+    }
+}
+
+/* The fourth server may be a clone of a voter, which would then vote twice. */
+static void test_no_voter_is_sought_among_too_many_servers(void **state)
+{
+    (void)state;
+    move_all_voters(1, MOVED ",10.0.0.4:9193");
+    assert_false(cluster_run(&cluster, cluster_has_leader, 30000));
+    cluster_destroy(&cluster);
+}
+
 /* In 0.10.0, such a voter helped to elect a candidate that lacked the last committed records. */
 static void a_voter_that_has_lost_only_its_log_does_not_vote(void **state)
 {
@@ -604,6 +649,8 @@ static void fetching_records_does_not_restore_a_lost_vote(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_all_voters_move_at_once),
+        cmocka_unit_test(test_no_voter_is_sought_among_too_many_servers),
         cmocka_unit_test(voters_are_added_and_removed),
         cmocka_unit_test(a_leader_that_removes_itself_resigns_after_the_commit),
         cmocka_unit_test(resignation_triggers_a_prompt_election),
