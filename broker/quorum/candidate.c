@@ -93,6 +93,7 @@ static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t d
 void quorum_begin_restart_wait(struct quorum *quorum)
 {
     quorum->candidate.awaits_offline_voters = true;
+    quorum->candidate.restart_wait.began_ms = env_now_ms(quorum->env);
     quorum->candidate.unanimous_until_ms = env_now_ms(quorum->env) + quorum->config.restart_wait_ms;
 }
 
@@ -101,7 +102,20 @@ void quorum_end_restart_wait(struct quorum *quorum)
     if (quorum->candidate.awaits_offline_voters) {
         quorum->candidate.awaits_offline_voters = false;
         quorum->candidate.unanimous_until_ms = env_now_ms(quorum->env);
+        quorum->candidate.restart_wait.ended_ms = env_now_ms(quorum->env);
+        quorum->candidate.restart_wait.end_offset = log_end(quorum->log);
     }
+}
+
+int64_t quorum_absent_since_ms(const struct quorum *quorum, int32_t id, int64_t registered_offset)
+{
+    const __typeof__(quorum->candidate.restart_wait) *wait = &quorum->candidate.restart_wait;
+    /* A node that has run since then has registered again. */
+    bool is_absent = quorum_is_voter(quorum, id) && quorum_last_response_ms(quorum, id) < 0 &&
+                     registered_offset < wait->end_offset;
+    return is_absent && env_now_ms(quorum->env) < wait->ended_ms + quorum->config.restart_wait_ms
+               ? wait->began_ms
+               : -1;
 }
 
 void quorum_count_votes(struct quorum *quorum)

@@ -116,6 +116,10 @@ void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, c
         return;
     }
     if (error == ERR_NONE) {
+        if (peer->is_voter && peer->last_response_ms < 0 &&
+            quorum->candidate.awaits_offline_voters) {
+            quorum->candidate.restart_wait.began_ms = env_now_ms(quorum->env);
+        }
         peer->last_response_ms = env_now_ms(quorum->env);
         if (quorum_suspects(quorum, peer)) {
             quorum->follower.suspect_until_ms = 0;

@@ -361,6 +361,9 @@ bool quorum_has_live_leader(const struct quorum *quorum);
 /* Returns the monotonic time of the last response from voter `id`, or -1 if it has never responded
  * or is not a voter. */
 int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id);
+/* Just after a restart of the quorum, returns the monotonic time from which the other voters have
+ * waited for voter `id` in vain. `registered_offset` is its broker epoch. Otherwise returns -1. */
+int64_t quorum_absent_since_ms(const struct quorum *quorum, int32_t id, int64_t registered_offset);
 /* On the leader, returns the monotonic time of node `id`'s last Fetch in this epoch, or -1. */
 int64_t quorum_last_fetch_ms(const struct quorum *quorum, int32_t id);
 

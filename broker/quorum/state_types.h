@@ -251,6 +251,12 @@ struct quorum_candidate {
     int64_t unanimous_until_ms;
     /* True after a restart, when that wait includes the voters that refuse connections. */
     bool awaits_offline_voters;
+    /* That wait, from the last first response of a voter, and the log end offset at its end. */
+    struct {
+        int64_t began_ms;
+        int64_t ended_ms;
+        int64_t end_offset;
+    } restart_wait;
     /* For the metrics: the node has stood for election at started_us, and knows no leader since. */
     bool is_timed;
     int64_t started_us;

@@ -37,7 +37,7 @@
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */
-enum { ISOLATION_MS = 60000, SLOW_WRITE_MS = 50 };
+enum { ISOLATION_MS = 60000, SLOW_WRITE_MS = 50, RECOVERING_LEADER_RETRY_MS = 200 };
 enum { SPACE_WAIT_MS = 5000 }; /* Each retry fetches records that may be discarded again. */
 /* ListOffsets v4 adds the leader epoch, and v9 has both timestamps of tiered storage. */
 enum { PROBE_MIN_VERSION = 4, PROBE_MAX_VERSION = 9 };
@@ -503,6 +503,14 @@ static void handle_error(struct replica *replica, enum kafka_error error)
     }
     if (error != KAFKA_INELIGIBLE_REPLICA || !compaction_on_copy_allowed(replica)) {
         follower_back_off(replica, kafka_error_name(error));
+    }
+    /* After a cold start, writes wait for this replica once the leader has ended its recovery. */
+    if (error == KAFKA_NOT_LEADER_OR_FOLLOWER && !replica->log_confirmed &&
+        replica->following != NULL && replica->isr.count == 1) {
+        replica->following->retry_at_ms =
+            MIN(replica->following->retry_at_ms,
+                env_now_ms(replica->manager->env) + RECOVERING_LEADER_RETRY_MS);
+        fetcher_mark_changed(replica);
     }
 }
 

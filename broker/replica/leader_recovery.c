@@ -220,6 +220,14 @@ static bool is_unanswered(const struct replica *replica, const struct recovery_p
            ids_contain((struct image_ids){replica->replica_ids, replica->replica_count}, peer->id);
 }
 
+/* The last known leader may have lost the partition's directory. It must not hand out the offsets
+ * from 0 again while a replica that has them is only stopped. */
+static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_id)
+{
+    return log_end(replica->log) == 0 && partition_of(replica)->recovery == IMAGE_RECOVERING &&
+           !accepts_loss(replica) && !is_unfenced(replica, peer_id);
+}
+
 static bool is_awaited(const struct leader_recovery *recovery, const struct recovery_peer *peer,
                        int64_t now)
 {
@@ -232,7 +240,12 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
         now < recovery->started_ms + OPENING_TIMEOUTS * timeout_ms(replica)) {
         return true;
     }
-    return peer->state != PEER_OFFLINE && now < recovery->deadline_ms;
+    /* A broker that has registered since has started, and gets the whole timeout. */
+    bool is_absent = peer->absent_since_ms >= 0 &&
+                     replicas_broker(replica->manager, peer->id)->epoch == peer->absent_epoch;
+    return peer->state != PEER_OFFLINE && now < recovery->deadline_ms &&
+           !(is_absent && now >= peer->absent_since_ms + timeout_ms(replica) &&
+             !is_needed_by_empty_log(replica, peer->id));
 }
 
 /* Returns the first replica that has not answered and, if `awaited`, is worth waiting for. */
@@ -242,14 +255,6 @@ static const struct recovery_peer *find_unanswered(const struct leader_recovery 
     return ARRAY_FIND(peer, recovery->peers, recovery->peer_count,
                       awaited ? is_awaited(recovery, peer, now)
                               : is_unanswered(recovery->replica, peer));
-}
-
-/* The last known leader may have lost the partition's directory. It must not hand out the offsets
- * from 0 again while a replica that has them is only stopped. */
-static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_id)
-{
-    return log_end(replica->log) == 0 && partition_of(replica)->recovery == IMAGE_RECOVERING &&
-           !accepts_loss(replica) && !is_unfenced(replica, peer_id);
 }
 
 bool replica_awaits_stopped_broker(const struct replica *replica)
@@ -475,6 +480,19 @@ bool leader_recovery_follows_load(const struct replica *replica)
                       *id != own_id && is_unfenced(replica, *id)));
 }
 
+/* The quorum's wait for a node counts towards the timeout, or a cold start would wait twice. */
+static struct recovery_peer new_peer(const struct replica_manager *manager, int32_t id)
+{
+    const struct replicas_config *config = &manager->config;
+    const struct image_broker *broker = replicas_broker(manager, id);
+    struct recovery_peer peer = {.id = id, .absent_since_ms = -1};
+    if (broker != NULL && config->absent_since_ms != NULL) {
+        peer.absent_epoch = broker->epoch;
+        peer.absent_since_ms = config->absent_since_ms(config->ctx, id, broker->epoch);
+    }
+    return peer;
+}
+
 void leader_recovery_start(struct replica *replica)
 {
     struct replica_manager *manager = replica->manager;
@@ -487,8 +505,7 @@ void leader_recovery_start(struct replica *replica)
     recovery->peers = mem_array((size_t)replica->replica_count, sizeof *recovery->peers);
     for (int32_t i = 0; i < replica->replica_count; i++) {
         if (replica->replica_ids[i] != manager->config.broker_id) {
-            recovery->peers[recovery->peer_count++] =
-                (struct recovery_peer){.id = replica->replica_ids[i]};
+            recovery->peers[recovery->peer_count++] = new_peer(manager, replica->replica_ids[i]);
         }
     }
     replica->recovery = recovery;

@@ -18,6 +18,8 @@ struct recovery_peer {
     enum peer_state state;
     uint64_t query; /* The number of the request whose response is awaited, or 0. */
     struct log_position position;
+    int64_t absent_since_ms; /* See quorum_absent_since_ms(). */
+    int64_t absent_epoch;    /* The broker epoch to which that applies. */
 };
 
 /* Exists from the election until every other replica is known to have no further records, the

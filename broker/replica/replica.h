@@ -81,6 +81,8 @@ struct replicas_config {
     /* See quorum_epoch_checksum() and quorum_contradicts(). Both may be NULL. */
     int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
     bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);
+    /* See quorum_absent_since_ms(). May be NULL. */
+    int64_t (*absent_since_ms)(void *ctx, int32_t broker_id, int64_t broker_epoch);
     /* Leadership notifications; both may be NULL. `became_leader` is a deferred callback that runs
      * once the log is open and the leader epoch has begun. `lost_leadership` runs when the
      * partition is deleted, its log fails or the epoch ends. It runs even if this broker also leads

@@ -694,6 +694,11 @@ static void create_tier(struct broker *broker)
     broker->api.tier = broker->tier;
 }
 
+static int64_t absent_since_ms(void *ctx, int32_t broker_id, int64_t broker_epoch)
+{
+    return quorum_absent_since_ms(((struct broker *)ctx)->quorum, broker_id, broker_epoch);
+}
+
 static void open_quorum(struct broker *broker)
 {
     create_clients(broker);
@@ -706,6 +711,7 @@ static void open_quorum(struct broker *broker)
                                        .hold_limit_ms = module_config_hold_limit_ms,
                                        .epoch_checksum = epoch_checksum,
                                        .is_contradicted = is_contradicted,
+                                       .absent_since_ms = absent_since_ms,
                                        .became_leader = on_became_leader,
                                        .lost_leadership = on_lost_leadership,
                                        .logs_opened = on_settled,

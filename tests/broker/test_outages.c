@@ -182,6 +182,29 @@ static void test_unsynced_default_writes_no_marker(void **state)
     }
 }
 
+/* The waits of the quorum and of the partition's leader overlap, but last for the whole timeout. */
+static void test_cold_start_waits_once_for_an_absent_node(void **state)
+{
+    (void)state;
+    for (int32_t absent = 1; absent <= THREE_BROKERS; absent++) {
+        struct three_brokers *t = start_cluster(THREE_BROKERS);
+        brokers_set_min_isr(t, "t", "2");
+        for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+            brokers_kill(t, id);
+        }
+        brokers_start_async(t, absent % THREE_BROKERS + 1);
+        brokers_run(t, 30000); /* A node that is alone has not waited for a particular voter. */
+        int32_t second = (absent + 1) % THREE_BROKERS + 1;
+        brokers_start_async(t, second);
+        brokers_run(t, 9500);
+        assert_int_equal(brokers_produce_at(t, brokers_leader(t, "t"), "t"),
+                         KAFKA_NOT_LEADER_OR_FOLLOWER);
+        brokers_run(t, 1500);
+        brokers_produce(t, "t", 1);
+        three_brokers_free(t);
+    }
+}
+
 static void set_log_dirs(struct three_brokers *t, const char *assignment)
 {
     assert_int_equal(broker_settings_set(brokers_get(t, 1)->settings, assignment, NULL), ERR_NONE);
@@ -292,6 +315,7 @@ TEST_MAIN()
         cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
         cmocka_unit_test(test_unclean_election_counts_delayed_writes),
         cmocka_unit_test(test_unsynced_default_writes_no_marker),
+        cmocka_unit_test(test_cold_start_waits_once_for_an_absent_node),
         cmocka_unit_test(test_added_and_removed_directories_are_no_loss),
         cmocka_unit_test(test_lost_directory_affects_only_its_replicas),
         cmocka_unit_test(test_crash_affects_only_the_topics_that_were_unsynced),
