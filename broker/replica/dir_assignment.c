@@ -21,6 +21,7 @@
 #include "broker/replica/held_replicas.h"
 #include "broker/replica/replica_internal.h"
 
+enum { FULLER_MIN_PERCENT = 50, FULLER_BY_PERCENT = 25 };
 enum { PREFERENCES_MAX = 100000, PARTITION_SUFFIX_BYTES = sizeof "-2147483647" };
 
 static bool is_reserved_id(const struct uuid *directory, uint64_t number)
@@ -35,9 +36,24 @@ static bool is_cordoned(const struct replica_manager *manager, const struct log_
            manager->config.is_cordoned(manager->config.ctx, dir);
 }
 
+static double used_percent(const struct log_dir *dir)
+{
+    struct disk_account account = dir_account_of(dir);
+    return account.total_bytes > 0 ? disk_account_used_percent(&account) : 0;
+}
+
+static bool is_much_fuller(const struct replica_manager *manager, const struct log_dir *dir)
+{
+    double percent = used_percent(dir);
+    return percent >= FULLER_MIN_PERCENT &&
+           ARRAY_ANY(other, manager->dirs, manager->dir_count,
+                     !log_dir_failed(*other) && !is_cordoned(manager, *other) &&
+                         used_percent(*other) <= percent - FULLER_BY_PERCENT);
+}
+
 /* Returns the online, uncordoned log directory with the fewest partitions, preferring those that
- * have space for the replica. If all are cordoned, it returns the first online one, as Kafka does.
- * Returns NULL if all have failed. */
+ * have space for the replica, and then those that are not much fuller than another. If all are
+ * cordoned, it returns the first online one, as Kafka does. Returns NULL if all have failed. */
 static struct log_dir *least_loaded_dir(const struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
@@ -51,7 +67,8 @@ static struct log_dir *least_loaded_dir(const struct replica *replica)
         bool fits = disk_account_spare_bytes(&account, work, DISK_START_PERCENT) > (double)bytes;
         int load = is_cordoned(manager, dir)
                        ? INT32_MAX
-                       : log_dir_partition_count(dir) + (fits ? 0 : INT32_MAX / 2);
+                       : log_dir_partition_count(dir) + (fits ? 0 : INT32_MAX / 2) +
+                             (is_much_fuller(manager, dir) ? INT32_MAX / 4 : 0);
         if (!log_dir_failed(dir) && (best == NULL || load < best_load)) {
             best = dir;
             best_load = load;

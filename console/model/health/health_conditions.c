@@ -264,6 +264,26 @@ static void describe_forgotten_mark(const struct model *m, struct model_cause *o
     text_add(out->remedy, ": barnabas broker end-maintenance %d", (int)first->broker);
 }
 
+static bool lacks_rack(const struct model_broker *b)
+{
+    return b->alive && (b->rack == NULL || b->rack[0] == '\0');
+}
+
+static int64_t count_missing_racks(const struct model *m)
+{
+    return ARRAY_ANY(b, m->brokers, m->broker_count, b->alive && !lacks_rack(b))
+               ? ARRAY_SUM(int64_t, b, m->brokers, m->broker_count, lacks_rack(b))
+               : 0;
+}
+
+static void describe_missing_rack(const struct model *m, struct model_cause *out)
+{
+    const struct model_broker *first = ARRAY_FIND(b, m->brokers, m->broker_count, lacks_rack(b));
+    ASSERT(first != NULL);
+    text_add(out->what, "broker %d has no rack, although other brokers have", (int)first->id);
+    text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
 /* clang-format off */
 static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_NONE] = {
@@ -624,7 +644,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "{{ $value | humanizePercentage }} free or reclaimable space.",
             .runbook = "A full directory rejects writes. Find the largest topics with `barnabas "
                 "topic list`, and then shorten their (local) retention, run `barnabas cluster "
-                "rebalance` or enlarge the volume. Do not delete segment files by hand."}},
+                "rebalance`, move replicas to an emptier disk of the broker with `barnabas "
+                "partition move-dir`, or enlarge the volume. Do not delete segment files by hand."}},
     [MODEL_REASON_REMOTE_STORAGE] = {
         .key = "remote_storage_failing", .severity = MODEL_HEALTH_WARNING,
         .what = "tiering brokers failing",
@@ -1132,6 +1153,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .advice = "wait, or confirm the time: barnabas cluster alter-config "
             "clock.confirmed.time.ms=$(date +%s000)",
         .no_alert = "The delay ends by itself."},
+    [MODEL_REASON_NO_RACK] = {
+        .key = "rack_missing", .severity = MODEL_HEALTH_OK,
+        .what = "brokers without a rack",
+        .cause = "it counts as a rack of its own, so replicas may share a real rack",
+        .advice = "set broker.rack, restart it, and run: barnabas cluster rebalance",
+        .view = "brokers", .unfiltered = true,
+        .count = count_missing_racks, .describe = describe_missing_rack,
+        .no_alert = "No metric has the racks."},
     [MODEL_REASON_PURGE] = {
         .key = "purge_unfinished", .severity = MODEL_HEALTH_OK,
         .what = "purges unfinished",
