@@ -390,6 +390,20 @@ static enum kafka_error apply_policies(struct change *change)
     return error;
 }
 
+static const char *describe_erasure(const struct change *change)
+{
+    struct image *next_image =
+        strstr((const char *)change->summary.data, "remote.backup.") != NULL
+            ? controller_image_with(change->controller, change->records, change->first_record)
+            : NULL;
+    const char *clause = next_image != NULL
+                             ? backup_rows_describe_erasure(change->controller, next_image,
+                                                            change->type, change->name)
+                             : "";
+    image_free(next_image);
+    return clause;
+}
+
 static void log_result(const struct change *change, enum kafka_error error, bool validate_only)
 {
     const char *kind = resource_noun(change->type);
@@ -405,8 +419,9 @@ static void log_result(const struct change *change, enum kafka_error error, bool
                 : HISTORY_OBJECT_NONE;
         audit_about(&change->controller->audit, HISTORY_CONFIG_CHANGE, type, change->name,
                     strlen(change->name));
-        controller_audit(change->controller, change->call, "changed the configs of %s \"%s\": %s",
-                         kind, change->name, (const char *)change->summary.data);
+        controller_audit(change->controller, change->call, "changed the configs of %s \"%s\": %s%s",
+                         kind, change->name, (const char *)change->summary.data,
+                         describe_erasure(change));
     }
 }
 

@@ -43,6 +43,35 @@ int64_t backup_rows_history_ms(const struct controller *controller, const struct
                : 0;
 }
 
+const char *backup_rows_describe_erasure(const struct controller *controller,
+                                         const struct image *next_image, enum image_resource type,
+                                         const char *name)
+{
+    const struct image *image = controller->image;
+    int64_t default_ms = default_history_ms(controller);
+    if (type == IMAGE_RESOURCE_BROKER) {
+        const char *key = "remote.backup.history.ms";
+        const char *value = image_config_value(next_image, type, name, key);
+        return value != NULL &&
+                       strtoll(value, NULL, 10) < backups_history_ms(image, NULL, default_ms)
+                   ? "; that erases the older recovery points of the topics that use this default"
+                   : "";
+    }
+    const struct image_topic *topic =
+        type == IMAGE_RESOURCE_TOPIC ? image_topic_by_name(image, name) : NULL;
+    if (topic == NULL || !backup_rows_has_target(controller, topic)) {
+        return "";
+    }
+    const struct image_configs *next = image_configs(next_image, type, name);
+    if (backups_target_ms(next, backups_default_target_ms(next_image)) <= 0) {
+        return "; that ends the topic's backup";
+    }
+    return backups_history_ms(next_image, next, default_ms) <
+                   backup_rows_history_ms(controller, topic)
+               ? "; that erases the topic's older recovery points"
+               : "";
+}
+
 static bool is_config_true(const struct image_configs *configs, const char *name)
 {
     const char *value = image_configs_value(configs, name);

@@ -28,3 +28,8 @@ const char *backup_rows_name_borrowers(const struct restore_sources *sources,
                                        int32_t partition_count, struct arena *arena);
 
 HANDLERS(purge_backup);
+/* Returns "", or a static clause if the configs of the resource in `next_image` erase recovery
+ * points. */
+const char *backup_rows_describe_erasure(const struct controller *controller,
+                                         const struct image *next_image, enum image_resource type,
+                                         const char *name);

@@ -902,6 +902,15 @@ static void without_a_checkpoint_only_a_known_skip_is_reported(void **state)
     assert_int_equal(restore()->partitions.items->omission.size, 0);
 }
 
+static void damaged_checkpoints_are_reported(void **state)
+{
+    (void)state;
+    (void)restore_after_deletions("86400000");
+    damage_objects("old/*/checkpoints/*");
+    request.name = wire_str("u");
+    assert_contains(restore()->partitions.items->omission, "the groups resume at older offsets");
+}
+
 static void the_expiry_of_returned_records_is_reported(void **state)
 {
     (void)state;
@@ -1478,6 +1487,7 @@ TEST_MAIN()
         RESTORE_TEST(deleted_records_return_if_a_group_resumes_before_them),
         RESTORE_TEST(without_a_history_the_skipped_records_are_reported),
         RESTORE_TEST(without_a_checkpoint_groups_get_the_whole_history),
+        RESTORE_TEST(damaged_checkpoints_are_reported),
         RESTORE_TEST(without_a_checkpoint_only_a_known_skip_is_reported),
         RESTORE_TEST(the_expiry_of_returned_records_is_reported),
         RESTORE_TEST(a_retry_does_not_continue_in_another_history),

@@ -426,7 +426,7 @@ static enum err fill_checkpoint(struct catalog_page *page, int32_t index UNUSED,
             .time_ms = search.found.time_ms,
             .group_count = search.found.groups.count,
             .limiting_cut = search.limit != NULL ? (int32_t)(search.limit - search.cuts) : -1,
-            .omission = wire_str(wire_str_dup(page->arena, page->cluster.omission))};
+            .omission = backup_checkpoint_omission(&page->cluster, &search, page->arena)};
     if (search.problem.text[0] != '\0') {
         page->text = search.problem;
         report_description(page, BACKUP_DAMAGED, -1,

@@ -213,6 +213,18 @@ static enum err try_checkpoint(const struct remote_call *call,
     return ERR_NONE;
 }
 
+struct wire_str backup_checkpoint_omission(const struct backup_cluster *newest,
+                                           const struct checkpoint_search *search,
+                                           struct arena *arena)
+{
+    const char *omission = wire_str_dup(arena, newest->omission);
+    return wire_str(search->problem.text[0] == '\0'
+                        ? omission
+                        : arena_printf(arena, "%s%sthe groups resume at older offsets, because %s",
+                                       omission, omission[0] != '\0' ? "; " : "",
+                                       search->problem.text));
+}
+
 enum err backup_find_checkpoint(const struct remote_call *call,
                                 const struct backup_location *location,
                                 const struct backup_cluster *newest,

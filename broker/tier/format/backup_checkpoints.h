@@ -67,6 +67,10 @@ enum err backup_find_checkpoint(const struct remote_call *call,
                                 const struct backup_cluster *newest,
                                 struct checkpoint_search *search, struct arena *arena,
                                 struct err_text *text);
+/* Returns why the groups' offsets are incomplete or older than they could be, or "". */
+struct wire_str backup_checkpoint_omission(const struct backup_cluster *newest,
+                                           const struct checkpoint_search *search,
+                                           struct arena *arena);
 /* Gives the newest description the content and the time of the last one at or before `at_ms`, if
  * that is positive and there is one. It keeps its own set of topics and partitions, its ACLs and
  * its stored rows. */

@@ -131,7 +131,7 @@ enum err restore_plan_groups(const struct remote_call *call, const restored_topi
         add_loaded_cuts(&search, topic, loaded, arena);
     }
     RETURN_IF_ERROR(backup_find_checkpoint(call, &source, newest, &search, arena, text));
-    *out = (struct restored_groups){.omission = newest->omission};
+    *out = (struct restored_groups){.omission = backup_checkpoint_omission(newest, &search, arena)};
     out->limiting_partition = search.limit != NULL ? search.limit->partition : -1;
     plan_groups(out, topic, &search.found, newest, arena);
     out->needed_offsets = out->from_offsets;

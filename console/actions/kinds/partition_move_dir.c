@@ -13,6 +13,7 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/set_aside_report.h"
 
 /* Kafka can list neither copy of a replica for a moment while it swaps them. */
 enum { MISSING_GRACE_MS = 3000 };
@@ -42,6 +43,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_SETTINGS;
+    scope->parts |= spec->topic[0] == '\0' && spec->entry == NULL ? 1u << MODEL_SET_ASIDE : 0;
     scope->dir_contents[scope->dir_contents_count++] = spec->broker;
     poll_scope_add_settings(scope, "", spec->broker);
 }
@@ -118,6 +120,13 @@ static bool plan_emptying(struct planner *p, const struct action_spec *spec, str
             add_move(p, at, to);
         } else {
             p->obstacle = "the broker has no other usable log directory; drain the broker instead";
+        }
+    }
+    const struct set_aside_report *set_aside = set_aside_report_of(p->broker);
+    FOR_EACH(item, set_aside->items, set_aside->item_count) {
+        if (item->kind == SET_ASIDE_HELD && strcmp(item->log_dir, dir->path) == 0) {
+            action_leave_out(p->plan, item->topic, (int32_t)item->partition,
+                             "its topic is deleted and held; undelete or purge it first");
         }
     }
     if (!dir->cordoned && p->obstacle == NULL && p->plan->change_count > 0) {
