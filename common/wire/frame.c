@@ -59,6 +59,18 @@ static bool looks_like_tls(const uint8_t *b)
     return (b[0] == 0x15 || b[0] == 0x16) && b[1] == 3 && b[2] <= 4;
 }
 
+/* Returns what a load balancer or its health check has sent, or NULL. */
+static const char *name_other_protocol(const uint8_t *b)
+{
+    if (memcmp(b, "PROX", 4) == 0 || memcmp(b, "\r\n\r\n", 4) == 0) {
+        return "a PROXY protocol header, which is not supported: turn it off in the load balancer";
+    }
+    static const char methods[][5] = {"GET ", "HEAD", "POST", "OPTI", "PRI "};
+    return ARRAY_ANY(method, methods, ARRAY_LENGTH(methods), memcmp(b, *method, 4) == 0)
+               ? "an HTTP request on a Kafka connection: use a TCP health check"
+               : NULL;
+}
+
 enum err frame_check_size(uint32_t size, uint32_t max_frame_bytes, struct err_text *text)
 {
     if (size > max_frame_bytes) {
@@ -79,6 +91,9 @@ static enum err length_complete(struct framer *f, struct err_text *text)
     if ((uint32_t)length > f->max_frame_bytes && looks_like_tls(b)) {
         return ERR_FAIL(text, ERR_UNSUPPORTED,
                         "received TLS data on a plaintext connection: check security.protocol");
+    }
+    if ((uint32_t)length > f->max_frame_bytes && name_other_protocol(b) != NULL) {
+        return ERR_FAIL(text, ERR_TOO_LARGE, "received %s", name_other_protocol(b));
     }
     if (frame_check_size((uint32_t)length, f->max_frame_bytes, text) != ERR_NONE) {
         return ERR_TOO_LARGE;

@@ -63,6 +63,9 @@ static void test_invalid_lengths(void **state)
         {"7fffffff", ERR_TOO_LARGE, "2147483647"},
         {"15030300", ERR_UNSUPPORTED, "received TLS data on a plaintext connection"},
         {"16030102", ERR_UNSUPPORTED, "received TLS data"},
+        {"50524f58", ERR_TOO_LARGE, "received a PROXY protocol header"},
+        {"0d0a0d0a", ERR_TOO_LARGE, "received a PROXY protocol header"},
+        {"47455420", ERR_TOO_LARGE, "received an HTTP request"},
         {"00000400", ERR_NONE, ""},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
