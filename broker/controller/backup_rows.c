@@ -13,9 +13,10 @@
 #include "broker/metadata/restores.h"
 #include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/purge_backup.h"
 
-enum { PRUNED_BACKUPS_MAX = 2000, NAMED_BORROWERS_MAX = 20 };
+enum { PRUNED_BACKUPS_MAX = 2000, LOST_BACKUPS_MAX = 500, NAMED_BORROWERS_MAX = 20 };
 
 static int64_t default_history_ms(const struct controller *controller)
 {
@@ -143,6 +144,36 @@ void backup_rows_keep_deleted(const struct controller *controller, const struct 
                                         .partition_count = topic->partition_count};
     stored_table_put(records, controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id),
                      &row);
+}
+
+void backup_rows_on_heartbeat(struct controller *controller,
+                              const struct broker_heartbeat_request *request,
+                              struct record_list *records)
+{
+    const struct image *image = controller->image;
+    int32_t count = MIN(request->unknown_backups.count, LOST_BACKUPS_MAX);
+    size_t room = count > 0 ? stored_table_room(image, STORED_DELETED_BACKUPS) : 0;
+    FOR_EACH(topic, request->unknown_backups.items, count) {
+        const struct uuid *id = &topic->topic_id;
+        if (room == 0 || uuid_is_zero(id) || !held_topic_is_unknown(image, id) ||
+            backups_keep_deleted(image, id) || topic->partition_count <= 0 ||
+            !topic_name_valid(topic->name, &(struct err_text){""})) {
+            continue;
+        }
+        room--;
+        stored_table_put(
+            records, image, STORED_DELETED_BACKUPS, UUID_TEXT(id),
+            &(struct stored_deleted_backup){.expires_ms = BACKUP_LOST_EXPIRY_MS,
+                                            .deleted_ms = env_retention_start_ms(controller->env),
+                                            .name = topic->name,
+                                            .deleted_by = wire_str("(lost with metadata)"),
+                                            .partition_count = topic->partition_count});
+        env_error(controller->env,
+                  "controller: the metadata has lost topic %.*s with id %s. Its backup is kept "
+                  "until it is purged; restore it with `barnabas backup restore %.*s`",
+                  topic->name.size, topic->name.data, UUID_TEXT(id), topic->name.size,
+                  topic->name.data);
+    }
 }
 
 void backup_rows_prune(const struct controller *controller, struct record_list *records)

@@ -28,6 +28,10 @@ const char *backup_rows_name_borrowers(const struct restore_sources *sources,
                                        int32_t partition_count, struct arena *arena);
 
 HANDLERS(purge_backup);
+/* Records the topics that a broker has found only in the object store (tier/backup_timeline.c). */
+void backup_rows_on_heartbeat(struct controller *controller,
+                              const struct broker_heartbeat_request *request,
+                              struct record_list *records);
 /* Returns "", or a static clause if the configs of the resource in `next_image` erase recovery
  * points. */
 const char *backup_rows_describe_erasure(const struct controller *controller,

@@ -480,7 +480,8 @@ static void list_deleted_backups(struct controller *controller, struct api_call 
         if (stored_row_read(
                 stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id)),
                 call->arena, &backup)) {
-            topic->backup_expires_ms = backup.expires_ms;
+            topic->backup_expires_ms =
+                backup.expires_ms != BACKUP_LOST_EXPIRY_MS ? backup.expires_ms : 0;
             topic->incomplete_partition_count = backup.incomplete_partition_count;
         }
         topic->borrowers = wire_str(

@@ -6,6 +6,7 @@
  * hangs while it also leads partitions. */
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
+#include "broker/controller/backup_rows.h"
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/final_uploads.h"
 #include "broker/controller/healing/healing.h"
@@ -549,6 +550,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
     deleted_topics_on_heartbeat(controller, request, records);
+    backup_rows_on_heartbeat(controller, request, records);
     topic_purges_on_heartbeat(controller, call, records);
     final_uploads_on_heartbeat(controller, request);
     disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call);

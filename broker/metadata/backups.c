@@ -51,6 +51,13 @@ bool backups_keep_deleted(const struct image *image, const struct uuid *id)
             stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)));
 }
 
+bool backups_record_deletion(const struct image *image, const struct uuid *id)
+{
+    return backups_keep_deleted(image, id) &&
+           stored_table_number(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)) !=
+               BACKUP_LOST_EXPIRY_MS;
+}
+
 static struct uuid source_of_row(const struct stored_row *row)
 {
     LOCAL_ARENA(arena);

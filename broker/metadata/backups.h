@@ -24,6 +24,10 @@ int64_t backups_final_upload_offset(const struct image *image, const struct uuid
 /* Returns true if the topic is deleted, and a hold or its recovery points still need its objects.
  */
 bool backups_keep_deleted(const struct image *image, const struct uuid *id);
+/* A topic that was lost with metadata counts as deleted, with this expiry, until it is purged. */
+#define BACKUP_LOST_EXPIRY_MS (INT64_MAX / 2)
+/* Like backups_keep_deleted(), but false for such a topic, which can still be adopted. */
+bool backups_record_deletion(const struct image *image, const struct uuid *id);
 /* Returns true if an existing topic is being restored from this one. Takes time linear in the
  * number of restored topics. */
 bool backups_is_being_restored(const struct image *image, const struct uuid *id);

@@ -10,7 +10,9 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/hung_disks.h"
+#include "broker/metadata/backups.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/stored_values.h"
 #include "broker/share/share.h"
 #include "common/base/quantity.h"
 
@@ -275,6 +277,22 @@ static void check_purges(struct self_check *self)
     }
 }
 
+static void check_lost_topics(struct self_check *self)
+{
+    LOCAL_ARENA(arena);
+    struct stored_deleted_backup first = {0};
+    int count = 0;
+    FOR_EACH_ROW(row, self->broker->image, STORED_DELETED_BACKUPS, "") {
+        if (row->number == BACKUP_LOST_EXPIRY_MS && count++ == 0) {
+            (void)stored_row_read(row, &arena, &first);
+        }
+    }
+    if (count > 0) {
+        observe(self, NODE_LOST_TOPICS, "only the backup has %d topic%s: %.*s%s", QUANTITY(count),
+                first.name.size, first.name.data, count > 1 ? " and others" : "");
+    }
+}
+
 static void take_sample(struct env_timer *timer)
 {
     struct self_check *self = CONTAINER_OF(timer, struct self_check, timer);
@@ -291,6 +309,7 @@ static void take_sample(struct env_timer *timer)
     check_clock(self);
     if (quorum_leader(broker->quorum) == broker->node_id) {
         check_purges(self);
+        check_lost_topics(self);
     }
     for (int id = 0; id < NODE_CONDITION_COUNT; id++) {
         if ((self->now_ms - self->states[id].last_ms) / 1000 > node_condition_rules[id].window_s) {

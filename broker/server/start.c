@@ -688,6 +688,8 @@ static void create_tier(struct broker *broker)
                                  .topic_creator = broker->topic_creator,
                                  .cluster_id = broker->cluster_id,
                                  .was_quorum_recovered = was_quorum_recovered,
+                                 .epoch_checksum = epoch_checksum,
+                                 .is_contradicted = is_contradicted,
                                  .abandon_jobs = abandon_jobs,
                                  .ctx = broker};
     broker->tier = tier_new(broker->env, &config);

@@ -39,7 +39,9 @@ struct description_check {
 struct description {
     struct list node; /* In tier->descriptions.waiting. */
     struct tiered_partition *partition;
+    int32_t leader_epoch;
     struct backup_cursor cursor;
+    struct stamp_doubt doubt;
     bool is_running;       /* A job uses the struct. */
     bool is_retired;       /* The epoch has ended, the replica was detached, or a reload is due. */
     bool is_to_be_deleted; /* The topic was deleted, or is no longer backed up. */
@@ -112,9 +114,60 @@ void ownership_review(struct tier *tier);
 /* Returns true if this broker may write and delete objects. */
 bool ownership_permits(const struct tier *tier);
 
+/* backup_timeline.c */
+enum stamp_verdict {
+    STAMP_OWN,    /* The image has passed the record, as far as can be told. */
+    STAMP_AHEAD,  /* The image may only be behind; ask again later. */
+    STAMP_FOREIGN /* The cluster's metadata log does not have the record. */
+};
+
+#define STAMP_OF(description)                                                                      \
+    ((struct metadata_stamp){(description)->metadata_offset, (description)->metadata_epoch,        \
+                             (description)->epoch_checksum})
+
+enum { LOST_TOPICS_MAX = 500 }; /* A later search finds the others. */
+
+/* The owner frees `items`. */
+struct lost_topics {
+    struct lost_topic {
+        struct uuid id;
+        char name[BACKUP_TOPIC_MAX_BYTES + 1];
+        int32_t partition_count;
+    } * items;
+    size_t count;
+    size_t capacity;
+};
+
+struct metadata_stamp timeline_own_stamp(const struct tier *tier);
+/* Judges a stamp that was read from the store. The caller passes the same `doubt` for each read of
+ * one description, and ends it before freeing it. */
+enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp,
+                                  struct stamp_doubt *doubt);
+void timeline_end_doubt(struct stamp_doubt *doubt);
+/* Returns false if an unrelated cluster with the same id has written the description. */
+bool timeline_is_same_cluster(const struct image *image, const struct backup_cluster *stored);
+/* Gives the watch the cluster's description, or NULL if there is no intact one. `read_ms` is the
+ * monotonic time at which the read began. */
+void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
+                               int64_t read_ms);
+/* Judges the watched description again by the current image. */
+void timeline_review(struct tier *tier);
+/* Returns why the watch keeps this broker from writing. */
+struct tier_failure timeline_failure(const struct tier *tier);
+/* Adds the described topics of which `image` knows nothing. Returns store errors. Jobs only. */
+enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
+                                   const struct image *image, struct lost_topics *out,
+                                   struct err_text *text);
+
 static inline int64_t tier_backup_interval_ms(const struct tier *tier)
 {
     return settings_int(tier->config.settings->values, "remote.backup.interval.ms");
+}
+
+/* The time within which a running cluster reads the marker, and writes its description. */
+static inline int64_t ownership_permit_ms(const struct tier *tier)
+{
+    return 2 * tier_backup_interval_ms(tier) + TIER_TRANSIT_MS;
 }
 
 static inline struct backup_location tier_locate_description(const struct tier *tier,

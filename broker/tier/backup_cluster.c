@@ -7,7 +7,7 @@
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
- */
+ * A description from another history of the metadata proves no deletion (backup_timeline.c). */
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/security_entries.h"
@@ -17,6 +17,7 @@
 #include "broker/tier/format/backup_checkpoints.h"
 #include "common/base/hash.h"
 #include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"
 
@@ -30,14 +31,17 @@ enum {
     CHECKPOINT_MARGIN_MS = 3600000
 };
 
-/* A job has this struct to itself, except for is_running. */
+/* A job has this struct to itself, except for is_running, `doubt` and `lost`. */
 struct cluster_description {
     bool is_running;
     struct uuid topic_id; /* Of __remote_log_metadata. */
     int32_t leader_epoch;
     int64_t started_ms; /* Of the last round, or -1 if the next one is due. */
     struct tier *tier;
+    int64_t first_offset; /* Of the image in which this broker became the writer. */
     struct backup_cursor cursor;
+    struct stamp_doubt doubt;
+    struct lost_topics lost; /* Those that the controller has yet to record. */
     bool is_written;
     struct tiered_key *described; /* The last partition of each backed-up topic. */
     size_t described_count;
@@ -50,6 +54,14 @@ struct cluster_description {
     struct token_bucket checkpoint_rate;
 };
 
+/* The description that a new writer finds. One job reads it, and the next one replaces it. */
+struct predecessor {
+    struct backup_cluster content; /* Zeroed if there is no intact one. */
+    int32_t timeline;
+    bool is_foreign;
+    struct arena arena;
+};
+
 struct cluster_task {
     struct env_task task;
     struct cluster_description *cluster;
@@ -59,6 +71,8 @@ struct cluster_task {
     int64_t expiry_ms;
     int64_t history_ms; /* The longest of any topic, with its target. */
     struct backup_cluster content;
+    struct predecessor old;
+    struct lost_topics lost;
     struct arena arena;
     enum err error;
     struct err_text text;
@@ -71,6 +85,8 @@ void cluster_description_free(struct tier *tier)
         backup_offsets_free(&cluster->offsets);
         mem_free(cluster->checkpoints.items);
         mem_free(cluster->described);
+        mem_free(cluster->lost.items);
+        timeline_end_doubt(&cluster->doubt);
         mem_free(cluster);
         tier->cluster = NULL;
     }
@@ -210,7 +226,6 @@ static void describe_cluster(struct cluster_task *task)
     const struct image *image = task->image;
     struct backup_cluster *out = &task->content;
     out->next_producer_id = image_next_producer_id(image);
-    out->metadata_offset = image_offset(image);
     out->metadata_topic_id = task->cluster->topic_id;
     ITEMS_RESERVE(&task->arena, out->topics,
                   image_topic_count(image) + stored_table_count(image, STORED_HELD_TOPICS));
@@ -256,29 +271,40 @@ static void remember_topics(struct cluster_description *cluster,
     }
 }
 
-static enum err load_cluster(struct cluster_task *task, const struct remote_call *call,
-                             const struct backup_location *location)
+/* Nothing of the other history is deleted, and its group offsets are not for this one's logs. */
+static enum err keep_foreign_backup(struct cluster_task *task, const struct remote_call *call,
+                                    const struct backup_location *location)
+{
+    struct backup_checkpoints *all = &task->cluster->checkpoints;
+    const struct backup_cluster *old = &task->old.content;
+    task->cluster->described_count = 0;
+    if (old->checkpoint_id > (all->count > 0 ? all->items[all->count - 1].id : 0)) {
+        task->cluster->has_listed_checkpoints = false;
+        RETURN_IF_ERROR(backup_add_checkpoint(call, location, all, old, &task->text));
+    }
+    RETURN_IF_ERROR(
+        timeline_find_lost_topics(call, *location, task->image, &task->lost, &task->text));
+    if (task->lost.count > 0) {
+        return ERR_FAIL(&task->text, ERR_IN_USE,
+                        "the metadata has lost topics that the backup has, such as %s; wait until "
+                        "the controller has recorded that",
+                        task->lost.items->name);
+    }
+    return ERR_NONE;
+}
+
+static enum err succeed_predecessor(struct cluster_task *task, const struct remote_call *call,
+                                    const struct backup_location *location)
 {
     struct cluster_description *cluster = task->cluster;
-    struct backup_cluster *old = arena_alloc(&task->arena, sizeof *old);
-    enum err error =
-        backup_read(call, location, old, &(struct backup_problems){0}, &task->arena, &task->text);
-    if (error != ERR_NONE) {
-        return error == ERR_NOT_FOUND || error == ERR_CORRUPT ? ERR_NONE : error;
+    const struct predecessor *old = &task->old;
+    int64_t epoch = backup_timeline_epoch(old->timeline + old->is_foreign, cluster->first_offset);
+    cluster->cursor.epoch = MAX(cluster->cursor.epoch, epoch);
+    if (old->is_foreign) {
+        return keep_foreign_backup(task, call, location);
     }
-    bool is_own = uuid_equal(&old->metadata_topic_id, &cluster->topic_id);
-    FOR_EACH_ITEM(topic, old->topics) {
-        is_own |= image_topic_by_id(task->image, &topic->topic_id) != NULL;
-    }
-    if (!is_own || old->metadata_offset > image_offset(task->image)) {
-        return ERR_FAIL(&task->text, ERR_IN_USE, "%s is %s",
-                        backup_folder(location, BACKUP_OF_DESCRIPTION, &task->arena),
-                        is_own ? "newer than this broker's metadata"
-                               : "from an earlier cluster with the same id. Restore what you need, "
-                                 "and then delete that folder");
-    }
-    remember_topics(cluster, old);
-    backup_offsets_adopt(&cluster->offsets, task->image, old);
+    remember_topics(cluster, &old->content);
+    backup_offsets_adopt(&cluster->offsets, task->image, &old->content);
     return ERR_NONE;
 }
 
@@ -287,6 +313,7 @@ static uint64_t hash_content(struct backup_cluster content)
 {
     LOCAL_WIRE_OUT(out);
     content.time_ms = content.metadata_offset = content.next_producer_id = 0;
+    content.epoch_checksum = content.metadata_epoch = 0;
     (void)wire_encode(&wire_backup_cluster, 0, &content, &out); /* The write reports an error. */
     return hash_bytes(out.bytes.data, out.bytes.size);
 }
@@ -337,6 +364,32 @@ static enum err write_cluster(struct cluster_task *task, const struct remote_cal
     return ERR_NONE;
 }
 
+static enum err list_checkpoints(struct cluster_task *task, const struct remote_call *call,
+                                 const struct backup_location *location)
+{
+    return task->cluster->has_listed_checkpoints
+               ? ERR_NONE
+               : backup_list_checkpoints(call, location, &task->cluster->checkpoints, &task->text);
+}
+
+static void load_run(void *ctx, struct env_fs *fs)
+{
+    struct cluster_task *task = ctx;
+    struct predecessor *old = &task->old;
+    struct remote_call call = tier_call(task->cluster->tier, fs);
+    struct backup_location location =
+        tier_locate_description(task->cluster->tier, (struct tiered_key){0});
+    struct backup_names names = {0};
+    task->error = list_checkpoints(task, &call, &location);
+    if (task->error != ERR_NONE) {
+        return;
+    }
+    enum err error = backup_read_and_list(&call, &location, &old->content, &names,
+                                          &(struct backup_problems){0}, &old->arena, &task->text);
+    task->error = error == ERR_NOT_FOUND || error == ERR_CORRUPT ? ERR_NONE : error;
+    old->timeline = backup_last_timeline(&names);
+}
+
 static void cluster_run(void *ctx, struct env_fs *fs)
 {
     struct cluster_task *task = ctx;
@@ -344,19 +397,17 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     struct remote_call call = tier_call(cluster->tier, fs);
     struct backup_location location =
         tier_locate_description(cluster->tier, (struct tiered_key){0});
-    if (!cluster->has_listed_checkpoints) {
-        task->error = backup_list_checkpoints(&call, &location, &cluster->checkpoints, &task->text);
-    }
-    if (task->error == ERR_NONE && !cluster->is_written) {
-        task->error = load_cluster(task, &call, &location);
-    }
+    task->error = cluster->is_written ? list_checkpoints(task, &call, &location)
+                                      : succeed_predecessor(task, &call, &location);
     if (task->error != ERR_NONE) {
         return;
     }
     /* The old version lists these topics until their descriptions are gone. */
     FOR_EACH_MUTABLE(last, cluster->described, cluster->described_count) {
-        for (; last->partition >= 0 && !task->was_quorum_recovered &&
-               tier_is_orphan_in(cluster->tier, task->image, &last->topic_id);
+        for (;
+             last->partition >= 0 &&
+             (!task->was_quorum_recovered || held_topic_was_purged(task->image, &last->topic_id)) &&
+             tier_is_orphan_in(cluster->tier, task->image, &last->topic_id);
              last->partition--) {
             task->error = description_delete(cluster->tier, fs, *last, &task->text);
             /* A protected object must not stop the backup of the offsets. */
@@ -377,6 +428,9 @@ static void cluster_finished(void *ctx)
     struct tier *tier = cluster->tier;
     struct err_text *text = task->error != ERR_NONE ? &task->text : &cluster->offsets.problem;
     cluster->is_running = false;
+    mem_free(cluster->lost.items);
+    cluster->lost = task->lost;
+    task->lost.items = NULL;
     if (text->text[0] == '\0' || tier->is_stopping) {
         tier_reset_backoff(&tier->cluster_backoff);
         return;
@@ -392,6 +446,8 @@ static void cluster_release(void *ctx)
 {
     struct cluster_task *task = ctx;
     image_free(task->image);
+    mem_free(task->lost.items);
+    arena_free(&task->old.arena);
     arena_free(&task->arena);
 }
 
@@ -415,26 +471,107 @@ static int64_t longest_history_ms(const struct tier *tier)
     return env_deadline_ms(history_ms, target_ms);
 }
 
-static void submit_cluster_task(struct backup_offsets *offsets)
+/* Returns NULL, and ends the round, if this broker may no longer write. */
+static struct cluster_task *new_task(struct cluster_description *cluster,
+                                     const struct env_task_ops *ops)
 {
-    struct cluster_description *cluster =
-        CONTAINER_OF(offsets, struct cluster_description, offsets);
+    struct tier *tier = cluster->tier;
+    if (is_replaced(cluster) || !ownership_permits(tier) || tier->is_stopping) {
+        cluster->is_running = false;
+        return NULL;
+    }
+    struct cluster_task *task = env_task_new(sizeof *task, &tier->tasks, ops);
+    task->cluster = cluster;
+    return task;
+}
+
+/* Takes over the content of `old`. */
+static void submit_write(struct cluster_description *cluster, struct predecessor *old)
+{
     static const struct env_task_ops ops = {cluster_run, cluster_finished, cluster_release};
     struct tier *tier = cluster->tier;
-    if (is_replaced(cluster) || !ownership_permits(tier)) { /* Fetching may have taken long. */
-        cluster->is_running = false;
+    struct cluster_task *task = new_task(cluster, &ops);
+    if (task == NULL) {
         return;
     }
-    struct cluster_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
-    task->cluster = cluster;
+    struct metadata_stamp stamp = timeline_own_stamp(tier);
+    task->old = *old;
+    *old = (struct predecessor){0};
     task->image = image_clone(tier->config.image);
     add_settings(task);
     task->was_quorum_recovered = tier->config.was_quorum_recovered(tier->config.ctx);
     task->content.time_ms = env_timestamp_ms(tier->env);
+    task->content.metadata_offset = stamp.offset;
+    task->content.metadata_epoch = stamp.epoch;
+    task->content.epoch_checksum = stamp.epoch_checksum;
     task->interval_ms = tier_backup_interval_ms(tier);
     task->expiry_ms = env_expiry_ms(tier->env);
     task->history_ms = longest_history_ms(tier);
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+}
+
+static enum err judge_predecessor(struct cluster_task *task)
+{
+    struct tier *tier = task->cluster->tier;
+    const struct backup_cluster *old = &task->old.content;
+    struct backup_location location = tier_locate_description(tier, (struct tiered_key){0});
+    const char *folder = backup_folder(&location, BACKUP_OF_DESCRIPTION, &task->arena);
+    if (uuid_is_zero(&old->metadata_topic_id)) {
+        return ERR_NONE;
+    }
+    if (!timeline_is_same_cluster(tier->config.image, old)) {
+        return ERR_FAIL(&task->text, ERR_IN_USE,
+                        "%s is from an earlier cluster with the same id. Restore it into a cluster "
+                        "with another id",
+                        folder);
+    }
+    enum stamp_verdict verdict = timeline_judge(tier, STAMP_OF(old), &task->cluster->doubt);
+    task->old.is_foreign = verdict == STAMP_FOREIGN;
+    return verdict != STAMP_AHEAD ? ERR_NONE
+                                  : ERR_FAIL(&task->text, ERR_IN_USE,
+                                             "%s is newer than this broker's metadata", folder);
+}
+
+static void load_finished(void *ctx)
+{
+    struct cluster_task *task = ctx;
+    if (task->error == ERR_NONE) {
+        task->error = judge_predecessor(task);
+    }
+    if (task->error == ERR_NONE) {
+        submit_write(task->cluster, &task->old);
+    } else {
+        cluster_finished(task);
+    }
+}
+
+static void on_offsets_fetched(struct backup_offsets *offsets)
+{
+    static const struct env_task_ops ops = {load_run, load_finished, cluster_release};
+    struct cluster_description *cluster =
+        CONTAINER_OF(offsets, struct cluster_description, offsets);
+    if (cluster->is_written) {
+        submit_write(cluster, &(struct predecessor){0});
+        return;
+    }
+    struct cluster_task *task = new_task(cluster, &ops);
+    if (task != NULL) {
+        tier_submit(cluster->tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+    }
+}
+
+void tier_fill_heartbeat(const struct tier *tier, struct broker_heartbeat_request *request,
+                         struct arena *arena)
+{
+    if (tier == NULL || tier->cluster == NULL || tier->cluster->lost.count == 0) {
+        return;
+    }
+    ITEMS_RESERVE(arena, request->unknown_backups, tier->cluster->lost.count);
+    FOR_EACH_ITEM(topic, tier->cluster->lost) {
+        request->unknown_backups.items[request->unknown_backups.count++] =
+            (struct broker_heartbeat_request_unknown_backup){
+                topic->id, wire_str(arena_strdup(arena, topic->name)), topic->partition_count};
+    }
 }
 
 void cluster_description_review(struct tier *tier)
@@ -453,8 +590,8 @@ void cluster_description_review(struct tier *tier)
             .started_ms = -1,
             .tier = tier,
             .topic_id = topic->id,
-            .cursor.epoch = image_offset(image),
-            .offsets = {.tier = tier, .done = submit_cluster_task},
+            .first_offset = image_offset(image),
+            .offsets = {.tier = tier, .done = on_offsets_fetched},
             .current.id = image_offset(image) * CHECKPOINT_IDS_PER_WRITER};
     }
     if (cluster == NULL || cluster->is_running) {

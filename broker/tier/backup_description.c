@@ -45,6 +45,7 @@ void description_free(struct tiered_partition *partition)
         partition->description = NULL;
         list_remove(&description->node);
         list_remove(&description->check.node);
+        timeline_end_doubt(&description->doubt);
         tier_reset_backoff(&description->check.backoff);
         mem_free(description->check.problem);
         tier_reset_backoff(&description->backoff);
@@ -93,8 +94,7 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
     if (description == NULL) {
         return;
     }
-    remote_log_note_upload(partition->remote, segment_id, (int32_t)description->cursor.epoch,
-                           clean_offset);
+    remote_log_note_upload(partition->remote, segment_id, description->leader_epoch, clean_offset);
     if (open->offset > description->uploaded.offset) {
         move_transactions(&description->uploaded, open);
     }
@@ -297,7 +297,7 @@ void description_update_role(struct tiered_partition *partition)
     if (state.is_leader) {
         description = partition->description = mem_zalloc(sizeof *description);
         description->partition = partition;
-        description->cursor.epoch = state.leader_epoch;
+        description->leader_epoch = state.leader_epoch;
         description->current_ms = env_now_ms(partition->tier->env);
         description->copy_offset = -1;
         list_init(&description->node);
@@ -357,7 +357,9 @@ static enum err write_point(struct description_task *task, const struct remote_c
         next->unread_since_ms > 0 ||
         (next->archives.count > 0 && next->archives.items->generation == BACKUP_UNREAD_GENERATION);
     cursor->is_settled &= has_unread || cursor->unread_epoch == 0;
-    cursor->unread_epoch = has_unread ? next->first_epoch : 0;
+    cursor->unread_epoch =
+        has_unread ? backup_timeline_epoch(next->timeline, MAX(next->first_epoch, 0)) : 0;
+    cursor->epoch = backup_timeline_epoch(next->timeline, next->leader_epoch);
     bool lists = !cursor->is_settled || (old->archives.count > 0 && next->archives.count == 0);
     if (archive != NULL) {
         RETURN_IF_ERROR(backup_write_archive(call, location, archive, &task->text));
@@ -373,20 +375,13 @@ static enum err load_history(struct description_task *task, const struct remote_
                              const struct backup_location *location)
 {
     struct backup_partition *content = &task->content;
-    int64_t epoch = task->description->cursor.epoch;
     enum err error = backup_read_history(call, location, content, &(struct backup_problems){0},
                                          &task->arena, &task->text);
     task->was_denied = error == ERR_ACCESS && task->is_load_optional;
     if (error == ERR_NOT_FOUND || error == ERR_CORRUPT || task->was_denied) {
-        *content = (struct backup_partition){0};
+        *content = (struct backup_partition){.timeline = content->timeline};
     } else {
         RETURN_IF_ERROR(error);
-    }
-    if (content->leader_epoch > epoch) {
-        return ERR_FAIL(&task->text, ERR_IN_USE,
-                        "the last version in %s is newer than this broker's epoch %" PRId64
-                        "; if no other broker has taken over, delete that object",
-                        backup_folder(location, BACKUP_OF_DESCRIPTION, &task->arena), epoch);
     }
     backup_copy_description(content, &task->content_arena);
     task->needed = backup_history_segments(content, &task->arena);
@@ -450,7 +445,7 @@ static void begin_history(struct description_task *task)
     const struct tiered_partition *partition = task->description->partition;
     struct backup_partition *content = &task->content;
     struct backup_partition known = {0};
-    content->first_epoch = (int32_t)task->description->cursor.epoch;
+    content->first_epoch = task->description->leader_epoch;
     content->metadata_offset = image_offset(partition->tier->config.image);
     ITEMS_RESERVE(&task->arena, known.archived_segments, partition->remote->segment_count);
     FOR_EACH(segment, partition->remote->segments, partition->remote->segment_count) {
@@ -491,13 +486,22 @@ static void set_content(struct description *description, struct description_task
     if (!task->was_denied) {
         set_needed(description, task->needed);
         description->partition->exposure.described_end = description->stored.end_offset;
-        description->partition->exposure.described_epoch = description->cursor.epoch;
+        description->partition->exposure.described_epoch = description->leader_epoch;
     }
 }
 
-static void adopt_content(struct description *description, struct description_task *task)
+/* Two histories can have other records with the same offset and epoch, but never the same segment.
+ */
+static bool has_unknown_end(const struct tiered_partition *partition, const struct chain *chain)
 {
-    const struct backup_partition *content = &task->content;
+    return chain->count > 0 &&
+           chain_segment(partition->remote, &chain->items[chain->count - 1]) == NULL;
+}
+
+static void adopt_content(struct description *description, struct description_task *task,
+                          bool is_foreign)
+{
+    struct backup_partition *content = &task->content;
     struct chain *chain = &description->stored;
     struct open_transactions *open = &description->at_end;
     ASSERT(!description->is_loaded && chain->count == 0); /* A write is newer than any read. */
@@ -514,6 +518,14 @@ static void adopt_content(struct description *description, struct description_ta
         }
     }
     description->has_loss = lacks_described_records(description->partition, content);
+    if (is_foreign) {
+        description->has_loss |= has_unknown_end(description->partition, chain);
+        /* The point has the only trace of the lost segments, also of a topic that is only tiered.
+         */
+        content->has_target |= description->has_loss;
+        backup_history_switch_timeline(content, description->leader_epoch,
+                                       image_offset(description->partition->tier->config.image));
+    }
     /* After a loss, the same offset may follow other transactions. */
     if (chain->count > 0 && !description->has_loss) {
         open->count = 0;
@@ -525,6 +537,33 @@ static void adopt_content(struct description *description, struct description_ta
     }
     description->min_end_offset = MIN(content->end_offset, log_end(description->partition->log));
     set_content(description, task);
+}
+
+static enum stamp_verdict judge_content(struct description *description,
+                                        const struct backup_partition *content)
+{
+    struct tiered_partition *partition = description->partition;
+    const struct image_partition *state = image_partition_of(
+        partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
+    enum stamp_verdict verdict =
+        timeline_judge(partition->tier, STAMP_OF(content), &description->doubt);
+    /* The image has passed the writer's, so it would have the writer's leader epoch. */
+    return verdict == STAMP_OWN && state != NULL && content->leader_epoch > state->leader_epoch
+               ? STAMP_FOREIGN
+               : verdict;
+}
+
+static void finish_load(struct description *description, struct description_task *task)
+{
+    enum stamp_verdict verdict = judge_content(description, &task->content);
+    if (verdict == STAMP_AHEAD ||
+        (verdict == STAMP_OWN && task->content.leader_epoch > description->leader_epoch)) {
+        task->error = ERR_FAIL(&task->text, ERR_IN_USE,
+                               "it is newer than this broker's metadata; wait until the broker has "
+                               "heard from the controller");
+    } else {
+        adopt_content(description, task, verdict == STAMP_FOREIGN);
+    }
 }
 
 static void warn_of_loss(const struct description *description, struct description_task *task)
@@ -576,7 +615,7 @@ static void description_finished(void *ctx)
     if (task->step == STEP_WRITE) {
         finish_write(description, task);
     } else if (task->error == ERR_NONE && !description->is_retired) {
-        adopt_content(description, task);
+        finish_load(description, task);
     }
     /* The writer of the cluster's description makes up for a deletion that has failed. */
     description->is_to_be_deleted &= task->step != STEP_DELETE;
@@ -621,9 +660,10 @@ static void describe_partition(struct description_task *task)
     const struct image_partition *state = topic->partitions[partition->key.partition];
     const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
     int64_t last_id = image_next_producer_id(image) - 1;
+    struct metadata_stamp stamp = timeline_own_stamp(partition->tier);
     struct arena *arena = &task->arena;
     struct backup_partition *out = &task->content;
-    ASSERT(partition->synced_epoch == task->description->cursor.epoch);
+    ASSERT(partition->synced_epoch == task->description->leader_epoch);
     ASSERT(task->chain.count == 0 || open->offset == task->chain.end_offset);
     ASSERT(!tier_mode_mirrors_log(partition->mode) ||
            task->chain.end_offset >=
@@ -638,7 +678,9 @@ static void describe_partition(struct description_task *task)
         .replication_factor = (int16_t)(state->replicas.count - state->adding.count),
         .is_tiered = log_configuration(partition->log)->tiered,
         .has_target = has_backup_target(partition),
-        .metadata_offset = image_offset(image),
+        .metadata_offset = stamp.offset,
+        .metadata_epoch = stamp.epoch,
+        .epoch_checksum = stamp.epoch_checksum,
         .leader_epoch = partition->synced_epoch,
         .log_start_offset = task->chain.start_offset,
         .end_offset = task->chain.end_offset,

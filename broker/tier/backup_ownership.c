@@ -5,7 +5,8 @@
  * that has none, because their keys differ.
  *
  * Failure modes: another cluster's marker stops the broker until its own cluster claims the prefix.
- * A permission expires, so that a cluster which was cut off reads the marker before it goes on. */
+ * A permission expires, so that a cluster which was cut off reads the marker before it goes on.
+ * The same job reads the cluster's description for backup_timeline.c, which can also stop it. */
 #include "broker/tier/backup.h"
 #include "common/wire/messages/backup_description.h"
 
@@ -15,6 +16,9 @@ struct ownership_task {
     struct env_task task;
     struct tier *tier;
     struct backup_owner owner;
+    bool reads_description;
+    struct backup_cluster description;
+    enum err description_error;
     struct arena arena;
     enum err error;
     struct err_text text;
@@ -23,7 +27,8 @@ struct ownership_task {
 bool ownership_permits(const struct tier *tier)
 {
     ASSERT(tier->ownership.foreign_owner == NULL || tier->ownership.permitted_until_ms == 0);
-    return env_now_ms(tier->env) < tier->ownership.permitted_until_ms;
+    return env_now_ms(tier->env) < tier->ownership.permitted_until_ms &&
+           tier->ownership.watch.state <= WATCH_CLEAR;
 }
 
 static void ownership_run(void *ctx, struct env_fs *fs)
@@ -32,6 +37,28 @@ static void ownership_run(void *ctx, struct env_fs *fs)
     struct remote_call call = tier_call(task->tier, fs);
     task->error = backup_read_owner(&call, task->tier->storage.key_prefix, &task->owner,
                                     &task->arena, &task->text);
+    task->reads_description &= task->error == ERR_ACCESS || task->error == ERR_NONE ||
+                               backup_classify_error(task->error, &(int8_t){0});
+    if (task->reads_description) {
+        struct backup_location location =
+            tier_locate_description(task->tier, (struct tiered_key){0});
+        task->description_error =
+            backup_read(&call, &location, &task->description, &(struct backup_problems){0},
+                        &task->arena, &(struct err_text){""});
+    }
+}
+
+/* Tiering must work without the right to list objects, so a failed read stops nothing. The writer
+ * of the description reports it. */
+static void note_description(struct ownership_task *task)
+{
+    struct tier *tier = task->tier;
+    enum err error = task->description_error;
+    if (task->reads_description && tier->ownership.watch.state != WATCH_CLEAR &&
+        (error == ERR_NONE || error == ERR_NOT_FOUND || error == ERR_CORRUPT)) {
+        timeline_note_description(tier, error == ERR_NONE ? &task->description : NULL,
+                                  tier->ownership.read_ms);
+    }
 }
 
 static void ownership_finished(void *ctx)
@@ -47,6 +74,7 @@ static void ownership_finished(void *ctx)
     if (tier->is_stopping) {
         return;
     }
+    note_description(task);
     if (task->error == ERR_NONE) {
         bool is_own = wire_str_is(task->owner.cluster_id, tier->backup_id);
         mem_free(ownership->foreign_owner);
@@ -74,8 +102,7 @@ static void ownership_finished(void *ctx)
                 "tiered storage: assuming that no other cluster has claimed the key prefix: %s",
                 task->text.text);
         }
-        ownership->permitted_until_ms =
-            env_now_ms(tier->env) + 2 * tier_backup_interval_ms(tier) + TIER_TRANSIT_MS;
+        ownership->permitted_until_ms = env_now_ms(tier->env) + ownership_permit_ms(tier);
         tier_reset_backoff(&ownership->backoff);
         env_post(tier->env, &tier->review_post);
     }
@@ -91,12 +118,14 @@ void ownership_review(struct tier *tier)
     static const struct env_task_ops ops = {ownership_run, ownership_finished, ownership_release};
     struct ownership *ownership = &tier->ownership;
     int64_t now_ms = env_now_ms(tier->env);
-    bool needs_retry = (ownership->backoff.message != NULL || !ownership_permits(tier)) &&
-                       now_ms >= ownership->backoff.due_ms;
+    bool needs_retry =
+        (ownership->backoff.message != NULL || now_ms >= ownership->permitted_until_ms) &&
+        now_ms >= ownership->backoff.due_ms;
     if (!ownership->is_running &&
         (needs_retry || now_ms - ownership->read_ms >= tier_backup_interval_ms(tier))) {
         struct ownership_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
         task->tier = tier;
+        task->reads_description = ownership->watch.state != WATCH_CLEAR;
         ownership->is_running = true;
         ownership->read_ms = now_ms;
         tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);

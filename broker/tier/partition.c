@@ -116,7 +116,7 @@ struct description *tiered_partition_description(const struct tiered_partition *
         return NULL;
     }
     struct tiered_replica_state state = partition->ops->state(partition->replica);
-    return state.is_leader && state.leader_epoch == description->cursor.epoch ? description : NULL;
+    return state.is_leader && state.leader_epoch == description->leader_epoch ? description : NULL;
 }
 
 struct remote_location tier_locate(const struct remote_log *log,

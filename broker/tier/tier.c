@@ -149,6 +149,7 @@ static void start_sweep(struct env_timer *timer)
 static void review_backup(struct env_timer *timer)
 {
     struct tier *tier = CONTAINER_OF(timer, struct tier, backup_timer);
+    timeline_review(tier);
     ownership_review(tier);
     cluster_description_review(tier);
     env_timer_after(tier->env, timer, MIN(tier_backup_interval_ms(tier), BACKUP_REVIEW_MS));
@@ -274,6 +275,7 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
         env_post(tier->env, &tier->review_post);
     }
     image_sync_advance(tier);
+    timeline_review(tier);
     if (delta->released_topics || !env_timer_armed(&tier->sweep_timer)) {
         start_sweep(&tier->sweep_timer);
         review_backup(&tier->backup_timer);
@@ -373,6 +375,9 @@ struct tier_status tier_status(const struct tier *tier)
                                  tier->ownership.foreign_owner};
     if (status.store.message == NULL) {
         status.store = tier_failure_of(&tier->ownership.backoff);
+    }
+    if (status.store.message == NULL) {
+        status.store = timeline_failure(tier);
     }
     if (status.store.message == NULL) {
         status.store = verification_failure(tier);

@@ -12,6 +12,8 @@
 
 struct broker_settings;
 struct log;
+struct arena;
+struct broker_heartbeat_request;
 struct log_damage;
 struct purge_pass;
 struct rpc;
@@ -34,6 +36,9 @@ struct tier_config {
     /* Returns true if `barnabasd recover-quorum` has ever been used, so that the image may lack
      * topics and configs that were committed. */
     bool (*was_quorum_recovered)(void *ctx);
+    /* See quorum_epoch_checksum() and quorum_contradicts(). */
+    int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
+    bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);
     /* Runs in place of tier_stop()'s `done` if a job hangs in the kernel, as on an NFS mount. The
      * process must then exit without freeing anything. */
     void (*abandon_jobs)(void *ctx);
@@ -52,6 +57,10 @@ void tier_apply(struct tier *tier, const struct image_delta *delta);
 bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx);
 /* Frees the tier, after tier_stop() or a simulated crash. Every replica must have been detached. */
 void tier_free(struct tier *tier);
+
+/* Adds the topics that only the store has, for the controller to record. `tier` may be NULL. */
+void tier_fill_heartbeat(const struct tier *tier, struct broker_heartbeat_request *request,
+                         struct arena *arena);
 
 /* Adds the object store to a pass (log/dir/purge_pass.h) that has no remains yet. Objects without
  * metadata are deleted only if the topic is known to have been this cluster's. */

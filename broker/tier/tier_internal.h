@@ -174,6 +174,38 @@ struct remote_scrubber {
     struct env_timer timer;
 };
 
+/* Identifies the last record of an image. */
+struct metadata_stamp {
+    int64_t offset;
+    int32_t epoch; /* 0 if only the offset is known. */
+    int64_t epoch_checksum;
+};
+
+/* Whether the image is merely behind a stamp. Start with a zeroed struct. */
+struct stamp_doubt {
+    enum { DOUBT_NONE, DOUBT_NOTED, DOUBT_SYNCING, DOUBT_SYNCED } state;
+    int64_t offset;
+    int64_t since_ms;
+    struct image_wait wait;
+};
+
+enum watch_state {
+    WATCH_UNREAD,
+    WATCH_CLEAR,        /* The broker has no sign of a second writer, and stops looking. */
+    WATCH_JUDGING,      /* The description is ahead of the image. */
+    WATCH_QUIET,        /* It is from another history, and has not changed since the start. */
+    WATCH_SECOND_WRITER /* It has. */
+};
+
+/* What a broker has seen of the cluster's description since it started (backup_timeline.c). */
+struct writer_watch {
+    enum watch_state state;
+    struct metadata_stamp stamp;
+    int64_t time_ms;    /* The description's. */
+    int64_t changed_ms; /* Monotonic. */
+    struct stamp_doubt doubt;
+};
+
 struct ownership {
     bool is_running;
     int64_t read_ms; /* When the last read of the marker began. */
@@ -181,6 +213,7 @@ struct ownership {
     char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
     struct backoff backoff;
     struct logger_limit warning;
+    struct writer_watch watch;
 };
 
 struct tier {

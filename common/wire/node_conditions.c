@@ -22,6 +22,7 @@ const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
     [NODE_PURGE] = {"purge_unfinished", "waits for a purge", 5, 0},
     [NODE_CLOCK_LEAP] = {"clock_unconfirmed", "has an unconfirmed time", 0, 0},
     [NODE_EXPIRY_DELAYED] = {"expiry_delayed", "delays expiry", 0, 0},
+    [NODE_LOST_TOPICS] = {"topics_lost", "has lost topics", 0, 0},
 };
 
 const struct node_condition_rule *node_condition_find(const char *key)

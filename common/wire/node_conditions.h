@@ -35,6 +35,7 @@ enum node_condition {
     NODE_PURGE,
     NODE_CLOCK_LEAP,
     NODE_EXPIRY_DELAYED,
+    NODE_LOST_TOPICS,
     NODE_CONDITION_COUNT
 };
 

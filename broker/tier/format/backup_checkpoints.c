@@ -200,7 +200,8 @@ static enum err try_checkpoint(const struct remote_call *call,
     const char *key = checkpoint_key(location, checkpoint, &scratch);
     enum err e = backup_read_copy(call, location, key, &content, &scratch, &why);
     if (e == ERR_NONE && content.checkpoint_id != checkpoint.id) {
-        e = ERR_FAIL(&why, ERR_UNSUPPORTED, "%s was written under another key; remove it", key);
+        e = ERR_FAIL(&why, ERR_UNSUPPORTED,
+                     "%s was written under another key; put the right object back", key);
     }
     if (e == ERR_NONE && check_cuts(search, &content)) {
         wire_value_copy(wire_value_of(&wire_backup_cluster, 0, &search->found),

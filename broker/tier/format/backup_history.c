@@ -229,6 +229,21 @@ static bool keeps_unread(const struct history_policy *policy,
     return description->unread_since_ms > 0 && keeps_archive(policy, &unread);
 }
 
+/* A purge is ordered by metadata offsets, so only those from now on may cover the points. */
+void backup_history_switch_timeline(struct backup_partition *description, int32_t leader_epoch,
+                                    int64_t metadata_offset)
+{
+    description->timeline++;
+    description->first_epoch = MIN(description->first_epoch, leader_epoch);
+    description->metadata_offset = metadata_offset;
+    FOR_EACH_MUTABLE(point, description->points.items, description->points.count) {
+        point->metadata_offset = metadata_offset;
+    }
+    FOR_EACH_MUTABLE(archive, description->archives.items, description->archives.count) {
+        archive->metadata_offset = metadata_offset;
+    }
+}
+
 bool backup_history_is_due(const struct backup_partition *description,
                            const struct history_policy *policy)
 {
@@ -466,6 +481,7 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
     struct backup_partition *archive = NULL;
     next->generation = old->generation;
     next->first_epoch = old->first_epoch;
+    next->timeline = old->timeline;
     next->file_history_ms = policy->file_history_ms;
     next->unread_since_ms = keeps_unread(policy, old) ? old->unread_since_ms : 0;
     next->unread_records =

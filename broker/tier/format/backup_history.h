@@ -33,6 +33,11 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
                                                 const struct history_policy *policy,
                                                 struct backup_partition *next, struct arena *arena);
 
+/* Prepares a description from another history of the metadata to be continued in the next timeline,
+ * by a leader of `leader_epoch` whose image ends at `metadata_offset`. */
+void backup_history_switch_timeline(struct backup_partition *description, int32_t leader_epoch,
+                                    int64_t metadata_offset);
+
 /* Returns true if the description should be written again only to give up points. */
 bool backup_history_is_due(const struct backup_partition *description,
                            const struct history_policy *policy);

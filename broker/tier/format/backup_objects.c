@@ -19,9 +19,10 @@ enum {
     BACKUP_CRC_BYTES = 4,
     BACKUP_DECODED_MAX_BYTES = 4 * BACKUP_OBJECT_MAX_BYTES,
     BACKUP_PARTITIONS_MAX = 1 << 20,
-    BACKUP_TOPIC_MAX_BYTES = 249,
     EPOCH_DIGITS = 19,
     SLOT_DIGITS = 9,
+    WRITER_EPOCH_BITS = 44,
+    TIMELINE_MAX = (1 << (63 - WRITER_EPOCH_BITS)) - 1,
     VERSIONS_READ_MAX = 16,
     LISTING_ATTEMPTS = 3
 };
@@ -64,6 +65,21 @@ int64_t backup_version_epoch(const char *name)
 {
     struct backup_cursor version;
     return parse_version(name, &version) ? version.epoch : -1;
+}
+
+int64_t backup_timeline_epoch(int32_t timeline, int64_t writer_epoch)
+{
+    ASSERT(timeline >= 0 && writer_epoch >= 0);
+    return (int64_t)MIN(timeline, TIMELINE_MAX) << WRITER_EPOCH_BITS | writer_epoch;
+}
+
+int32_t backup_last_timeline(const struct backup_names *names)
+{
+    int64_t epoch = 0;
+    FOR_EACH_ITEM(name, *names) {
+        epoch = MAX(epoch, backup_version_epoch(*name));
+    }
+    return (int32_t)(epoch >> WRITER_EPOCH_BITS);
 }
 
 char *backup_archive_name(int32_t epoch, int32_t generation, int64_t time_ms, struct arena *arena)
@@ -267,9 +283,8 @@ static enum err get_description(const struct remote_call *call, const char *key,
     }
     if (e != ERR_NONE) {
         err_set(text, "%s in %s %s", key, call->objects.store->location,
-                e == ERR_CORRUPT
-                    ? "is damaged; replace it with an intact copy"
-                    : "has an unknown format; use the release that wrote it, or remove it");
+                e == ERR_CORRUPT ? "is damaged; replace it with an intact copy"
+                                 : "has an unknown format; use the release that wrote it");
     }
     return e;
 }
@@ -303,9 +318,8 @@ static enum err skip_used_pairs(const char *folder, const struct object_listing 
         }
         if (version.epoch > cursor->epoch) {
             return ERR_FAIL(text, ERR_IN_USE,
-                            "%s%s is newer than this broker's epoch %" PRId64
-                            "; if no other broker has taken over, delete that object",
-                            folder, listing->entries[i].name, cursor->epoch);
+                            "%s%s is from a later writer; wait until this broker has learnt of it",
+                            folder, listing->entries[i].name);
         }
         if (cursor->sequence == 0 || is_earlier_pair(cursor, &version)) {
             cursor->slot = (version.slot | 1) + 1;
@@ -432,8 +446,8 @@ enum err backup_read_copy(const struct remote_call *call, const struct backup_lo
         get_description(call, key, description_type(location), &header, description, arena, text));
     return is_header_of(&header, location)
                ? ERR_NONE
-               : ERR_FAIL(text, ERR_UNSUPPORTED, "%s was written under another key; remove it",
-                          key);
+               : ERR_FAIL(text, ERR_UNSUPPORTED,
+                          "%s was written under another key; put the right object back", key);
 }
 
 enum err backup_write_archive(const struct remote_call *call,
@@ -530,8 +544,8 @@ static enum err read_version(struct version_search *search, const char *key,
                                  &search->text);
     if (e == ERR_NONE && (!is_header_of(&header, location) || header.epoch != version.epoch ||
                           header.slot != version.slot)) {
-        e = ERR_FAIL(&search->text, ERR_UNSUPPORTED, "%s was written under another key; remove it",
-                     key);
+        e = ERR_FAIL(&search->text, ERR_UNSUPPORTED,
+                     "%s was written under another key; put the right object back", key);
     }
     if (e == ERR_NONE && (search->newest.epoch < 0 || header.sequence > search->newest.sequence)) {
         search->newest = version;

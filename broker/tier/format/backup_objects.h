@@ -14,7 +14,7 @@ struct remote_call;
 #define BACKUP_FOLDER    "barnabas.backup/"
 #define BACKUP_OWNER_KEY BACKUP_FOLDER "owner.marker"
 
-enum { BACKUP_OBJECT_MAX_BYTES = 64 << 20 };
+enum { BACKUP_OBJECT_MAX_BYTES = 64 << 20, BACKUP_TOPIC_MAX_BYTES = 249 };
 
 /* Identifies a description, and borrows its strings. With a zero topic id and partition, the
  * description is a struct backup_cluster, and otherwise a struct backup_partition. */
@@ -31,11 +31,16 @@ enum backup_level { BACKUP_OF_PREFIX, BACKUP_OF_CLUSTER, BACKUP_OF_TOPIC, BACKUP
 char *backup_folder(const struct backup_location *location, enum backup_level level,
                     struct arena *arena);
 
+/* Reverted metadata uses leader epochs and offsets again. As in PostgreSQL, each such history gets
+ * the next timeline. Returns the epoch of a writer's versions, which sort after those of all
+ * earlier timelines. */
+int64_t backup_timeline_epoch(int32_t timeline, int64_t writer_epoch);
+
 /* The state that a writer keeps between its puts of one description, also failed ones. A new
  * writer sets `epoch` and zeroes the rest. */
 struct backup_cursor {
-    /* At least 0, and above that of any other broker which wrote the description before: the leader
-     * epoch, or for example the metadata offset at which this broker became the writer. */
+    /* Above that of any other broker which wrote the description before: backup_timeline_epoch() of
+     * the leader epoch, or of the metadata offset at which this broker became the writer. */
     int64_t epoch;
     int64_t sequence;
     int32_t slot;
@@ -85,6 +90,9 @@ struct backup_names {
     const char **items;
     int32_t count;
 };
+
+/* Returns the highest timeline of the versions among `names`, or 0. Does not block. */
+int32_t backup_last_timeline(const struct backup_names *names);
 
 /* Like backup_read(), but also sets `names` to those in the folder, even without a version. */
 enum err backup_read_and_list(const struct remote_call *call,

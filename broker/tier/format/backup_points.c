@@ -85,10 +85,12 @@ static void adopt_object(struct backup_partition *history, const char *name,
 static bool is_unread_object(const struct backup_partition *history, const char *name)
 {
     int64_t epoch = backup_archive_epoch(name);
+    int64_t first_epoch = MAX(history->first_epoch, 0);
     if (epoch < 0 && history->unread_since_ms > 0) {
         epoch = backup_version_epoch(name);
+        first_epoch = backup_timeline_epoch(history->timeline, first_epoch);
     }
-    return epoch >= 0 && (history->partition_count == 0 || epoch < history->first_epoch) &&
+    return epoch >= 0 && (history->partition_count == 0 || epoch < first_epoch) &&
            !backup_names_archive(history, name);
 }
 
@@ -149,6 +151,7 @@ enum err backup_read_history(const struct remote_call *call, const struct backup
     } else {
         RETURN_IF_ERROR(e);
     }
+    history->timeline = backup_last_timeline(&names);
     RETURN_IF_ERROR(adopt_unread_objects(&reader, &names, history));
     if (e == ERR_NOT_FOUND && history->archives.count > 0) {
         report_object(&reader, BACKUP_MISSING, wire_str(""));

@@ -88,6 +88,10 @@ data backup_partition versions 0 flexible 0- key 20001
   unread_since_ms int64 0- tag 10007 0-  # When that was, as long as their segments are kept. Otherwise 0.
   unread_records int8 0- tag 10008 0-  # enum backup_unread_records
   file_history_ms int64 0- tag 10009 0-  # The static remote.backup.history.ms of the last leader that had one.
+  # The epoch of the record at metadata_offset, or 0 in 0.11.0, and its quorum_epoch_checksum().
+  metadata_epoch int32 0- tag 10490 0-
+  epoch_checksum int64 0- tag 10491 0-
+  timeline int32 0- tag 10492 0-  # See backup_timeline_epoch(). Readers take it from the names of the versions.
 
 data backup_cluster versions 0 flexible 0- key 20002
   time_ms int64 0-
@@ -155,6 +159,8 @@ data backup_cluster versions 0 flexible 0- key 20002
     end_offset int64 0-  # The log's, after they were read, or -1 if the leader did not answer.
     leader_epoch int32 0-  # Of that leader.
   omission string 0- tag 10053 0-  # Why groups are missing, or empty.
+  metadata_epoch int32 0- tag 10490 0-  # As in backup_partition.
+  epoch_checksum int64 0- tag 10491 0-
 
 data backup_owner versions 0 flexible 0- key 20003
   cluster_id string 0-

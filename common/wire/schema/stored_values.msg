@@ -42,7 +42,7 @@ data stored_part versions 0 flexible 0- key 20013
   data bytes 0-
 
 data stored_deleted_backup versions 0 flexible 0- key 20020
-  expires_ms int64 0-
+  expires_ms int64 0-  # BACKUP_LOST_EXPIRY_MS if the topic was not deleted, but lost with metadata.
   deleted_ms int64 0-
   name string 0-
   partition_count int32 0-

@@ -645,7 +645,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "A full directory rejects writes. Find the largest topics with `barnabas "
                 "topic list`, and then shorten their (local) retention, run `barnabas cluster "
                 "rebalance`, move replicas to an emptier disk of the broker with `barnabas "
-                "partition move-dir`, or enlarge the volume. Do not delete segment files by hand."}},
+                "partition move-dir`, or enlarge the volume. Do not delete segment files by "
+                "hand."}},
     [MODEL_REASON_REMOTE_STORAGE] = {
         .key = "remote_storage_failing", .severity = MODEL_HEALTH_WARNING,
         .what = "tiering brokers failing",
@@ -814,6 +815,13 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "last run. Check the time service now: once `clock.trust.delay.ms` has passed, "
                 "data expires by the new time. [Confirm](runbooks.md#wrong-clock) a time that is "
                 "right."}},
+    [MODEL_REASON_LOST_TOPICS] = {
+        .key = "topics_lost", .severity = MODEL_HEALTH_WARNING,
+        .what = "topics lost with metadata",
+        .cause = "the metadata is older than the backup, as after a revert to a snapshot",
+        .advice = "barnabas topic list-deleted names them; run backup restore for each, and then "
+            "topic purge",
+        .no_alert = "No metric counts them."},
     [MODEL_REASON_LIMIT_EXHAUSTED] = {
         .key = "shared_limit_exhausted", .severity = MODEL_HEALTH_WARNING,
         .what = "shared limit exhausted",

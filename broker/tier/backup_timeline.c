@@ -1,0 +1,185 @@
+/* Recognizes a backup that another history of the cluster's metadata has written, as happens when
+ * all nodes are reverted to snapshots of their disks.
+ *
+ * Happy path: each description has the stamp of its writer's image, and the next writer finds that
+ * stamp in its own history.
+ *
+ * Failure modes: after a foreign stamp, the broker watches the cluster's description. If that still
+ * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
+ * writer keeps what it finds, and goes on in the next timeline (format/backup_objects.h). The
+ * controller records the topics that only the store has as deleted topics that never expire. */
+#include "broker/metadata/held_topics.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/tier/backup.h"
+#include "broker/tier/format/backup_catalog.h"
+
+/* An image usually catches up by itself, which costs the controller nothing. */
+enum { CATCH_UP_MS = 3000 };
+
+struct metadata_stamp timeline_own_stamp(const struct tier *tier)
+{
+    int32_t epoch = image_epoch(tier->config.image);
+    return (struct metadata_stamp){image_offset(tier->config.image), epoch,
+                                   tier->config.epoch_checksum(tier->config.ctx, epoch)};
+}
+
+void timeline_end_doubt(struct stamp_doubt *doubt)
+{
+    if (doubt->state == DOUBT_SYNCING) {
+        list_remove(&doubt->wait.node);
+    }
+    doubt->state = DOUBT_NONE;
+}
+
+static void on_image_current(struct image_wait *wait)
+{
+    CONTAINER_OF(wait, struct stamp_doubt, wait)->state = DOUBT_SYNCED;
+}
+
+enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp,
+                                  struct stamp_doubt *doubt)
+{
+    int64_t own_offset = image_offset(tier->config.image);
+    int64_t now_ms = env_now_ms(tier->env);
+    if (own_offset >= doubt->offset || stamp.offset < doubt->offset) {
+        timeline_end_doubt(doubt);
+    }
+    if (doubt->state == DOUBT_SYNCED ||
+        tier->config.is_contradicted(tier->config.ctx, stamp.offset, stamp.epoch,
+                                     stamp.epoch_checksum)) {
+        return STAMP_FOREIGN;
+    }
+    if (stamp.offset <= own_offset) {
+        return STAMP_OWN;
+    }
+    if (doubt->state == DOUBT_NONE) {
+        *doubt =
+            (struct stamp_doubt){DOUBT_NOTED, stamp.offset, now_ms, {.done = on_image_current}};
+    } else if (doubt->state == DOUBT_NOTED && now_ms - doubt->since_ms >= CATCH_UP_MS &&
+               !tier->is_stopping) {
+        doubt->state = DOUBT_SYNCING;
+        image_sync_wait(tier, &doubt->wait);
+    }
+    return STAMP_AHEAD;
+}
+
+bool timeline_is_same_cluster(const struct image *image, const struct backup_cluster *stored)
+{
+    return image_topic_by_id(image, &stored->metadata_topic_id) != NULL ||
+           ARRAY_ANY(topic, stored->topics.items, stored->topics.count,
+                     image_topic_by_id(image, &topic->topic_id) != NULL);
+}
+
+static void enter(struct tier *tier, enum watch_state state)
+{
+    struct writer_watch *watch = &tier->ownership.watch;
+    if (state == watch->state) {
+        return;
+    }
+    if (state == WATCH_CLEAR) {
+        timeline_end_doubt(&watch->doubt);
+        env_post(tier->env, &tier->review_post);
+    }
+    if (state == WATCH_CLEAR && watch->state >= WATCH_QUIET) {
+        env_warn(tier->env, "tiered storage: no copy of this cluster writes to the object store; "
+                            "keeping the backup that the lost metadata has left, and going on");
+    }
+    watch->state = state;
+    if (state >= WATCH_QUIET) {
+        env_error(tier->env, "tiered storage: %s", timeline_failure(tier).message);
+    }
+}
+
+void timeline_review(struct tier *tier)
+{
+    struct writer_watch *watch = &tier->ownership.watch;
+    if (watch->state == WATCH_UNREAD || watch->state == WATCH_CLEAR) {
+        return;
+    }
+    enum stamp_verdict verdict = timeline_judge(tier, watch->stamp, &watch->doubt);
+    if (verdict == STAMP_OWN) {
+        enter(tier, WATCH_CLEAR);
+    } else if (verdict == STAMP_FOREIGN && watch->state == WATCH_JUDGING) {
+        enter(tier, WATCH_QUIET);
+    }
+}
+
+void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
+                               int64_t read_ms)
+{
+    struct writer_watch *watch = &tier->ownership.watch;
+    ASSERT(watch->state != WATCH_CLEAR);
+    if (stored == NULL || !timeline_is_same_cluster(tier->config.image, stored)) {
+        enter(tier, WATCH_CLEAR);
+        return;
+    }
+    bool has_changed = watch->state == WATCH_UNREAD || stored->time_ms != watch->time_ms ||
+                       stored->metadata_offset != watch->stamp.offset;
+    if (has_changed) {
+        watch->stamp = STAMP_OF(stored);
+        watch->time_ms = stored->time_ms;
+        watch->changed_ms = env_now_ms(tier->env);
+    }
+    if (watch->state == WATCH_UNREAD) {
+        enter(tier, WATCH_JUDGING);
+    } else if (watch->state >= WATCH_QUIET && has_changed) {
+        if (timeline_judge(tier, watch->stamp, &watch->doubt) == STAMP_FOREIGN) {
+            enter(tier, WATCH_SECOND_WRITER);
+        }
+    } else if (watch->state >= WATCH_QUIET &&
+               read_ms - watch->changed_ms >= ownership_permit_ms(tier)) {
+        enter(tier, WATCH_CLEAR);
+    }
+    timeline_review(tier);
+}
+
+struct tier_failure timeline_failure(const struct tier *tier)
+{
+    const struct writer_watch *watch = &tier->ownership.watch;
+    if (watch->state < WATCH_QUIET) {
+        return (struct tier_failure){.since_ms = -1};
+    }
+    return (struct tier_failure){
+        watch->changed_ms,
+        watch->state == WATCH_QUIET
+            ? "the backup is newer than this cluster's metadata, as after a revert to a snapshot. "
+              "It resumes within three times remote.backup.interval.ms, unless a copy of the "
+              "cluster writes to it"
+            : "a copy of this cluster with other metadata writes to the same backup, so this "
+              "broker neither writes nor deletes objects. Stop one of the two clusters"};
+}
+
+static bool is_known(const struct image *image, const struct uuid *id)
+{
+    return !held_topic_is_unknown(image, id) || backups_keep_deleted(image, id);
+}
+
+enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
+                                   const struct image *image, struct lost_topics *out,
+                                   struct err_text *text)
+{
+    LOCAL_ARENA(names);
+    struct object_listing folders;
+    enum err e = object_store_list(
+        &call->objects, backup_folder(&location, BACKUP_OF_CLUSTER, &names), &folders, text);
+    for (size_t i = 0; e == ERR_NONE && i < folders.count && out->count < LOST_TOPICS_MAX; i++) {
+        LOCAL_ARENA(arena);
+        char *id = arena_strdup(&arena, folders.entries[i].name);
+        id[strlen(id) - 1] = '\0';
+        if (!uuid_parse(id, &location.topic_id) || is_known(image, &location.topic_id)) {
+            continue;
+        }
+        struct describe_backup_response_topic topic;
+        e = backup_read_topic(call, &location, &(struct backup_cluster){.time_ms = -1}, 0, &topic,
+                              &(struct backup_problems){0}, &arena, text);
+        if (e == ERR_NONE) {
+            struct lost_topic *lost = MEM_PUSH(out->items, out->count, out->capacity);
+            *lost = (struct lost_topic){topic.topic_id, .partition_count = topic.partition_count};
+            snprintf(lost->name, sizeof lost->name, "%.*s", topic.name.size, topic.name.data);
+        }
+        /* A topic without a usable description stays unknown, and is therefore kept. */
+        e = backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
+    }
+    object_listing_free(&folders);
+    return e;
+}

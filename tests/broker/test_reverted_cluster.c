@@ -1,0 +1,317 @@
+/* All nodes go back to snapshots of their disks, while the object store keeps its contents. Release
+ * 0.11.0 then erased the backups of newer topics, and stopped those of the others. */
+#include "broker/metadata/backups.h"
+#include "broker/replica/replica_internal.h"
+#include "broker/server/server_internal.h"
+#include "broker/tier/backup.h"
+#include "broker/tier/format/backup_points.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/purge_backup.h"
+#include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
+
+enum { SETTLE_MS = 8000, RESUME_MS = 45000 };
+
+struct files {
+    struct file {
+        char *path;
+        struct slice content;
+    } * items;
+    size_t count;
+    size_t capacity;
+};
+
+static struct arena arena;
+static struct three_brokers *t;
+static struct files snapshots[THREE_BROKERS];
+
+static void start_cluster(uint64_t seed, int count)
+{
+    t = tiered_brokers_new(seed, count,
+                           (const char *[]){"remote.backup.interval.ms=1000",
+                                            "remote.backup.target.min.ms=1",
+                                            "remote.backup.history.ms=20000", NULL});
+}
+
+static int end_cluster(void **state UNUSED)
+{
+    if (t != NULL) {
+        RELEASE_AND_NULL(three_brokers_free, t);
+    }
+    FOR_EACH_MUTABLE(snapshot, snapshots, THREE_BROKERS) {
+        mem_free(snapshot->items);
+        *snapshot = (struct files){0};
+    }
+    arena_free(&arena);
+    return 0;
+}
+
+static struct uuid create_topic(const char *name, int records)
+{
+    struct uuid id = brokers_create_topic(t, name);
+    brokers_set_topic_config(t, name, "remote.backup.target.ms", "2000");
+    brokers_produce(t, name, records);
+    brokers_run(t, SETTLE_MS);
+    return id;
+}
+
+static void copy_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct files *files = ctx;
+    *MEM_PUSH(files->items, files->count, files->capacity) =
+        (struct file){arena_strdup(&arena, path),
+                      {.data = size > 0 ? arena_dup(&arena, data, size) : NULL, .size = size}};
+}
+
+static void copy_object(void *ctx, const char *key, struct bytes *object)
+{
+    if (object != NULL) {
+        copy_file(ctx, key, object->data, object->size);
+    }
+}
+
+static void take_snapshots(void)
+{
+    for (int i = 0; i < t->count; i++) {
+        sim_disk_walk(t->servers[i].node, "/data", copy_file, &snapshots[i]);
+    }
+}
+
+static void put_file(struct sim_node *node, const struct file *file)
+{
+    for (char *slash = strchr(file->path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (!sim_disk_exists(node, file->path)) {
+            sim_disk_mkdir(node, file->path);
+        }
+        *slash = '/';
+    }
+    sim_disk_put(node, file->path, file->content.data, file->content.size);
+}
+
+static void revert(void)
+{
+    for (int i = 0; i < t->count; i++) {
+        brokers_kill(t, i + 1);
+        sim_disk_remove(t->servers[i].node, "/data");
+        FOR_EACH_ITEM(file, snapshots[i]) {
+            put_file(t->servers[i].node, file);
+        }
+    }
+    for (int i = 0; i < t->count; i++) {
+        brokers_start_async(t, i + 1);
+    }
+    brokers_run(t, SETTLE_MS);
+}
+
+static void restart(int times)
+{
+    for (int i = 0; i < times; i++) {
+        brokers_cycle_power(t);
+        brokers_run(t, 2 * SETTLE_MS);
+    }
+}
+
+static struct tier *tier_of(int32_t id)
+{
+    return brokers_get(t, id)->broker->tier;
+}
+
+static const struct image *image(void)
+{
+    return brokers_get(t, 1)->broker->image;
+}
+
+/* Returns the objects whose keys contain `part`. */
+static struct files find_objects(const char *part)
+{
+    struct files all = {0};
+    struct files found = {0};
+    sim_store_walk(t->sim, copy_object, &all);
+    ITEMS_RESERVE(&arena, found, all.count);
+    FOR_EACH_ITEM(object, all) {
+        if (strstr(object->path, part) != NULL) {
+            found.items[found.count++] = *object;
+        }
+    }
+    mem_free(all.items);
+    return found;
+}
+
+static void assert_unchanged(struct files objects)
+{
+    assert_true(objects.count > 0);
+    FOR_EACH_ITEM(object, objects) {
+        const struct bytes *now = sim_store_peek(t->sim, object->path);
+        assert_non_null(now);
+        assert_int_equal(now->size, object->content.size);
+        assert_memory_equal(now->data, object->content.data, now->size);
+    }
+}
+
+/* Returns what the leader has last written. */
+static const struct backup_partition *described(const char *topic)
+{
+    struct tier *tier = tier_of(brokers_leader(t, topic));
+    const struct description *description =
+        tier_find_partition(tier, &image_topic_by_name(image(), topic)->id, 0)->description;
+    assert_true(description->is_written);
+    assert_null(description->backoff.message);
+    assert_null(description->check.problem);
+    return &description->content;
+}
+
+static const struct backup_partition_archive *find_loss(const char *topic)
+{
+    const struct backup_partition *content = described(topic);
+    return ARRAY_FIND(archive, content->archives.items, content->archives.count,
+                      archive->precedes_loss);
+}
+
+static void assert_no_failure(void)
+{
+    for (int32_t id = 1; id <= t->count; id++) {
+        assert_null(tier_status(tier_of(id)).store.message);
+        assert_null(tier_status(tier_of(id)).description.message);
+    }
+}
+
+static void *call(int16_t key, const void *request)
+{
+    struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
+    void *response = raw_conn_call(conn, key, 0, request, &arena);
+    raw_conn_free(conn);
+    return response;
+}
+
+static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSED)
+{
+    for (int count = ONE_BROKER; count <= THREE_BROKERS; count += 2) {
+        start_cluster(1, count);
+        create_topic("old", 3);
+        take_snapshots();
+        struct uuid id = create_topic("new", 10);
+        struct files objects = find_objects(UUID_TEXT(&id));
+        revert();
+        for (char name[] = "a"; name[0] < 'k'; name[0]++) {
+            brokers_create_topic(t, name); /* The metadata offset passes the backup's. */
+        }
+        brokers_run(t, RESUME_MS);
+        restart(1);
+        brokers_run(t, RESUME_MS);
+        assert_unchanged(objects);
+        assert_no_failure();
+        assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
+        assert_null(find_loss("old"));
+
+        const struct alter_deleted_topic_response *response = call(
+            WIRE_ALTER_DELETED_TOPIC, &(struct alter_deleted_topic_request){id, .purge = true});
+        assert_int_equal(response->error_code, KAFKA_NONE);
+        brokers_run(t, RESUME_MS);
+        assert_int_equal(find_objects(UUID_TEXT(&id)).count, 0);
+        end_cluster(NULL);
+    }
+}
+
+/* The lost history has used higher leader epochs, or the ones that this one uses again. */
+static void the_backup_goes_on_and_keeps_the_lost_records(void **state UNUSED)
+{
+    for (int variant = 0; variant < 6; variant++) {
+        start_cluster((uint64_t)variant, variant % 2 == 0 ? ONE_BROKER : THREE_BROKERS);
+        create_topic("idle", 3);
+        struct uuid id = create_topic("t", 3);
+        take_snapshots();
+        restart(variant / 2);
+        brokers_set_topic_config(t, "t", "max.message.bytes", "2000000");
+        brokers_produce(t, "t", 7);
+        brokers_run(t, SETTLE_MS);
+        struct files segments = find_objects(arena_printf(&arena, "t-%s", UUID_TEXT(&id)));
+        revert();
+        brokers_await_leader(t, 1, "t", true);
+        brokers_run(t, SETTLE_MS);
+        int64_t start = log_end(replica_log(brokers_replica(t, brokers_leader(t, "t"), "t")));
+        brokers_produce(t, "t", 20);
+        brokers_run(t, 2 * RESUME_MS);
+        restart(1);
+        assert_no_failure();
+        assert_int_equal(described("t")->end_offset, start + 20);
+        assert_int_equal(described("t")->timeline, 1);
+        assert_non_null(find_loss("t"));
+        assert_int_equal(find_loss("t")->end_offset, 10);
+        assert_unchanged(segments);
+        assert_null(find_loss("idle"));
+
+        const struct purge_backup_response *response =
+            call(WIRE_PURGE_BACKUP, &(struct purge_backup_request){id, .before_ms = INT64_MAX});
+        assert_int_equal(response->error_code, KAFKA_NONE);
+        brokers_run(t, SETTLE_MS);
+        assert_null(find_loss("t"));
+        end_cluster(NULL);
+    }
+}
+
+static void put_objects(struct files objects)
+{
+    FOR_EACH_ITEM(object, objects) {
+        sim_store_put(t->sim, object->path, object->content.data, object->content.size);
+    }
+}
+
+static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
+{
+    struct files versions[20];
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 3);
+    take_snapshots();
+    create_topic("new", 3);
+    FOR_EACH_MUTABLE(version, versions, ARRAY_LENGTH(versions)) {
+        brokers_run(t, 3000);
+        *version = find_objects("/cluster/");
+    }
+    put_objects(versions[0]);
+    struct files descriptions = find_objects("/0/");
+    size_t count = find_objects("").count;
+    revert();
+    brokers_produce(t, "t", 3);
+    FOR_EACH(version, versions, ARRAY_LENGTH(versions)) {
+        put_objects(*version);
+        brokers_run(t, 3000);
+        assert_unchanged(*version);
+    }
+    assert_unchanged(descriptions);
+    assert_int_equal(find_objects("").count, count);
+    assert_non_null(strstr(tier_status(tier_of(1)).store.message, "Stop one of the two clusters"));
+
+    brokers_run(t, RESUME_MS);
+    assert_no_failure();
+    assert_int_equal(described("t")->end_offset, 6);
+}
+
+static void restarts_and_deletions_are_no_other_history(void **state UNUSED)
+{
+    start_cluster(1, THREE_BROKERS);
+    create_topic("t", 3);
+    struct uuid id = create_topic("deleted", 3);
+    brokers_set_topic_config(t, "deleted", "deleted.topic.retention.ms", "0");
+    tiered_set_outage(t, true);
+    brokers_delete_topic(t, "deleted");
+    restart(2);
+    tiered_set_outage(t, false);
+    brokers_run(t, 2 * RESUME_MS);
+    assert_no_failure();
+    assert_int_equal(described("t")->timeline, 0);
+    assert_false(backups_keep_deleted(image(), &id));
+    assert_int_equal(find_objects(UUID_TEXT(&id)).count, 0);
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_newer_topic_keeps_its_backup_until_it_is_purged, end_cluster),
+        cmocka_unit_test_teardown(the_backup_goes_on_and_keeps_the_lost_records, end_cluster),
+        cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
+        cmocka_unit_test_teardown(restarts_and_deletions_are_no_other_history, end_cluster),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
