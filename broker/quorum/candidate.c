@@ -156,6 +156,28 @@ void quorum_count_votes(struct quorum *quorum)
     }
 }
 
+static void on_vote_error(struct quorum *quorum, struct quorum_peer *peer, enum kafka_error error,
+                          int32_t epoch)
+{
+    /* The voter is probably starting up, or is another of the bootstrap servers. */
+    if (error == KAFKA_BROKER_NOT_AVAILABLE || peer->search.is_guessing) {
+        peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.election_timeout_ms / 10;
+        return;
+    }
+    if (error == KAFKA_INVALID_VOTER_KEY && epoch == 0 &&
+        !uuid_is_zero(&peer->voter.directory_id)) {
+        /* The node has another disk, so it is no voter and sends no Vote request that could show
+         * its empty log. No record precedes epoch 1. */
+        quorum_detect_new_cluster(quorum, peer->voter.id, 0);
+    }
+    /* The network client has already logged a cluster ID mismatch. */
+    if (error != KAFKA_INCONSISTENT_CLUSTER_ID) {
+        env_warn(quorum->env, "quorum: node %" PRId32 " rejected a Vote request: %s",
+                 peer->voter.id, kafka_error_name(error));
+    }
+    peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms;
+}
+
 void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
     const struct vote_response *vote = response;
@@ -180,24 +202,8 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
                                   QUORUM_FIND_ENDPOINT(vote->node_endpoints, leader_id, &at))) {
         return;
     }
-    /* The voter is probably starting up, or is another of the bootstrap servers. */
-    if (error == KAFKA_BROKER_NOT_AVAILABLE || (error != KAFKA_NONE && peer->search.is_guessing)) {
-        peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.election_timeout_ms / 10;
-        return;
-    }
-    if (error == KAFKA_INVALID_VOTER_KEY && epoch == 0 &&
-        !uuid_is_zero(&peer->voter.directory_id)) {
-        /* The node has another disk, so it is no voter and sends no Vote request that could show
-         * its empty log. No record precedes epoch 1. */
-        quorum_detect_new_cluster(quorum, peer->voter.id, 0);
-    }
-    if (error != 0) {
-        /* The network client has already logged a cluster ID mismatch. */
-        if (error != KAFKA_INCONSISTENT_CLUSTER_ID) {
-            env_warn(quorum->env, "quorum: node %" PRId32 " rejected a Vote request: %s",
-                     peer->voter.id, kafka_error_name(error));
-        }
-        peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms;
+    if (error != KAFKA_NONE) {
+        on_vote_error(quorum, peer, error, epoch);
         return;
     }
     if (quorum->role == QUORUM_PROSPECTIVE && !granted && quorum_suspects_id(quorum, leader_id)) {

@@ -95,6 +95,17 @@ static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, e
     }
 }
 
+static void note_response(struct quorum *quorum, struct quorum_peer *peer)
+{
+    if (peer->is_voter && peer->last_response_ms < 0 && quorum->candidate.awaits_offline_voters) {
+        quorum->candidate.restart_wait.began_ms = env_now_ms(quorum->env);
+    }
+    peer->last_response_ms = env_now_ms(quorum->env);
+    if (quorum_suspects(quorum, peer)) {
+        quorum->follower.suspect_until_ms = 0;
+    }
+}
+
 void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, const void *response)
 {
     struct quorum_peer *peer = NULL;
@@ -116,14 +127,7 @@ void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, c
         return;
     }
     if (error == ERR_NONE) {
-        if (peer->is_voter && peer->last_response_ms < 0 &&
-            quorum->candidate.awaits_offline_voters) {
-            quorum->candidate.restart_wait.began_ms = env_now_ms(quorum->env);
-        }
-        peer->last_response_ms = env_now_ms(quorum->env);
-        if (quorum_suspects(quorum, peer)) {
-            quorum->follower.suspect_until_ms = 0;
-        }
+        note_response(quorum, peer);
     }
     if (error != ERR_NONE) {
         on_request_failed(quorum, peer, error);
