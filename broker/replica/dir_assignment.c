@@ -36,13 +36,13 @@ static bool is_cordoned(const struct replica_manager *manager, const struct log_
            manager->config.is_cordoned(manager->config.ctx, dir);
 }
 
-static double used_percent(const struct log_dir *dir)
+static double used_percent(struct log_dir *dir)
 {
     struct disk_account account = dir_account_of(dir);
     return account.total_bytes > 0 ? disk_account_used_percent(&account) : 0;
 }
 
-static bool is_much_fuller(const struct replica_manager *manager, const struct log_dir *dir)
+static bool is_much_fuller(const struct replica_manager *manager, struct log_dir *dir)
 {
     double percent = used_percent(dir);
     return percent >= FULLER_MIN_PERCENT &&

@@ -346,6 +346,16 @@ groups:
             The clock of {{ $labels.instance }} has jumped or disagrees with the other nodes.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockindoubt
 
+      - alert: BarnabasClockUnconfirmed
+        expr: |
+          barnabas_clock_unconfirmed > 0
+        for: 5m
+        labels: {severity: warning, condition: clock_unconfirmed}
+        annotations:
+          summary: >-
+            The time of {{ $labels.instance }} has leapt, and data will expire by it.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockunconfirmed
+
       - alert: BarnabasClientMemoryExhausted
         expr: |
           sum by (job, instance)

@@ -19,7 +19,7 @@
 #include "common/wire/messages/offset_delete.h"
 #include "common/wire/messages/remove_raft_voter.h"
 #include "common/wire/messages/update_features.h"
-#include "tests/broker/three_broker_fixture.h"
+#include "tests/broker/tiered_fixture.h"
 #include "tests/support/test_main.h"
 
 #define AUTHORIZER  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -264,6 +264,35 @@ static void add_voter(struct raw_conn *c)
     raw_conn_call(c, WIRE_ADD_RAFT_VOTER, 0, request, &arena);
 }
 
+static void test_erasure_of_recovery_points_is_named(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *topic; /* "" stands for the cluster's default. */
+        const char *key;
+        const char *value;
+        const char *clause; /* NULL if nothing is erased. */
+    } steps[] = {
+        {"t", "remote.backup.target.ms", "600000", NULL},
+        {"", "remote.backup.history.ms", "86400000", "erases the older recovery points of the"},
+        {"t", "remote.backup.history.ms", "172800000", NULL},
+        {"t", "remote.backup.history.ms", "0", "erases the topic's older recovery points"},
+        {"t", "remote.log.delete.on.disable", "true", NULL},
+        {"t", "remote.backup.target.ms", "-1", "ends the topic's backup"},
+    };
+    struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, NULL);
+    brokers_create_topic(t, "t");
+    FOR_EACH(step, steps, ARRAY_LENGTH(steps)) {
+        capture(brokers_get(t, 1));
+        brokers_set_config(t, step->topic[0] != '\0' ? IMAGE_RESOURCE_TOPIC : IMAGE_RESOURCE_BROKER,
+                           step->topic, step->key, step->value);
+        assert_int_equal(count_lines("User:ANONYMOUS"), 1);
+        assert_int_equal(count_lines(step->clause != NULL ? step->clause : "; that "),
+                         step->clause != NULL);
+    }
+    three_brokers_free(t);
+}
+
 /* Each change has one line in the whole cluster, and the line has no secret. */
 static void test_administrative_changes(void **state)
 {
@@ -366,6 +395,7 @@ TEST_MAIN()
         cmocka_unit_test(test_groups_and_a_client_that_disconnects),
         cmocka_unit_test(test_change_without_a_majority_is_unconfirmed),
         cmocka_unit_test(test_administrative_changes),
+        cmocka_unit_test(test_erasure_of_recovery_points_is_named),
         cmocka_unit_test(test_full_backlog_refuses_changes),
     };
     int failures = cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
 /* Tests leadership and availability when disks are full. */
+#include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
@@ -41,6 +42,35 @@ static void test_full_directory_does_not_block_others(void **state)
     sim_disk_heal(brokers_get(t, 2)->node);
     brokers_await_isr(t, 1, full, 3);
     three_brokers_free(t);
+}
+
+static void test_new_partitions_avoid_a_much_fuller_disk(void **state)
+{
+    (void)state;
+    static const struct {
+        int used_percent[2];
+        int in_second;
+    } cases[] = {{{3, 83}, 0}, {{83, 3}, 6}, {{70, 83}, 3}, {{3, 40}, 3}};
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+        struct broker *broker = brokers_get(t, 1)->broker;
+        for (int i = 0; i < 2; i++) {
+            struct log_dir *dir = broker->dirs[i];
+            dir->set_aside.volume_id = 100 + (uint64_t)i;
+            dir->space.refreshing = true; /* The simulated node has only one real volume. */
+            dir_record_space(dir, (100 - c->used_percent[i]) * (INT64_C(1) << 30),
+                             INT64_C(100) << 30);
+        }
+        struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
+        int in_second = 0;
+        for (char name[] = "a"; name[0] < 'a' + 6; name[0]++) {
+            raw_conn_create_topic(conn, name, "delete");
+            in_second += brokers_in_second_dir(t, 1, name);
+        }
+        assert_int_equal(in_second, c->in_second);
+        raw_conn_free(conn);
+        three_brokers_free(t);
+    }
 }
 
 /* A leader whose disk is full hands leadership to an in-sync follower with free space. */
@@ -337,6 +367,7 @@ static void test_reserve_on_shared_volume(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_new_partitions_avoid_a_much_fuller_disk),
         cmocka_unit_test(test_full_directory_does_not_block_others),
         cmocka_unit_test(test_full_leader_hands_off),
         cmocka_unit_test(test_no_handoff_if_all_are_full),

@@ -902,11 +902,20 @@ static void without_a_checkpoint_only_a_known_skip_is_reported(void **state)
     assert_int_equal(restore()->partitions.items->omission.size, 0);
 }
 
+/* The description has the offsets of the newest one itself. */
+static void select_first_checkpoint(void *ctx UNUSED, const char *key, struct bytes *object UNUSED)
+{
+    if (request.checkpoint_id == 0 && fnmatch("old/*/checkpoints/*", key, 0) == 0) {
+        request.checkpoint_id = strtoll(strrchr(key, '/') + 1, NULL, 10);
+    }
+}
+
 static void damaged_checkpoints_are_reported(void **state)
 {
     (void)state;
     (void)restore_after_deletions("86400000");
     damage_objects("old/*/checkpoints/*");
+    sim_store_walk(f.cluster->sim, select_first_checkpoint, NULL);
     request.name = wire_str("u");
     assert_contains(restore()->partitions.items->omission, "the groups resume at older offsets");
 }

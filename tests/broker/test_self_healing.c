@@ -932,7 +932,7 @@ static void test_a_cancelled_rack_repair_hides_no_new_violation(void **state)
 static void test_rebalances_on_request(void **state)
 {
     (void)state;
-    start("aaa", "1 1 1 1 2 3", "");
+    start("aaa", "1 1 1 1 2 3", "clock.trust.delay.ms=0");
     expect_no_move_for(5000);
     alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
     AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);

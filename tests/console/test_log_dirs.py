@@ -79,5 +79,16 @@ class LogDirs(unittest.TestCase):
         self.check_keys()
         self.assertTrue(self.servers.kcat('-C', '-t', 'orders', '-p', '0', '-e', '-q') == RECORDS)
 
+    @pytest.mark.not_in_variants('Apache Kafka holds no deleted topics')
+    def test_held_replicas_are_named_when_a_directory_is_emptied(self):
+        self.command('topic', 'create', 'invoices', '1', '1')
+        self.servers.kcat('-P', '-t', 'invoices', data=b'x\n')
+        self.command('topic', 'delete', 'invoices', '--confirm', 'invoices')
+        self.servers.until('the held replica', lambda: 'invoices' in self.command('set-aside', 'list'))
+        self.command('broker', 'uncordon', '1', self.second)
+        self.servers.until('the end of the cordon', lambda: not self.row(self.second)['cordoned'])
+        self.assert_fails('invoices-0.*deleted and held', 'broker', 'empty-dir', '1', self.first)
+        self.assert_in_second(0, 1, 2)
+
 
 kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -193,21 +193,22 @@ static const char *own_value(const struct action_spec *spec, const struct model_
 /* Returns true for the dynamic broker configs that Apache Kafka does not have. */
 static bool is_barnabasd_config(const char *key)
 {
-    return command_list_contains("client.memory.max.bytes client.memory.max.bytes.per.principal "
-                                 "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
-                                 "network.threads.min.load.percent remote.log.reader.cache.bytes "
-                                 "deleted.topic.retention.ms remote.backup.interval.ms "
-                                 "remote.backup.history.ms remote.backup.target.ms "
-                                 "metrics.detail remote.log.scrubber.interval.ms "
-                                 "remote.log.scrubber.read.max.bytes.per.day "
-                                 "remote.backup.election.timeout.ms "
-                                 "self.healing.disk.mode self.healing.disk.threshold.percent "
-                                 "self.healing.fill.mode self.healing.max.bytes.per.second "
-                                 "self.healing.max.failed.brokers self.healing.rack.mode "
-                                 "self.healing.max.moves.per.broker self.healing.rebuild.mode "
-                                 "self.healing.rebuild.delay.ms clock.confirmed.time.ms "
-                                 "metadata.upgrade.delay.ms",
-                                 key);
+    return command_list_contains(
+        "client.memory.max.bytes client.memory.max.bytes.per.principal "
+        "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
+        "network.threads.min.load.percent remote.log.reader.cache.bytes "
+        "deleted.topic.retention.ms remote.backup.interval.ms "
+        "remote.backup.history.ms remote.backup.target.ms "
+        "metrics.detail remote.log.scrubber.interval.ms "
+        "remote.log.scrubber.read.max.bytes.per.day "
+        "remote.backup.election.timeout.ms "
+        "self.healing.disk.mode self.healing.disk.threshold.percent "
+        "self.healing.fill.mode self.healing.max.bytes.per.second "
+        "self.healing.max.failed.brokers self.healing.rack.mode "
+        "self.healing.max.moves.per.broker self.healing.rebuild.mode "
+        "self.healing.rebuild.delay.ms clock.confirmed.time.ms clock.trust.delay.ms "
+        "metadata.upgrade.delay.ms",
+        key);
 }
 
 const struct model_setting *alter_configs_find_topic_setting(const struct model_settings *s,

@@ -228,6 +228,8 @@ static void add_slowness(const struct model_broker *b, enum fault fault, struct 
     }
 }
 
+enum { EMPTIER_DIR_PERCENT = 65 };
+
 /* Describes the disks of the only broker that has the fault. */
 static void add_disk_state(const struct model *m, const struct model_broker *b, enum fault fault,
                            struct model_cause *c)
@@ -257,6 +259,14 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     } else if (low != NULL) {
         text_add(c->symptoms, "%s%lld%% used in %s", separator(c->symptoms),
                  (long long)model_dir_used_percent(low), low->path);
+    }
+    const struct model_dir *other = ARRAY_FIND(
+        dir, b->dirs, b->dir_count,
+        dir->error == NULL && !dir->cordoned && model_known(model_dir_used_percent(dir)) &&
+            model_dir_used_percent(dir) <= EMPTIER_DIR_PERCENT);
+    if (other != NULL && (fault == DISK_LOW || fault == DISK_FULL)) {
+        text_format(c->remedy, "move replicas: barnabas partition move-dir PARTITION %d %s",
+                    (int)b->id, other->path);
     }
 }
 

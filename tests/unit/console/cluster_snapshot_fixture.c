@@ -29,7 +29,7 @@ static void add_brokers(struct model *m)
         b[i].id = i + 1;
         b[i].host = hosts[i];
         b[i].port = 9092 + i;
-        b[i].rack = i == 0 ? "a" : NULL;
+        b[i].rack = i == 2 ? NULL : i == 0 ? "a" : "b";
         b[i].alive = i != 2;
         b[i].size_bytes = i == 1 ? MODEL_DENIED : 3 << 20;
     }

@@ -461,6 +461,52 @@ static const struct model *cluster_with_topic(const char *name, int brokers, int
     return m;
 }
 
+static struct model *draft_of_three_brokers(void)
+{
+    const struct model *m = cluster_with_topic("t", 3, 3);
+    struct model *draft = model_copy(m);
+    model_unref(m);
+    return draft;
+}
+
+static void test_a_broker_without_a_rack_is_a_notice(void **state)
+{
+    (void)state;
+    for (int racks = 0; racks <= 3; racks++) {
+        struct model_cause causes[MODEL_MAX_CAUSES];
+        struct model *m = draft_of_three_brokers();
+        for (int i = 0; i < racks; i++) {
+            m->brokers[i].rack = "a";
+        }
+        model_freeze(m);
+        int count = model_causes(m, causes);
+        const struct model_cause *cause =
+            ARRAY_FIND(c, causes, count, c->reason == MODEL_REASON_NO_RACK);
+        assert_int_equal(cause != NULL, racks == 1 || racks == 2);
+        assert_true(cause == NULL || cause->severity == MODEL_HEALTH_OK);
+        model_unref(m);
+    }
+}
+
+static void test_the_advice_for_a_full_disk_names_an_empty_one(void **state)
+{
+    (void)state;
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = draft_of_three_brokers();
+    struct model_dir *dirs = m->brokers[0].dirs = arena_array(&m->arena, 2, sizeof *dirs);
+    m->brokers[0].dir_count = 2;
+    for (int i = 0; i < 2; i++) {
+        dirs[i].path = i == 0 ? "/a" : "/b";
+        dirs[i].total_bytes = 100000;
+        dirs[i].usable_bytes = i == 0 ? 9000 : 97000;
+    }
+    model_freeze(m);
+    assert_true(model_causes(m, causes) > 0);
+    assert_string_equal(causes[0].remedy,
+                        "move replicas: barnabas partition move-dir PARTITION 1 /b");
+    model_unref(m);
+}
+
 /* Both topics have a default replication factor of 3 in Apache Kafka 4.4.0. */
 static void test_internal_topics_with_too_few_replicas(void **state)
 {
@@ -515,6 +561,8 @@ TEST_MAIN()
         cmocka_unit_test(test_restart_safety_has_the_age_of_its_oldest_input),
         cmocka_unit_test(test_throughput_omits_unreachable_leaders),
         cmocka_unit_test(test_reasons_name_the_brokers),
+        cmocka_unit_test(test_a_broker_without_a_rack_is_a_notice),
+        cmocka_unit_test(test_the_advice_for_a_full_disk_names_an_empty_one),
         cmocka_unit_test(test_min_isr_is_bounded_by_replicas),
         cmocka_unit_test(test_an_unread_cluster_is_not_a_healthy_one),
     };

@@ -19,7 +19,8 @@ void fixture_wait(struct fixture *f, const bool *flag)
     assert_true(*flag || sim_run_until(f->sim, is_set, watched, 60000, 0));
 }
 
-static void topic_settings(void *ctx, const char *topic, struct replica_settings *out)
+static void topic_settings(void *ctx, const char *topic, const struct uuid *hosted_id UNUSED,
+                           struct replica_settings *out)
 {
     struct fixture *f = ctx;
     out->log = log_config_default();

@@ -465,7 +465,8 @@ static bool are_opened(void *ctx)
     return ((struct two_dirs *)ctx)->opened == 2;
 }
 
-static void settings(void *ctx, const char *topic, struct replica_settings *out)
+static void settings(void *ctx, const char *topic, const struct uuid *hosted_id UNUSED,
+                     struct replica_settings *out)
 {
     assert_non_null(ctx);
     assert_non_null(topic);
