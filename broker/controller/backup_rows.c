@@ -155,9 +155,8 @@ void backup_rows_on_heartbeat(struct controller *controller,
     size_t room = count > 0 ? stored_table_room(image, STORED_DELETED_BACKUPS) : 0;
     FOR_EACH(topic, request->unknown_backups.items, count) {
         const struct uuid *id = &topic->topic_id;
-        if (room == 0 || uuid_is_zero(id) || !held_topic_is_unknown(image, id) ||
-            backups_keep_deleted(image, id) || topic->partition_count <= 0 ||
-            !topic_name_valid(topic->name, &(struct err_text){""})) {
+        if (room == 0 || uuid_is_zero(id) || !backups_may_be_lost(image, id) ||
+            topic->partition_count <= 0 || !topic_name_valid(topic->name, &(struct err_text){""})) {
             continue;
         }
         room--;
@@ -170,9 +169,8 @@ void backup_rows_on_heartbeat(struct controller *controller,
                                             .partition_count = topic->partition_count});
         env_error(controller->env,
                   "controller: the metadata has lost topic %.*s with id %s. Its backup is kept "
-                  "until it is purged; restore it with `barnabas backup restore %.*s`",
-                  topic->name.size, topic->name.data, UUID_TEXT(id), topic->name.size,
-                  topic->name.data);
+                  "until it is purged; restore it with `barnabas backup restore %s`",
+                  topic->name.size, topic->name.data, UUID_TEXT(id), UUID_TEXT(id));
     }
 }
 

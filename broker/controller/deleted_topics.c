@@ -480,8 +480,13 @@ static void list_deleted_backups(struct controller *controller, struct api_call 
         if (stored_row_read(
                 stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id)),
                 call->arena, &backup)) {
-            topic->backup_expires_ms =
-                backup.expires_ms != BACKUP_LOST_EXPIRY_MS ? backup.expires_ms : 0;
+            topic->backup_expires_ms = backup.expires_ms;
+            if (backup.expires_ms == BACKUP_LOST_EXPIRY_MS) {
+                topic->backup_expires_ms = 0;
+                topic->deleted_by = backup.deleted_by;
+                topic->lost_partition_count =
+                    topic->expires_ms == 0 ? topic->partition_count : topic->lost_partition_count;
+            }
             topic->incomplete_partition_count = backup.incomplete_partition_count;
         }
         topic->borrowers = wire_str(

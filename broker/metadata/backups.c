@@ -51,11 +51,21 @@ bool backups_keep_deleted(const struct image *image, const struct uuid *id)
             stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)));
 }
 
+static bool is_lost(const struct image *image, const struct uuid *id)
+{
+    return stored_table_number(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)) ==
+           BACKUP_LOST_EXPIRY_MS;
+}
+
 bool backups_record_deletion(const struct image *image, const struct uuid *id)
 {
-    return backups_keep_deleted(image, id) &&
-           stored_table_number(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)) !=
-               BACKUP_LOST_EXPIRY_MS;
+    return held_topic_exists(image, id) || (backups_keep_deleted(image, id) && !is_lost(image, id));
+}
+
+bool backups_may_be_lost(const struct image *image, const struct uuid *id)
+{
+    return image_topic_by_id(image, id) == NULL && !held_topic_was_purged(image, id) &&
+           !is_lost(image, id);
 }
 
 static struct uuid source_of_row(const struct stored_row *row)

@@ -28,6 +28,8 @@ bool backups_keep_deleted(const struct image *image, const struct uuid *id);
 #define BACKUP_LOST_EXPIRY_MS (INT64_MAX / 2)
 /* Like backups_keep_deleted(), but false for such a topic, which can still be adopted. */
 bool backups_record_deletion(const struct image *image, const struct uuid *id);
+/* Returns true unless the topic exists, was purged, or is already recorded as lost. */
+bool backups_may_be_lost(const struct image *image, const struct uuid *id);
 /* Returns true if an existing topic is being restored from this one. Takes time linear in the
  * number of restored topics. */
 bool backups_is_being_restored(const struct image *image, const struct uuid *id);

@@ -145,19 +145,22 @@ enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp
                                   struct stamp_doubt *doubt);
 void timeline_end_doubt(struct stamp_doubt *doubt);
 /* Returns false if an unrelated cluster with the same id has written the description. */
-bool timeline_is_same_cluster(const struct image *image, const struct backup_cluster *stored);
+bool timeline_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored);
 /* Gives the watch the cluster's description, or NULL if there is no intact one. `read_ms` is the
  * monotonic time at which the read began. */
 void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
                                int64_t read_ms);
 /* Judges the watched description again by the current image. */
 void timeline_review(struct tier *tier);
+/* Starts the watch again if a write has met a later writer, which may be a copy of the cluster. */
+void timeline_note_error(struct tier *tier, enum err error);
 /* Returns why the watch keeps this broker from writing. */
 struct tier_failure timeline_failure(const struct tier *tier);
-/* Adds the described topics of which `image` knows nothing. Returns store errors. Jobs only. */
+/* Adds the topics that the store has and `image` has lost, given the cluster's description from
+ * the other history. Returns store errors. Jobs only. */
 enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
-                                   const struct image *image, struct lost_topics *out,
-                                   struct err_text *text);
+                                   const struct image *image, const struct backup_cluster *foreign,
+                                   struct lost_topics *out, struct err_text *text);
 
 static inline int64_t tier_backup_interval_ms(const struct tier *tier)
 {

@@ -283,12 +283,13 @@ static enum err keep_foreign_backup(struct cluster_task *task, const struct remo
         RETURN_IF_ERROR(backup_add_checkpoint(call, location, all, old, &task->text));
     }
     RETURN_IF_ERROR(
-        timeline_find_lost_topics(call, *location, task->image, &task->lost, &task->text));
+        timeline_find_lost_topics(call, *location, task->image, old, &task->lost, &task->text));
     if (task->lost.count > 0) {
-        return ERR_FAIL(&task->text, ERR_IN_USE,
-                        "the metadata has lost topics that the backup has, such as %s; wait until "
-                        "the controller has recorded that",
-                        task->lost.items->name);
+        return ERR_FAIL(
+            &task->text, ERR_IN_USE,
+            "the metadata has lost topics that the backup has, such as %s; wait until "
+            "the controller has recorded that, and upgrade it if it is older than this broker",
+            task->lost.items->name);
     }
     return ERR_NONE;
 }
@@ -519,7 +520,7 @@ static enum err judge_predecessor(struct cluster_task *task)
     if (uuid_is_zero(&old->metadata_topic_id)) {
         return ERR_NONE;
     }
-    if (!timeline_is_same_cluster(tier->config.image, old)) {
+    if (!timeline_is_same_cluster(tier, old)) {
         return ERR_FAIL(&task->text, ERR_IN_USE,
                         "%s is from an earlier cluster with the same id. Restore it into a cluster "
                         "with another id",

@@ -613,6 +613,7 @@ static void description_finished(void *ctx)
         tier_note_store_error(description->partition->tier);
     }
     if (task->step == STEP_WRITE) {
+        timeline_note_error(description->partition->tier, task->error);
         finish_write(description, task);
     } else if (task->error == ERR_NONE && !description->is_retired) {
         finish_load(description, task);

@@ -19,6 +19,7 @@ struct ownership_task {
     bool reads_description;
     struct backup_cluster description;
     enum err description_error;
+    struct err_text description_text;
     struct arena arena;
     enum err error;
     struct err_text text;
@@ -44,20 +45,24 @@ static void ownership_run(void *ctx, struct env_fs *fs)
             tier_locate_description(task->tier, (struct tiered_key){0});
         task->description_error =
             backup_read(&call, &location, &task->description, &(struct backup_problems){0},
-                        &task->arena, &(struct err_text){""});
+                        &task->arena, &task->description_text);
     }
 }
 
-/* Tiering must work without the right to list objects, so a failed read stops nothing. The writer
- * of the description reports it. */
+/* Tiering must work without the right to list objects, or the key of an old description. The writer
+ * of the description reports both. Any other failure counts as one of the marker's read. */
 static void note_description(struct ownership_task *task)
 {
     struct tier *tier = task->tier;
     enum err error = task->description_error;
-    if (task->reads_description && tier->ownership.watch.state != WATCH_CLEAR &&
-        (error == ERR_NONE || error == ERR_NOT_FOUND || error == ERR_CORRUPT)) {
+    if (!task->reads_description || tier->ownership.watch.state == WATCH_CLEAR) {
+        return;
+    }
+    if (error == ERR_NONE || error == ERR_NOT_FOUND || error == ERR_CORRUPT) {
         timeline_note_description(tier, error == ERR_NONE ? &task->description : NULL,
                                   tier->ownership.read_ms);
+    } else if (error != ERR_ACCESS && error != ERR_INVALID) {
+        task->error = ERR_FAIL(&task->text, error, "%s", task->description_text.text);
     }
 }
 
@@ -67,20 +72,20 @@ static void ownership_finished(void *ctx)
     struct tier *tier = task->tier;
     struct ownership *ownership = &tier->ownership;
     bool was_stopped = ownership->foreign_owner != NULL;
-    /* Without s3:ListBucket, Amazon S3 denies the read of a missing object. */
-    bool is_doubtful = task->error == ERR_ACCESS || task->error == ERR_CORRUPT;
     ASSERT(ownership->is_running);
     ownership->is_running = false;
     if (tier->is_stopping) {
         return;
     }
-    note_description(task);
     if (task->error == ERR_NONE) {
         bool is_own = wire_str_is(task->owner.cluster_id, tier->backup_id);
         mem_free(ownership->foreign_owner);
         ownership->foreign_owner =
             is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
     }
+    note_description(task);
+    /* Without s3:ListBucket, Amazon S3 denies the read of a missing object. */
+    bool is_doubtful = task->error == ERR_ACCESS || task->error == ERR_CORRUPT;
     if (ownership->foreign_owner != NULL) {
         err_set(
             &task->text,

@@ -8,8 +8,6 @@
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
  * writer keeps what it finds, and goes on in the next timeline (format/backup_objects.h). The
  * controller records the topics that only the store has as deleted topics that never expire. */
-#include "broker/metadata/held_topics.h"
-#include "broker/metadata/internal_topics.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_catalog.h"
 
@@ -63,9 +61,11 @@ enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp
     return STAMP_AHEAD;
 }
 
-bool timeline_is_same_cluster(const struct image *image, const struct backup_cluster *stored)
+bool timeline_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored)
 {
-    return image_topic_by_id(image, &stored->metadata_topic_id) != NULL ||
+    const struct image *image = tier->config.image;
+    bool has_unique_id = !str_equal(tier->backup_id, tier->config.cluster_id);
+    return has_unique_id || image_topic_by_id(image, &stored->metadata_topic_id) != NULL ||
            ARRAY_ANY(topic, stored->topics.items, stored->topics.count,
                      image_topic_by_id(image, &topic->topic_id) != NULL);
 }
@@ -85,6 +85,7 @@ static void enter(struct tier *tier, enum watch_state state)
                             "keeping the backup that the lost metadata has left, and going on");
     }
     watch->state = state;
+    watch->entered_ms = env_now_ms(tier->env);
     if (state >= WATCH_QUIET) {
         env_error(tier->env, "tiered storage: %s", timeline_failure(tier).message);
     }
@@ -109,7 +110,7 @@ void timeline_note_description(struct tier *tier, const struct backup_cluster *s
 {
     struct writer_watch *watch = &tier->ownership.watch;
     ASSERT(watch->state != WATCH_CLEAR);
-    if (stored == NULL || !timeline_is_same_cluster(tier->config.image, stored)) {
+    if (stored == NULL || !timeline_is_same_cluster(tier, stored)) {
         enter(tier, WATCH_CLEAR);
         return;
     }
@@ -126,11 +127,18 @@ void timeline_note_description(struct tier *tier, const struct backup_cluster *s
         if (timeline_judge(tier, watch->stamp, &watch->doubt) == STAMP_FOREIGN) {
             enter(tier, WATCH_SECOND_WRITER);
         }
-    } else if (watch->state >= WATCH_QUIET &&
+    } else if (watch->state == WATCH_QUIET &&
                read_ms - watch->changed_ms >= ownership_permit_ms(tier)) {
         enter(tier, WATCH_CLEAR);
     }
     timeline_review(tier);
+}
+
+void timeline_note_error(struct tier *tier, enum err error)
+{
+    if (error == ERR_IN_USE && tier->ownership.watch.state == WATCH_CLEAR) {
+        enter(tier, WATCH_UNREAD);
+    }
 }
 
 struct tier_failure timeline_failure(const struct tier *tier)
@@ -140,23 +148,29 @@ struct tier_failure timeline_failure(const struct tier *tier)
         return (struct tier_failure){.since_ms = -1};
     }
     return (struct tier_failure){
-        watch->changed_ms,
+        watch->entered_ms,
         watch->state == WATCH_QUIET
             ? "the backup is newer than this cluster's metadata, as after a revert to a snapshot. "
               "It resumes within three times remote.backup.interval.ms, unless a copy of the "
               "cluster writes to it"
             : "a copy of this cluster with other metadata writes to the same backup, so this "
-              "broker neither writes nor deletes objects. Stop one of the two clusters"};
+              "broker neither writes nor deletes objects. Stop one of the two clusters, and "
+              "restart the brokers of the other"};
 }
 
-static bool is_known(const struct image *image, const struct uuid *id)
+/* A topic that is deleted here may have been undeleted in the other history. */
+static bool is_lost(const struct image *image, const struct backup_cluster *foreign,
+                    const struct uuid *id)
 {
-    return !held_topic_is_unknown(image, id) || backups_keep_deleted(image, id);
+    return backups_may_be_lost(image, id) &&
+           (!backups_keep_deleted(image, id) ||
+            ARRAY_ANY(topic, foreign->topics.items, foreign->topics.count,
+                      uuid_equal(&topic->topic_id, id) && topic->deleted_ms == 0));
 }
 
 enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
-                                   const struct image *image, struct lost_topics *out,
-                                   struct err_text *text)
+                                   const struct image *image, const struct backup_cluster *foreign,
+                                   struct lost_topics *out, struct err_text *text)
 {
     LOCAL_ARENA(names);
     struct object_listing folders;
@@ -166,7 +180,7 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
         LOCAL_ARENA(arena);
         char *id = arena_strdup(&arena, folders.entries[i].name);
         id[strlen(id) - 1] = '\0';
-        if (!uuid_parse(id, &location.topic_id) || is_known(image, &location.topic_id)) {
+        if (!uuid_parse(id, &location.topic_id) || !is_lost(image, foreign, &location.topic_id)) {
             continue;
         }
         struct describe_backup_response_topic topic;

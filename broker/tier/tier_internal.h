@@ -191,10 +191,10 @@ struct stamp_doubt {
 
 enum watch_state {
     WATCH_UNREAD,
-    WATCH_CLEAR,        /* The broker has no sign of a second writer, and stops looking. */
+    WATCH_CLEAR,        /* The broker has no sign of a second writer, and does not look. */
     WATCH_JUDGING,      /* The description is ahead of the image. */
     WATCH_QUIET,        /* It is from another history, and has not changed since the start. */
-    WATCH_SECOND_WRITER /* It has. */
+    WATCH_SECOND_WRITER /* It has. A pause of that writer does not end this state. */
 };
 
 /* What a broker has seen of the cluster's description since it started (backup_timeline.c). */
@@ -203,6 +203,7 @@ struct writer_watch {
     struct metadata_stamp stamp;
     int64_t time_ms;    /* The description's. */
     int64_t changed_ms; /* Monotonic. */
+    int64_t entered_ms; /* Likewise, of the state. */
     struct stamp_doubt doubt;
 };
 

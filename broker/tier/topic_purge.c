@@ -120,18 +120,39 @@ static void on_deleted(void *ctx)
     end_search(task->search, task->error != ERR_NONE ? task->text.text : NULL);
 }
 
+static void note_borrower(void *ctx, const struct borrower *borrower UNUSED)
+{
+    *(bool *)ctx = true;
+}
+
+/* Returns why the listed objects may still be needed, with the remedy, or NULL. */
+static const char *explain_need(const struct folder_search *search)
+{
+    const struct tier *tier = search->tier;
+    const struct uuid *id = &search->pass->topic_id;
+    if (search->partition_count == 0) {
+        return "they may be another cluster's; purge the topic there";
+    }
+    if (!ownership_permits(tier)) {
+        return "this broker may not delete objects; see `barnabas cluster check`";
+    }
+    bool is_lent = backups_is_being_restored(tier->config.image, id);
+    for (int32_t i = 0; i < search->partition_count && !is_lent; i++) {
+        backups_each_borrower(&tier->restore_sources, tier->config.image, id, i, note_borrower,
+                              &is_lent);
+    }
+    return is_lent ? "a restored topic needs them; run `barnabas backup take-over` for it" : NULL;
+}
+
 static void delete_unless_needed(struct folder_search *search)
 {
     static const struct env_task_ops ops = {delete_objects, on_deleted, release_task};
     struct tier *tier = search->tier;
+    const char *remedy = explain_need(search);
     if (may_have_segments(tier, search->pass)) {
         end_search(search, NULL);
-    } else if (search->partition_count == 0 || !ownership_permits(tier) ||
-               backups_is_source(&tier->restore_sources, &search->pass->topic_id)) {
-        PURGE_PASS_NOTE(search->pass,
-                        "a restored topic or another cluster may need the objects in %s; delete "
-                        "them if none does",
-                        search->folder);
+    } else if (remedy != NULL) {
+        PURGE_PASS_NOTE(search->pass, "the objects in %s are kept: %s", search->folder, remedy);
         end_search(search, NULL);
     } else {
         submit_task(search, &ops);

@@ -189,11 +189,14 @@ static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSE
 {
     for (int count = ONE_BROKER; count <= THREE_BROKERS; count += 2) {
         start_cluster(1, count);
-        create_topic("old", 3);
+        if (count == THREE_BROKERS) { /* Otherwise the two histories share no topic. */
+            create_topic("old", 3);
+        }
         take_snapshots();
         struct uuid id = create_topic("new", 10);
         struct files objects = find_objects(UUID_TEXT(&id));
         revert();
+        create_topic("other", 1);
         for (char name[] = "a"; name[0] < 'k'; name[0]++) {
             brokers_create_topic(t, name); /* The metadata offset passes the backup's. */
         }
@@ -203,7 +206,6 @@ static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSE
         assert_unchanged(objects);
         assert_no_failure();
         assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
-        assert_null(find_loss("old"));
 
         const struct alter_deleted_topic_response *response = call(
             WIRE_ALTER_DELETED_TOPIC, &(struct alter_deleted_topic_request){id, .purge = true});
@@ -212,6 +214,46 @@ static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSE
         assert_int_equal(find_objects(UUID_TEXT(&id)).count, 0);
         end_cluster(NULL);
     }
+}
+
+static void an_undeleted_topic_outlasts_its_old_deletion(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    struct uuid id = create_topic("t", 3);
+    brokers_set_topic_config(t, "t", "remote.backup.history.ms", "100000");
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "100000");
+    brokers_delete_topic(t, "t");
+    brokers_run(t, SETTLE_MS);
+    take_snapshots();
+    const struct alter_deleted_topic_response *response =
+        call(WIRE_ALTER_DELETED_TOPIC, &(struct alter_deleted_topic_request){.topic_id = id});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    brokers_run(t, SETTLE_MS);
+    brokers_produce(t, "t", 7);
+    brokers_run(t, SETTLE_MS);
+    struct files objects = find_objects(UUID_TEXT(&id));
+    revert();
+    brokers_run(t, 200000);
+    assert_no_failure();
+    assert_unchanged(objects);
+    assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
+}
+
+static void a_failed_read_does_not_skip_the_watch(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 3);
+    take_snapshots();
+    create_topic("new", 3);
+    restart(1);
+    struct files descriptions = find_objects("/0/");
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                         .key_part = "/cluster/",
+                                                         .error = ERR_UNREACHABLE});
+    revert();
+    brokers_run(t, RESUME_MS);
+    assert_unchanged(descriptions);
+    assert_non_null(tier_status(tier_of(1)).store.message);
 }
 
 /* The lost history has used higher leader epochs, or the ones that this one uses again. */
@@ -283,6 +325,12 @@ static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
     assert_int_equal(find_objects("").count, count);
     assert_non_null(strstr(tier_status(tier_of(1)).store.message, "Stop one of the two clusters"));
 
+    assert_in_range(tier_status(tier_of(1)).store.since_ms, 0,
+                    env_now_ms(tier_of(1)->env) - RESUME_MS);
+    brokers_run(t, RESUME_MS); /* The original may only be pausing. */
+    assert_unchanged(descriptions);
+
+    restart(1);
     brokers_run(t, RESUME_MS);
     assert_no_failure();
     assert_int_equal(described("t")->end_offset, 6);
@@ -310,6 +358,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_newer_topic_keeps_its_backup_until_it_is_purged, end_cluster),
         cmocka_unit_test_teardown(the_backup_goes_on_and_keeps_the_lost_records, end_cluster),
+        cmocka_unit_test_teardown(an_undeleted_topic_outlasts_its_old_deletion, end_cluster),
+        cmocka_unit_test_teardown(a_failed_read_does_not_skip_the_watch, end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
         cmocka_unit_test_teardown(restarts_and_deletions_are_no_other_history, end_cluster),
     };

@@ -318,7 +318,8 @@ static enum err skip_used_pairs(const char *folder, const struct object_listing 
         }
         if (version.epoch > cursor->epoch) {
             return ERR_FAIL(text, ERR_IN_USE,
-                            "%s%s is from a later writer; wait until this broker has learnt of it",
+                            "%s%s is from a later leader, or from a copy of this cluster; see "
+                            "`barnabas cluster check`",
                             folder, listing->entries[i].name);
         }
         if (cursor->sequence == 0 || is_earlier_pair(cursor, &version)) {

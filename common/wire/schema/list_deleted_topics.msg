@@ -28,7 +28,7 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     deleted_by string 0-  # a principal
     deleted_ms int64 0-  # Unix time
     expires_ms int64 0-  # Unix time, or 0 if the topic is no longer held
-    backup_expires_ms int64 0- tag 10000 0-  # Its recovery points are kept until this Unix time, or 0.
+    backup_expires_ms int64 0- tag 10000 0-  # Its recovery points are kept until this Unix time. It is 0 without any, and if only a purge ends them.
     borrowers string 0- tag 10001 0-  # The restored topics that borrow its segments, with commas.
     source string 0- tag 10220 0-  # With includes_purges: the topic from which it was restored, if any.
     purge_status string 0- tag 10221 0-  # What its purge waits for, fit to show; empty without a purge.

@@ -28,15 +28,19 @@ static void add_deleted(struct action_plan *plan,
     row->topic_id = t->topic_id;
     PLAN_EFFECT(plan, EFFECT_ERASES_HELD_TOPIC, .topic_id = t->topic_id);
     row->data = t->borrows ? source : NULL;
+    if (t->expires_ms == 0 && t->backup_expires_ms == 0 && t->lost_partition_count > 0) {
+        PLAN_NOTE(plan,
+                  "The cluster has lost this topic, so the backup has its only records. Unless you "
+                  "have done so, first run `barnabas backup restore %s`.",
+                  UUID_TEXT(&t->topic_id));
+    }
     if (t->borrowers.size > 0) {
         PLAN_NOTE(plan, "The segments that these topics borrow are spared: %s.",
                   TEXT_SAFE(wire_str_dup(&plan->arena, t->borrowers)));
     }
     if (t->source.size > 0) {
-        PLAN_NOTE(
-            plan,
-            "It %s %s, whose objects are not erased; purge that topic too, or delete its objects.",
-            t->borrows ? "borrows segments from" : "was restored from", TEXT_SAFE(source));
+        PLAN_NOTE(plan, "It %s %s, whose objects are not erased; purge that topic too.",
+                  t->borrows ? "borrows segments from" : "was restored from", TEXT_SAFE(source));
     }
 }
 

@@ -819,8 +819,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "topics_lost", .severity = MODEL_HEALTH_WARNING,
         .what = "topics lost with metadata",
         .cause = "the metadata is older than the backup, as after a revert to a snapshot",
-        .advice = "barnabas topic list-deleted names them; run backup restore for each, and then "
-            "topic purge",
+        .advice = "take their ids from barnabas topic list-deleted; run backup restore ID, and "
+            "then topic purge ID",
         .no_alert = "No metric counts them."},
     [MODEL_REASON_LIMIT_EXHAUSTED] = {
         .key = "shared_limit_exhausted", .severity = MODEL_HEALTH_WARNING,
