@@ -88,6 +88,8 @@ static void note_record(const struct scan *scan, const struct batch *batch,
     struct known_partition *partition = scan->partition;
     struct known_record *known = known_record_find(
         partition, record->offset, scan->is_unclean ? batch->partition_leader_epoch : -1);
+    /* The records after one that was damaged before any scan are scanned again and again. */
+    bool was_read = known != NULL && known->was_read && known->hash == known_record_hash(record);
     if (known == NULL) {
         size_t at = count_below(partition, record->offset);
         (void)MEM_PUSH(partition->items, partition->count, partition->capacity);
@@ -111,6 +113,7 @@ static void note_record(const struct scan *scan, const struct batch *batch,
         .is_transactional = (batch->attributes & BATCH_TRANSACTIONAL) != 0,
         .is_tombstone = record->value.size < 0,
         .is_visible = !is_marker,
+        .was_read = was_read,
         .seen_us = scan->now_us};
 }
 
