@@ -11,8 +11,9 @@ import pytest
 
 from tests.integration.test_failover import PARTITIONS, Load
 from tests.support import guide_steps
-from tests.support.cluster import Cluster
+from tests.support.cluster import Cluster, free_ports
 from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.transactional_load import TransactionalLoad
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
 PAGE, CREATE, RECOVER, REPLACE = 'operations.md', 'A three-node cluster', 'Lost quorum', 'Missing disk'
@@ -45,7 +46,7 @@ class Guide(unittest.TestCase):
             text = re.sub('//(host1)?:', '//host%d:' % node.node_id, text)
             for other in self.nodes:
                 text = text.replace('host%d:9092' % other.node_id, other.address).replace('host%d:9093' % other.node_id, other.controller_address)
-            settings = {**dict(re.findall('(.*) = (.*)', text)), 'node.id': node.node_id, 'log.dirs': node.data, **SHORT_TIMEOUTS}
+            settings = {**dict(re.findall('(.*) = (.*)', text)), 'node.id': node.node_id, 'log.dirs': ','.join([node.data, *node.more_dirs]), **SHORT_TIMEOUTS}
             Path(node.root, 'broker.ini').write_text('[broker]\n' + ''.join('%s = %s\n' % item for item in settings.items()))
 
     def step(self, heading, number, node, changes=(), status=0, start=True):
@@ -100,28 +101,99 @@ class Guide(unittest.TestCase):
         self.step('Restarts and upgrades', 3, self.nodes[0], {'ssh {host} systemctl restart barnabasd': 'echo {id} >%s' % pipe})
         self.assertEqual(sorted(restarted), [(1, 0), (2, 0), (3, 0)])
 
+    def start_transactions(self):
+        self.cluster.command('topic', 'create', 'payments', str(PARTITIONS))
+        self.transactions = TransactionalLoad(self.cluster, 'payments', PARTITIONS)
+        self.addCleanup(self.transactions.close)
+        self.transactions.start()
+
+    def expect_health(self):
+        """`cluster check --wait` would ignore a loss that awaits an acknowledgement."""
+        def is_healthy():
+            done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, 'cluster', 'check'], capture_output=True, text=True, timeout=60)
+            self.assertNotIn('loss of records', done.stdout)
+            return done.returncode == 0
+        self.transactions.wait_more()
+        self.cluster.until('the check passes', is_healthy, 90)
+
+    def restart_with_new_settings(self, nodes):
+        for node in nodes:
+            node.process.terminate()
+        for node in nodes:
+            self.assertEqual(node.stop(), 0, node.log())
+        self.configure()
+        for node in nodes:
+            node.start(wait=False)
+        for node in nodes:
+            node.wait_ready()
+
+    def test_disks_cold_start_and_new_addresses(self):
+        """In 0.11.0, each change of the directories reported a loss for the sole replica, and the last step left no quorum."""
+        voters, second = self.nodes[:3], self.nodes[1]
+        self.create_cluster()
+        self.start_transactions()
+        self.cluster.command('topic', 'create', 'sole', '3', '1')
+        for partition in '012':
+            self.cluster.kcat('-P', '-t', 'sole', '-p', partition, data=b'kept\n')
+
+        disk = second.root + '/disk2'
+        second.more_dirs = [disk]
+        self.restart_with_new_settings([second])
+        self.expect_health()
+        sole, = (number for number, row in self.cluster.partitions('sole').items() if row['leader'] == 2)
+        for partition in 'payments-0', 'sole-%d' % sole:
+            self.cluster.command('partition', 'move-dir', partition, '2', disk)
+        self.expect_health()
+
+        commands = re.search(r'(?s)```sh\n(.*?)```', guide_steps.section('disks.md', 'Moving replicas'))[1]
+        for line in commands.replace('/disk2/kafka', disk).splitlines():
+            self.cluster.command(*line.split('#')[0].split()[1:])
+        second.more_dirs = []
+        self.restart_with_new_settings([second])
+        self.expect_health()
+
+        self.restart_with_new_settings(voters)
+        self.expect_health()
+
+        self.transactions.stop_and_verify()
+        for node in voters:
+            node.port, node.controller_port = free_ports(2)
+            node.address, node.controller_address = ('127.0.0.1:%d' % port for port in (node.port, node.controller_port))
+        self.cluster.bootstrap = voters[0].address
+        self.restart_with_new_settings(voters)
+        self.transactions.start()
+        self.expect_health()
+        self.transactions.stop_and_verify()
+        self.assertEqual(self.cluster.kcat('-C', '-t', 'sole', '-e', '-q'), b'kept\n' * 3)
+
     def test_routine_procedures(self):
         first, second, _, added = self.nodes
         self.create_cluster()
         self.cluster.command('topic', 'create', 'orders', str(PARTITIONS))
         load = Load(self.cluster, 'orders', self.cluster.root)
         self.addCleanup(load.close)
+        self.start_transactions()
         self.step(CREATE, 3, added)
         self.step('Adding a broker', 3, added)
         self.assertIn(4, self.brokers_of('orders'))
+        self.expect_health()
         self.step('Removing a broker', 1, first, {'ssh {host} systemctl disable --now barnabasd': 'kill %d # {id}' % added.process.pid})
         self.assertEqual(added.process.wait(60), 0)
         self.assertEqual(self.brokers_of('orders'), {1, 2, 3})
+        self.expect_health()
 
         self.assertEqual(second.stop(), 0)
         shutil.rmtree(second.data)
         self.step(CREATE, 3, second)
         self.step(REPLACE, 3, second)
         self.wait_for_voters()
+        self.expect_health()
         self.step('Restarts and upgrades', 2, first)
         self.restart_all()
+        self.expect_health()
         load.wait_more()
         load.verify()
+        self.transactions.stop_and_verify()
         self.assertIn('ready to migrate', self.cluster.command('cluster', 'check-migration'))
 
     def produce(self, topic, data):
