@@ -279,8 +279,8 @@ static void the_backup_goes_on_and_keeps_the_lost_records(void **state UNUSED)
         assert_no_failure();
         assert_int_equal(described("t")->end_offset, start + 20);
         assert_int_equal(described("t")->timeline, 1);
-        assert_non_null(find_loss("t"));
-        assert_int_equal(find_loss("t")->end_offset, 10);
+        const struct backup_partition_archive *loss = find_loss("t");
+        assert_int_equal(loss != NULL ? loss->end_offset : -1, 10);
         assert_unchanged(segments);
         assert_null(find_loss("idle"));
 
