@@ -936,6 +936,7 @@ static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **stat
     const char *old_id = rebuild_cluster();
     /* Clusters that older software has created have no suffix to tell them apart. */
     snprintf(first_tier()->backup_id, sizeof first_tier()->backup_id, "%s", old_id);
+    first_tier()->config.cluster_id = old_id;
     tiered_create_topic(t, "new");
     brokers_run(t, 5000);
     assert_true(wire_str_is(described_cluster()->topics.items->name, "t"));

@@ -136,8 +136,8 @@ static void test_what_if_for_marked_brokers_or_a_rack(void **state)
     assert_true(shows("Not safe if nodes 1,2 fail"));
     keys(":cluster what-if --rack a\n");
     assert_true(shows("if node 1 fails"));
-    keys(":cluster what-if --rack b\n");
-    assert_true(shows("the racks are a"));
+    keys(":cluster what-if --rack c\n");
+    assert_true(shows("the racks are a, b"));
 }
 
 static void test_unresponsive_broker_is_not_up(void **state)
