@@ -151,7 +151,7 @@ static struct trusted_clock consult(struct trusted_clock clock, const struct clo
     return clock;
 }
 
-/* Returns the latest time up to `trusted_ms` that needs no wait. All values are offsets. */
+/* Returns the time that needs no wait. All values are offsets. */
 static int64_t find_proven_offset(const struct trusted_clock *before, int64_t trusted_ms,
                                   const struct clock_facts *facts)
 {
@@ -160,10 +160,10 @@ static int64_t find_proven_offset(const struct trusted_clock *before, int64_t tr
     if (facts->is_confirmed && clock_times_agree(trusted_ms, facts->wall_offset_ms)) {
         return trusted_ms;
     }
-    int64_t peers_ms = peers->has_proven ? MIN(peers->proven_offset_ms, trusted_ms) : trusted_ms;
-    if (!proven->is_known) {
-        return peers_ms;
+    if (!proven->is_known) { /* A new node shares the others' wait, also after a leap back. */
+        return peers->has_proven ? peers->proven_offset_ms : trusted_ms;
     }
+    int64_t peers_ms = MIN(peers->proven_offset_ms, trusted_ms);
     int64_t offset_ms = proven->offset_ms;
     int64_t downtime_ms = trusted_ms - offset_ms - proven->pending_ms;
     if (before->is_lagging && downtime_ms > 0 && downtime_ms <= CLOCK_SHORT_DOWNTIME_MS) {

@@ -188,6 +188,26 @@ static void test_times_in_doubt(void **state)
     }
 }
 
+/* Seed 46 of --quorum: the node stamped data with a time that the others had not proven. */
+static void test_a_new_node_shares_a_pending_leap(void **state)
+{
+    (void)state;
+    for (int64_t leap_ms = -30 * (int64_t)DAY_MS; leap_ms <= 30 * (int64_t)DAY_MS;
+         leap_ms += 60 * (int64_t)DAY_MS) {
+        struct clock_facts facts = {.wall_offset_ms = NOW_MS,
+                                    .delay_ms = DAY_MS,
+                                    .peers = {.vote = CLOCK_VOTE_MAJORITY,
+                                              .offset_ms = NOW_MS + leap_ms,
+                                              .has_proven = true,
+                                              .proven_offset_ms = NOW_MS}};
+        struct trusted_clock clock =
+            trusted_clock_judge(trusted_clock_start(0, NOW_MS, TRUSTED, 0), &facts);
+        struct env env = {.wall_ms = NOW_MS, .trusted_clock = &clock};
+        assert_int_equal(env_expiry_ms(&env), NOW_MS + MIN(leap_ms, 0));
+        assert_int_equal(env_retention_start_ms(&env), NOW_MS + MAX(leap_ms, 0));
+    }
+}
+
 /* Each step lets all clocks agree on an offset for some hours. Results are in hours too. */
 static void test_leaps_must_hold_for_a_day(void **state)
 {
@@ -272,6 +292,7 @@ TEST_MAIN()
         cmocka_unit_test(test_times_after_a_start),
         cmocka_unit_test(test_times_in_doubt),
         cmocka_unit_test(test_leaps_must_hold_for_a_day),
+        cmocka_unit_test(test_a_new_node_shares_a_pending_leap),
         cmocka_unit_test(test_a_jump_is_ignored_at_once_but_sleep_counts),
         cmocka_unit_test(test_only_quick_steps_add_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
