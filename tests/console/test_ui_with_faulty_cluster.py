@@ -265,7 +265,8 @@ class ConsoleOnAMock(unittest.TestCase):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         for faults, reason in (([], ''), ([{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}], 'broker 2 has a failed log directory'),
                             ([{'broker': 2, 'mute': True}], 'broker 2 is not responding')):
-            with Mock(topics=topics, groups=[], faults=faults) as mock, tempfile.TemporaryDirectory() as folder:
+            with Mock(brokers=[{'id': node} for node in (1, 2, 3)], topics=topics, groups=[], faults=faults) as mock, \
+                    tempfile.TemporaryDirectory() as folder:
                 os.mkdir(os.path.join(folder, 'barnabas'))
                 with open(os.path.join(folder, 'barnabas', 'console.ini'), 'w') as file:
                     file.write('[prod]\nbootstrap.servers = %s\n' % mock.bootstrap)

@@ -276,7 +276,7 @@ class BadInput(unittest.TestCase):
         self.closes_with(b'\x16\x03\x01\x02\x00', ['WARN listener PLAINTEXT', 'check security.protocol'])
 
     def test_http_request(self):
-        self.closes_with(b'GET / HTTP/1.1\r\n\r\n', ['exceeds the limit'])
+        self.closes_with(b'GET / HTTP/1.1\r\n\r\n', ['received an HTTP request', 'use a TCP health check'])
 
     def test_api_versions_of_the_future(self):
         """An unknown ApiVersions version gets a v0 response with UNSUPPORTED_VERSION and the valid range
