@@ -120,7 +120,7 @@ class Guide(unittest.TestCase):
         for node in nodes:
             node.process.terminate()
         for node in nodes:
-            self.assertEqual(node.stop(), 0, node.log())
+            self.assertEqual(node.process.wait(60), 0, node.log())
         self.configure()
         for node in nodes:
             node.start(wait=False)
