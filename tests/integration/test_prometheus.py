@@ -45,6 +45,7 @@ FAULTS = {
     'MetadataLagging': {'kafka_server_raft_metrics_high_watermark': ('9+120', '9+120'),
                         'kafka_server_broker_metadata_metrics_last_applied_record_offset': ('0+120', '0+0')},
     'ClockInDoubt': {'barnabas_clock_in_doubt': ('0+0', '1+0')},
+    'ClockUnconfirmed': {'barnabas_clock_unconfirmed': ('0+0', '1+0')},
     'RecordsLost': {'barnabas_unacknowledged_losses': ('0+0', '1+0')},
     'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
     'CompactionWaiting': {'barnabas_compaction_waiting_partitions': ('0+0', '1+0')},
