@@ -5,7 +5,7 @@
 #include "common/base/list.h"
 
 /* Each doubling of the size is divided into STEPS classes. Class 0 means "not pooled". */
-enum { MIN_BYTES = 8 << 10, DOUBLINGS = 10, STEPS = 8, CLASSES = DOUBLINGS * STEPS + 1 };
+enum { MIN_BYTES = 8 << 10, DOUBLINGS = 8, STEPS = 8, CLASSES = DOUBLINGS * STEPS + 1 };
 
 /* Occupies the memory of a buffer while it is in the pool. */
 struct idle_buffer {

@@ -1,8 +1,9 @@
-/* A process-wide cache of freed buffers between 8 KiB and 8 MiB, which buf_new() reuses.
+/* A process-wide cache of freed buffers between 8 KiB and 2 MiB, which buf_new() reuses.
  *
  * The most recently freed buffer is reused first, because it is the most likely to be in the CPU's
  * cache. malloc would split it for small allocations, or keep it in another thread's arena.
- * Sizes are rounded up by at most an eighth. */
+ * Sizes are rounded up by at most an eighth. Larger buffers do not fit that cache, and are left to
+ * malloc, which can reuse their memory for any size. */
 #pragma once
 
 #include "common/base/prelude.h"

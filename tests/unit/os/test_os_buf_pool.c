@@ -34,7 +34,7 @@ static void test_newest_buffer_is_reused_and_oldest_is_evicted(void **state)
 static void test_sizes_are_rounded_up_by_at_most_an_eighth(void **state)
 {
     (void)state;
-    for (size_t size = 8193; size <= 8 << 20; size += size / 20) {
+    for (size_t size = 8193; size <= 2 << 20; size += size / 20) {
         buf_pool_set_limit(16 << 20);
         buf_unref(buf_new(size));
         assert_in_range(buf_pool_bytes(), size, size + size / 8);
@@ -42,10 +42,21 @@ static void test_sizes_are_rounded_up_by_at_most_an_eighth(void **state)
     }
 }
 
+/* A follower that catches up gets responses of many sizes, which would fill the pool. */
+static void test_large_buffers_are_not_kept(void **state)
+{
+    (void)state;
+    buf_pool_set_limit(32 << 20);
+    buf_unref(buf_new((2 << 20) + 1));
+    assert_int_equal(buf_pool_bytes(), 0);
+    buf_pool_set_limit(0);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_newest_buffer_is_reused_and_oldest_is_evicted),
+        cmocka_unit_test(test_large_buffers_are_not_kept),
         cmocka_unit_test(test_sizes_are_rounded_up_by_at_most_an_eighth)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
