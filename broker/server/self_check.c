@@ -240,6 +240,23 @@ static bool leap_would_delete_records(const struct broker *broker)
     return false;
 }
 
+/* Rounds to the nearest minute, hour or day. */
+static struct quantity_text format_duration(int64_t duration_ms)
+{
+    enum { HOUR_MS = 60 * MINUTE_MS };
+    int64_t unit_ms = duration_ms >= 36 * (int64_t)HOUR_MS  ? DAY_MS
+                      : duration_ms >= 2 * (int64_t)HOUR_MS ? HOUR_MS
+                                                            : MINUTE_MS;
+    int64_t count = MAX(duration_ms / unit_ms + (duration_ms % unit_ms >= unit_ms / 2), 1);
+    struct quantity_text out;
+    snprintf(out.text, sizeof out.text, "%" PRId64 " %s%s", count,
+             unit_ms == DAY_MS    ? "day"
+             : unit_ms == HOUR_MS ? "hour"
+                                  : "minute",
+             count == 1 ? "" : "s");
+    return out;
+}
+
 static void check_clock(struct self_check *self)
 {
     const struct broker *broker = self->broker;
@@ -255,14 +272,13 @@ static void check_clock(struct self_check *self)
     bool is_suspect = proven->has_jump || leap_ms < 0
                           ? size_ms >= DAY_MS || (leap_ms > 0 && leap_would_delete_records(broker))
                           : size_ms > (int64_t)HEALTH_DOWNTIME_DAYS * DAY_MS;
-    bool is_days = size_ms >= 2 * (int64_t)DAY_MS;
     observe(self, is_suspect ? NODE_CLOCK_LEAP : NODE_EXPIRY_DELAYED,
-            "%s %" PRId64 " %s; expiry ignores that for %" PRId64 " more minutes",
+            "%s %s; in %s, data %s the new time",
             leap_ms < 0        ? "its clock went back"
             : proven->has_jump ? "its clock jumped ahead"
                                : "its clock says that it was stopped for",
-            size_ms / (is_days ? DAY_MS : 60000), is_days ? "days" : "minutes",
-            MAX(left_ms, 0) / 60000 + 1);
+            format_duration(size_ms).text, format_duration(left_ms).text,
+            leap_ms < 0 ? "is dated with" : "expires by");
 }
 
 static void check_purges(struct self_check *self)

@@ -24,9 +24,11 @@ def test_a_jump_expires_nothing_until_it_is_confirmed():
     node.start()
     health = wait_for('the warning', lambda: 'its clock jumped ahead 3650 days' in (text := check(node)) and text)
     assert 'node 1 has an unconfirmed time' in health and 'clock.confirmed.time.ms' in health
+    assert 'in 24 hours, data expires by the new time' in health
     assert node.kcat('-C', '-t', 'orders', '-e') == b'paid\n'
 
-    cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + DECADE_S))
+    preview = cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + DECADE_S))
+    assert 'deletes what has expired' in preview
     node.wait_log('retention advances the log start offset of orders-0')
     wait_for('the end of the warning', lambda: 'unconfirmed' not in check(node))
 
@@ -37,7 +39,7 @@ def test_only_a_long_shutdown_is_a_warning(days, status, text):
     cluster = Cluster(1, own_clock=True).start()
     node = cluster.broker(1)
     assert node.stop() == 0
-    node.clock.set_offset(days * 86400 + 60)
+    node.clock.set_offset(days * 86400 - 60)
     node.start()
     health = wait_for('the condition', lambda: text in (output := check(node)) and output)
     assert health.startswith(status) and 'stopped for %d days' % days in health

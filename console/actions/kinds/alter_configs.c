@@ -486,6 +486,9 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (pl->barnabasd_config != NULL) {
         PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
                   pl->barnabasd_config);
+        if (strcmp(pl->barnabasd_config, "clock.confirmed.time.ms") == 0) {
+            PLAN_NOTE(plan, "Each node whose clock agrees with it deletes what has expired.");
+        }
     }
     if (pl->removes_unlisted) {
         text_format(plan->confirm_name, "%s", name);
