@@ -501,7 +501,7 @@ static void submit_write(struct cluster_description *cluster, struct predecessor
     task->image = image_clone(tier->config.image);
     add_settings(task);
     task->was_quorum_recovered = tier->config.was_quorum_recovered(tier->config.ctx);
-    task->content.time_ms = env_timestamp_ms(tier->env);
+    task->content.time_ms = env_retention_start_ms(tier->env);
     task->content.metadata_offset = stamp.offset;
     task->content.metadata_epoch = stamp.epoch;
     task->content.epoch_checksum = stamp.epoch_checksum;

@@ -670,7 +670,8 @@ static void describe_partition(struct description_task *task)
            task->chain.end_offset >=
                MAX(task->chain.mapped_offset, task->description->min_end_offset));
     *out = (struct backup_partition){
-        .time_ms = env_timestamp_ms(partition->tier->env),
+        /* A point that is dated too early would hide its predecessors from a restore. */
+        .time_ms = env_retention_start_ms(partition->tier->env),
         .topic = wire_str(partition->remote->topic),
         .new_name = wire_str(str_equal(topic->name, partition->remote->topic)
                                  ? ""

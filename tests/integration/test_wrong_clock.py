@@ -1,9 +1,13 @@
 """Checks with real nodes that a wrong clock deletes nothing, is reported, and can be confirmed."""
+import re
 import subprocess
+import tempfile
 import time
+import unittest
 
 import pytest
 
+from tests.support.backup_fixture import TARGET, BackupCluster
 from tests.support.cluster import BARNABAS, Cluster, wait_for
 
 pytestmark = pytest.mark.needs('kcat')
@@ -61,3 +65,25 @@ def test_records_outlast_the_correction_of_a_clock_that_was_ahead_at_the_start()
     node.kcat('-P', '-t', 'short', data=b'expires\n')
     node.wait_log('retention advances the log start offset of short-0')
     assert node.kcat('-C', '-t', 'orders', '-e') == b'paid\n'
+
+
+@pytest.mark.slow
+class Backup(unittest.TestCase):
+    def test_a_brief_leap_back_hides_no_recovery_point(self):
+        store = tempfile.TemporaryDirectory()
+        self.addCleanup(store.cleanup)
+        cluster = BackupCluster(self, 1, {'rsm.config.storage.root': store.name}, 'clock/', own_clock=True)
+        node = cluster.broker(1)
+
+        def write_point(label, end):
+            cluster.write('orders', 0, label)
+            return cluster.until('the point', lambda: re.search(r'(\S+Z) +0 +%d ' % end, cluster.attempt('backup list orders --points').stdout))[1]
+        cluster.run('topic create orders 1 1 ' + TARGET)
+        first = write_point('before', 10)
+        node.clock.set_offset(-30 * 86400)
+        node.wait_log('s earlier than expected after a jump')
+        write_point('during', 20)
+        node.clock.set_offset(0)
+        node.wait_log('data expires by the wall clock again')
+        cluster.run('backup restore orders --as restored --no-groups --at ' + first)
+        self.assertEqual(len(cluster.read('restored')), 10)
