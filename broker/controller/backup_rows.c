@@ -53,6 +53,13 @@ const char *backup_rows_describe_erasure(const struct controller *controller,
     if (type == IMAGE_RESOURCE_BROKER) {
         const char *key = "remote.backup.history.ms";
         const char *value = image_config_value(next_image, type, name, key);
+        if (backups_default_target_ms(image) > 0 && backups_default_target_ms(next_image) <= 0) {
+            return "; that ends the backups of the topics that use this default";
+        }
+        /* The controller does not know the values in the brokers' files. */
+        if (value == NULL && image_config_value(image, type, name, key) != NULL) {
+            return "; that erases any recovery points beyond the remaining default";
+        }
         return value != NULL &&
                        strtoll(value, NULL, 10) < backups_history_ms(image, NULL, default_ms)
                    ? "; that erases the older recovery points of the topics that use this default"

@@ -279,6 +279,10 @@ static void test_erasure_of_recovery_points_is_named(void **state)
         {"t", "remote.backup.history.ms", "0", "erases the topic's older recovery points"},
         {"t", "remote.log.delete.on.disable", "true", NULL},
         {"t", "remote.backup.target.ms", "-1", "ends the topic's backup"},
+        {"", "remote.backup.history.ms", NULL, "beyond the remaining default"},
+        {"", "remote.backup.target.ms", "600000", NULL},
+        {"t", "remote.backup.target.ms", NULL, NULL},
+        {"", "remote.backup.target.ms", "-1", "ends the backups of the topics"},
     };
     struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, NULL);
     brokers_create_topic(t, "t");

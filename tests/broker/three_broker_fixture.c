@@ -228,6 +228,7 @@ void brokers_set_config(struct three_brokers *t, enum image_resource type,
     resource->configs.items = arena_array(&arena, 1, sizeof *resource->configs.items);
     resource->configs.items[0].name = wire_str(name);
     resource->configs.items[0].value = wire_str(value);
+    resource->configs.items[0].config_operation = value == NULL; /* DELETE, or else SET. */
     const struct incremental_alter_configs_response *out =
         raw_conn_call(c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, r, &arena);
     assert_int_equal(out->responses.items[0].error_code, 0);
