@@ -228,7 +228,25 @@ static void add_slowness(const struct model_broker *b, enum fault fault, struct 
     }
 }
 
-enum { EMPTIER_DIR_PERCENT = 65 };
+/* Replaces the remedy if another disk of the broker has ample space. */
+static void advise_emptiest_dir(const struct model_broker *b, struct model_cause *c)
+{
+    enum { EMPTIER_DIR_PERCENT = 65 };
+    const struct model_dir *emptiest = NULL;
+    int64_t lowest_percent = EMPTIER_DIR_PERCENT + 1;
+    FOR_EACH(dir, b->dirs, b->dir_count) {
+        int64_t percent = model_dir_used_percent(dir);
+        if (dir->error == NULL && !dir->cordoned && model_known(percent) &&
+            percent < lowest_percent) {
+            emptiest = dir;
+            lowest_percent = percent;
+        }
+    }
+    if (emptiest != NULL) {
+        text_format(c->remedy, "move replicas: barnabas partition move-dir PARTITION %d %s",
+                    (int)b->id, emptiest->path);
+    }
+}
 
 /* Describes the disks of the only broker that has the fault. */
 static void add_disk_state(const struct model *m, const struct model_broker *b, enum fault fault,
@@ -259,14 +277,6 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     } else if (low != NULL) {
         text_add(c->symptoms, "%s%lld%% used in %s", separator(c->symptoms),
                  (long long)model_dir_used_percent(low), low->path);
-    }
-    const struct model_dir *other = ARRAY_FIND(
-        dir, b->dirs, b->dir_count,
-        dir->error == NULL && !dir->cordoned && model_known(model_dir_used_percent(dir)) &&
-            model_dir_used_percent(dir) <= EMPTIER_DIR_PERCENT);
-    if (other != NULL && (fault == DISK_LOW || fault == DISK_FULL)) {
-        text_format(c->remedy, "move replicas: barnabas partition move-dir PARTITION %d %s",
-                    (int)b->id, other->path);
     }
 }
 
@@ -317,6 +327,9 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
     }
     if (c->reason == MODEL_REASON_DISK_FULL) {
         advice_add(c->remedy, "; see " RUNBOOK_FULL_DISK);
+    }
+    if (fault == DISK_FULL || fault == DISK_LOW) {
+        advise_emptiest_dir(b, c);
     }
 }
 

@@ -491,20 +491,23 @@ static void test_a_broker_without_a_rack_is_a_notice(void **state)
 static void test_the_advice_for_a_full_disk_names_an_empty_one(void **state)
 {
     (void)state;
-    struct model_cause causes[MODEL_MAX_CAUSES];
-    struct model *m = draft_of_three_brokers();
-    struct model_dir *dirs = m->brokers[0].dirs = arena_array(&m->arena, 2, sizeof *dirs);
-    m->brokers[0].dir_count = 2;
-    for (int i = 0; i < 2; i++) {
-        dirs[i].path = i == 0 ? "/a" : "/b";
-        dirs[i].total_bytes = 100000;
-        dirs[i].usable_bytes = i == 0 ? 9000 : 97000;
+    static const struct model_dir dirs[] = {
+        {.path = "/a", .total_bytes = 100000, .usable_bytes = 9000},
+        {.path = "/b", .total_bytes = 100000, .usable_bytes = 40000},
+        {.path = "/c", .total_bytes = 100000, .usable_bytes = 97000}};
+    for (int affected = 1; affected <= 3; affected++) {
+        struct model_cause causes[MODEL_MAX_CAUSES];
+        struct model *m = draft_of_three_brokers();
+        FOR_EACH_MUTABLE(broker, m->brokers, affected) {
+            broker->dirs = arena_dup(&m->arena, dirs, sizeof dirs);
+            broker->dir_count = ARRAY_LENGTH(dirs);
+        }
+        model_freeze(m);
+        assert_true(model_causes(m, causes) > 0);
+        assert_string_equal(causes[0].remedy,
+                            "move replicas: barnabas partition move-dir PARTITION 1 /c");
+        model_unref(m);
     }
-    model_freeze(m);
-    assert_true(model_causes(m, causes) > 0);
-    assert_string_equal(causes[0].remedy,
-                        "move replicas: barnabas partition move-dir PARTITION 1 /b");
-    model_unref(m);
 }
 
 /* Both topics have a default replication factor of 3 in Apache Kafka 4.4.0. */
