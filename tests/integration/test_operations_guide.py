@@ -33,6 +33,7 @@ class Guide(unittest.TestCase):
         for node in self.nodes:
             node.config_file = node.root + '/broker.ini'
         self.cluster.bootstrap = self.nodes[0].address
+        self.overrides = {node: {} for node in self.nodes}
         self.cluster_id = '5L6g3nShT-eMCtK--X86sw'
 
     def configure(self, static=False):
@@ -47,6 +48,7 @@ class Guide(unittest.TestCase):
             for other in self.nodes:
                 text = text.replace('host%d:9092' % other.node_id, other.address).replace('host%d:9093' % other.node_id, other.controller_address)
             settings = {**dict(re.findall('(.*) = (.*)', text)), 'node.id': node.node_id, 'log.dirs': ','.join([node.data, *node.more_dirs]), **SHORT_TIMEOUTS}
+            settings.update(self.overrides[node])
             Path(node.root, 'broker.ini').write_text('[broker]\n' + ''.join('%s = %s\n' % item for item in settings.items()))
 
     def step(self, heading, number, node, changes=(), status=0, start=True):
@@ -116,16 +118,25 @@ class Guide(unittest.TestCase):
         self.transactions.wait_more()
         self.cluster.until('the check passes', is_healthy, 90)
 
-    def restart_with_new_settings(self, nodes):
+    def stop_together(self, nodes):
         for node in nodes:
             node.process.terminate()
         for node in nodes:
             self.assertEqual(node.process.wait(60), 0, node.log())
-        self.configure()
+
+    def restart_with_new_settings(self, nodes, static=False):
+        self.stop_together(nodes)
+        self.configure(static)
         for node in nodes:
             node.start(wait=False)
         for node in nodes:
             node.wait_ready()
+
+    def choose_new_ports(self, nodes):
+        for node in nodes:
+            node.port, node.controller_port = free_ports(2)
+            node.address, node.controller_address = ('127.0.0.1:%d' % port for port in (node.port, node.controller_port))
+        self.cluster.bootstrap = nodes[0].address
 
     def test_disks_cold_start_and_new_addresses(self):
         """In 0.11.0, each change of the directories reported a loss for the sole replica, and the last step left no quorum."""
@@ -156,15 +167,69 @@ class Guide(unittest.TestCase):
         self.expect_health()
 
         self.transactions.stop_and_verify()
-        for node in voters:
-            node.port, node.controller_port = free_ports(2)
-            node.address, node.controller_address = ('127.0.0.1:%d' % port for port in (node.port, node.controller_port))
-        self.cluster.bootstrap = voters[0].address
+        self.choose_new_ports(voters)
         self.restart_with_new_settings(voters)
         self.transactions.start()
         self.expect_health()
         self.transactions.stop_and_verify()
         self.assertEqual(self.cluster.kcat('-C', '-t', 'sole', '-e', '-q'), b'kept\n' * 3)
+
+    def test_moving_the_metadata_log_and_changing_the_voters(self):
+        first, second, _, added = self.nodes
+        self.create_cluster()
+        self.start_transactions()
+        second.more_dirs = [second.root + '/disk2']
+        self.restart_with_new_settings([second])
+        self.expect_health()
+        self.cluster.command('broker', 'empty-dir', '2', second.data)
+        self.stop_together([second])
+        metadata = Path(second.root, 'metadata')
+        metadata.mkdir()
+        names = re.search(r'(?s)copy its (.*?) to a new directory', guide_steps.section('disks.md', 'Moving replicas'))[1]
+        subprocess.run('cp -a %s %s' % (' '.join(re.findall('`(.*?)`', names)), metadata), shell=True, cwd=second.data, check=True)
+        self.assertLessEqual({'.barnabas-clock', '.barnabas-history'}, set(os.listdir(metadata)))
+        shutil.rmtree(second.data)
+        second.data = second.more_dirs.pop()
+        self.overrides[second] = {'metadata.log.dir': metadata}
+        self.restart_with_new_settings([second])
+        self.expect_health()
+
+        endpoint = 'CONTROLLER://' + added.controller_address
+        listeners = 'PLAINTEXT://%s,%s' % (added.address, endpoint)
+        self.overrides[added] = {'process.roles': 'broker,controller', 'listeners': listeners, 'advertised.listeners': listeners}
+        self.configure()
+        self.step(CREATE, 3, added)
+        self.cluster.command('quorum', 'add-voter', '4', endpoint)
+        self.expect_health()
+        self.cluster.bootstrap = second.address
+        self.cluster.command('broker', 'retire', '1', '--confirm', '1', '--exec', 'kill %d # {id}' % first.process.pid)
+        self.assertEqual({voter['node'] for voter in self.cluster.console('quorum')['voters']}, {2, 3, 4})
+        self.expect_health()
+        self.transactions.stop_and_verify()
+
+    def test_restored_disk_late_node_and_new_addresses_with_fixed_voters(self):
+        third = self.nodes[2]
+        self.configure(static=True)
+        self.cluster.start()
+        self.start_transactions()
+        self.stop_together([third])
+        copy = shutil.copytree(third.data, third.root + '/copy', ignore=shutil.ignore_patterns(METADATA))
+        third.start()
+        self.expect_health()
+        self.stop_together([third])
+        shutil.rmtree(third.data)
+        os.rename(copy, third.data)
+        third.start()
+        self.expect_health()
+
+        self.transactions.stop_and_verify()
+        self.choose_new_ports(self.nodes)
+        self.stop_together(self.nodes)
+        self.restart_with_new_settings([node for node in self.nodes if node is not third], static=True)
+        self.transactions.start()
+        third.start()
+        self.expect_health()
+        self.transactions.stop_and_verify()
 
     def test_routine_procedures(self):
         first, second, _, added = self.nodes

@@ -14,6 +14,7 @@ from tests.support.certificates import Authority
 from tests.support.cluster import Cluster, free_ports
 from tests.support.kafka_client import Conn
 from tests.support.secure_cluster_fixture import PASSWORD, log_in
+from tests.support.transactional_load import TransactionalLoad
 
 pytestmark = [pytest.mark.slow, pytest.mark.network_threads(0), pytest.mark.needs('kcat', 'openssl')]
 GUIDE = (Path(__file__).resolve().parents[2] / 'broker/docs/securing-a-cluster.md').read_text()
@@ -27,7 +28,8 @@ class StaticQuorum(unittest.TestCase):
     def setUp(self):
         self.authority = Authority()
         self.keystore = self.authority.issue('/CN=node').keystore
-        self.cluster = Cluster(3, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2')
+        self.cluster = Cluster(3, 'num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'min.insync.replicas=2',
+                               'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=3')
         self.addCleanup(self.cluster.close)
         self.prepare_quorum()
         self.cluster.start()
@@ -71,19 +73,27 @@ class StaticQuorum(unittest.TestCase):
     def test_guide(self):
         open_listeners, move_nodes, close_listeners = blocks('ini')
         old_client = self.start_load('orders-old')
+        self.cluster.command('topic', 'create', 'payments')
+        transactions = TransactionalLoad(self.cluster, 'payments', PARTITIONS)
+        self.addCleanup(transactions.close)
+        transactions.start()
         self.roll(open_listeners, old_client)
         self.wait_for_endpoints()
         self.roll(move_nodes, old_client)
+        transactions.stop_and_verify()
 
         for line in blocks('sh')[-1].splitlines():
             self.cluster.command(*line.split()[1:], data=PASSWORD)
         self.cluster.bootstrap = self.localize(re.search('(?m)^bootstrap.servers=(.*)', GUIDE)[1])
+        log_in(self.cluster, self.authority, 'admin')
+        transactions.start()
         log_in(self.cluster, self.authority, 'billing')
         new_client = self.start_load('orders')
         old_client.end()
         self.roll(close_listeners, new_client)
 
         new_client.verify()
+        self.cluster.command('cluster', 'check', '--sample', '0')  # Unlike --wait, this fails for a loss.
         for node in self.cluster.brokers:
             self.assert_no_security_failure(node)
             self.assertRaises(ConnectionError, Conn, node.address)
@@ -91,6 +101,7 @@ class StaticQuorum(unittest.TestCase):
         self.assertRaisesRegex(AssertionError, 'Topic authorization failed', old_client.verify)
         log_in(self.cluster, self.authority, 'admin')
         old_client.verify()
+        transactions.stop_and_verify()
 
 
 def with_bootstrap_servers(settings):

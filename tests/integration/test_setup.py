@@ -5,6 +5,7 @@ tests/service/test_cluster_of_hosts.py does the same with systemd and the packag
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -15,8 +16,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, free_port_range, wait_for
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, free_port_range, wait_for
 from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.transactional_load import TransactionalLoad
 
 pytestmark = pytest.mark.needs('kcat', 'openssl')
 
@@ -265,3 +267,43 @@ def test_nodes_are_added_replaced_and_retired(site):
     site.init('--remove-host', 3, '--confirm', 3)
     assert not Path(site.root, 'prod', site.host(3)).exists()
     assert site.read() == 'one\n'
+
+
+@pytest.mark.slow
+def test_a_host_gets_a_disk_two_neighbours_and_new_certificates_under_transactions(site, request):
+    site.create(1, '--data-dirs', site.root / 'disk1', '--config=transaction.state.log.num.partitions=1', nodes=[1])
+    site.console('topic', 'create', 'orders', '3')
+    clients = Cluster(0)
+    clients.bootstrap = '%s:%d' % (site.host(1), site.port)
+    clients.client_settings = (site.root / 'prod/admin.kcat').read_text().splitlines()
+    load = TransactionalLoad(clients, 'orders', 3)
+    request.addfinalizer(load.close)
+    load.start()
+
+    site.init(1, '--data-dirs', '%s,%s' % (site.root / 'disk1', site.root / 'disk2'))
+    assert site.nodes[1].stop() == 0
+    site.setup(1)
+    site.start(1)
+    load.wait_more()
+
+    site.init(2, '--data-dirs', site.root / 'disk3')
+    steps = site.init(3, '--data-dirs', site.root / 'disk4')
+    for number in 1, 2, 3:
+        site.setup(number)
+    site.start(2, 3)
+    site.console('topic', 'set-replicas', '__transaction_state', '3')
+    for step in re.findall(r'(?m)^  barnabas ([^#\n]*)', steps):
+        site.console(*step.replace('TOPIC', 'orders').split())
+    assert site.voters() == [1, 2, 3]
+    assert {len(row['replicas']) for row in json.loads(site.console('partition', 'list', '--format', 'json'))} == {3}
+
+    site.init('--renew')
+    for number, node in site.nodes.items():
+        before = site.served_certificate(number)
+        site.setup(number)
+        node.process.send_signal(signal.SIGHUP)
+        wait_for('the new certificate', lambda: site.served_certificate(number) != before)
+    load.wait_more()
+    load.stop_and_verify()
+    site.await_health()
+    site.console('cluster', 'check')  # Unlike --wait, this fails for a loss.

@@ -24,9 +24,10 @@ class TransactionalLoad:
             self.processes.append(subprocess.Popen(command, stdout=out, stderr=stderr, stdin=subprocess.DEVNULL))
 
     def start(self):
-        self.run(self.written, TRANSACTION_PRODUCER, self.cluster.bootstrap, self.topic, str(self.partitions), QUICK_RECONNECT)
+        settings = QUICK_RECONNECT, *self.cluster.client_settings
+        self.run(self.written, TRANSACTION_PRODUCER, self.cluster.bootstrap, self.topic, str(self.partitions), *settings)
         self.run(self.consumed, 'kcat', '-E', '-u', '-b', self.cluster.bootstrap, '-f', '%p %s\n', '-X', 'auto.offset.reset=earliest',
-                 '-X', 'isolation.level=read_committed', '-X', QUICK_RECONNECT, '-G', self.topic + '-readers', self.topic)
+                 '-X', 'isolation.level=read_committed', *('-X' + setting for setting in settings), '-G', self.topic + '-readers', self.topic)
         self.wait_more()
 
     def wait_more(self):
