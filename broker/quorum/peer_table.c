@@ -227,8 +227,19 @@ const struct quorum_endpoint *quorum_guess_address(struct quorum *quorum, struct
 {
     const struct quorum_config *config = &quorum->config;
     int64_t now_ms = env_now_ms(quorum->env);
-    if (peer->search.is_found || config->bootstrap_count > quorum->voter_count ||
-        !has_moved(quorum)) {
+    if (peer->search.is_found || !has_moved(quorum)) {
+        return NULL;
+    }
+    if (config->bootstrap_count > quorum->voter_count) {
+        if (peer->search.guess < 0) {
+            env_warn(quorum->env,
+                     "quorum: this node has a new address, but calls voter %d only at its stored "
+                     "one, because controller.quorum.bootstrap.servers has %d addresses for %d "
+                     "voters. If that voter has moved too, list exactly one address for each "
+                     "voter, and restart this node",
+                     (int)peer->voter.id, (int)config->bootstrap_count, (int)quorum->voter_count);
+        }
+        peer->search.guess = config->bootstrap_count;
         return NULL;
     }
     if (now_ms >= peer->search.guess_ends_ms) {

@@ -231,6 +231,16 @@ class Guide(unittest.TestCase):
         self.expect_health()
         self.transactions.stop_and_verify()
 
+    def test_moved_voter_names_a_surplus_bootstrap_server(self):
+        first = self.nodes[0]
+        self.create_cluster()
+        self.stop_together(self.nodes[:3])
+        self.choose_new_ports(self.nodes)
+        self.overrides[first] = {'controller.quorum.bootstrap.servers': ','.join(node.controller_address for node in self.nodes)}
+        self.configure()
+        first.start(wait=False).wait_log('still no leader')
+        self.assertIn('controller.quorum.bootstrap.servers has 4 addresses for 3 voters', first.log())
+
     def test_routine_procedures(self):
         first, second, _, added = self.nodes
         self.create_cluster()
