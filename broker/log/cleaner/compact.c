@@ -280,6 +280,15 @@ static bool begins_leader_epoch(const struct compaction *c, const struct batch *
                                                     epochs_at(&c->epochs, batch->base_offset - 1);
 }
 
+/* A new replica may not receive the first batch of the oldest epoch, because that is epoch 0 or
+ * begins below the log start offset. Without any batch of that epoch, it would later, as the
+ * leader, accept a follower that has other records at those offsets (KIP-279). */
+static bool ends_leader_epoch(const struct compaction *c, const struct batch *batch)
+{
+    return batch->partition_leader_epoch >= 0 &&
+           epochs_at(&c->epochs, batch_next_offset(batch)) > batch->partition_leader_epoch;
+}
+
 /* Returns true if the batch header must be kept even when compaction removes all its records. A
  * producer's last batch is kept for its sequence number. The last batch of the compacted range is
  * kept so that followers can advance to the end of that range. */
@@ -399,7 +408,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
     bool same_horizon =
         horizon == ((batch->attributes & BATCH_DELETE_HORIZON) ? batch->base_timestamp : -1);
     if (parsed && filter.kept == 0 && !must_keep_header(c, batch)) {
-        if (!begins_leader_epoch(c, batch)) {
+        if (!begins_leader_epoch(c, batch) && !ends_leader_epoch(c, batch)) {
             return ERR_NONE;
         }
         append_placeholder(c, batch);

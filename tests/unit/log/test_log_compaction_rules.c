@@ -59,12 +59,14 @@ static void test_empty_batch(void **state)
     fixture_free(fx);
 }
 
-/* Followers rebuild the leader epoch cache (KIP-101) from the batches, so each epoch's start must
- * survive. Epoch 0 ends no earlier epoch. This is an intended difference from Kafka. */
+/* Followers rebuild the leader epoch cache (KIP-101) from the batches, so each epoch's start and
+ * end must survive. The start of epoch 0 ends no earlier epoch. This is an intended difference from
+ * Kafka. */
 static void test_epoch_starts_stay(void **state)
 {
     (void)state;
-    static const char *const expected[] = {"[2-2] [4-4] a5", "[0-0] [2-2] [4-4] a5"};
+    static const char *const expected[] = {"[1-1] [2-2] [3-3] [4-4] a5",
+                                           "[0-0] [1-1] [2-2] [3-3] [4-4] a5"};
     for (int32_t first = 0; first < 2; first++) {
         struct log_fixture *fx = open_keyed_log(true);
         for (int32_t epoch = first; epoch < first + 3; epoch++) {
