@@ -45,7 +45,6 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->replica = replica;
     tiered->is_synced = false;
     tiered->start.has_checked_segments = false;
-    tiered->start.has_checked_saved_start = false;
     tiered->start.attached_ms = env_now_ms(tier->env);
     tiered->synced_epoch = -1;
     tiered->verified_end = -1;

@@ -58,19 +58,28 @@ static void recover_snapshot(struct tiered_partition *partition)
         .partition = partition, .offset = offset, .skips_lost_start = true, .done = on_replayed});
 }
 
-/* Returns true once no segments are missing, or the log has listed them. That happens once after
- * each start, because a repair that finds no copy leaves the gap as it was. */
+/* Returns true if no segments are missing, or the log has begun to list them. */
 static bool restore_from(struct log *log, int64_t offset)
 {
-    return offset >= log_local_start(log) || log_epoch_at(log, offset) < 0 ||
-           log_restore_first_segments(log, offset);
+    /* Without its leader epoch, a remote record is not recognized. Only the saved start then shows
+     * that segments were lost. */
+    if (log_epoch_at(log, offset) < 0) {
+        int64_t saved = log_saved_local_start(log);
+        offset = saved >= 0 ? MAX(offset, saved) : log_local_start(log);
+    }
+    return offset >= log_local_start(log) || log_restore_first_segments(log, offset);
 }
 
+/* This succeeds once after each start, because a repair that finds no copy leaves the gap as it
+ * was. */
 static bool check_first_segments(struct tiered_partition *partition)
 {
-    return restore_from(partition->log,
-                        MAX(remote_end_below(partition, log_local_start(partition->log)),
-                            remote_log_deleted_end(partition->remote, tier_lineage(partition))));
+    struct log *log = partition->log;
+    int64_t saved = log_saved_local_start(log);
+    int64_t deleted_end = remote_log_deleted_end(partition->remote, tier_lineage(partition));
+    /* Lost leader epochs look like a deletion, but a deletion raises the saved start first. */
+    deleted_end = saved >= 0 ? MIN(deleted_end, saved) : deleted_end;
+    return restore_from(log, MAX(remote_end_below(partition, log_local_start(log)), deleted_end));
 }
 
 void start_recovery_review_saved_start(struct tiered_partition *partition)
@@ -81,9 +90,11 @@ void start_recovery_review_saved_start(struct tiered_partition *partition)
     int64_t now_ms = env_now_ms(partition->tier->env);
     if (saved < 0 || saved >= log_first_base_offset(log) || !start_recovery_is_pending(partition)) {
         log_save_local_start(log);
-    } else if (!state->has_checked_segments && !state->has_checked_saved_start) {
-        state->has_checked_saved_start = now_ms >= state->attached_ms + METADATA_WAIT_MS &&
-                                         restore_from(log, MAX(saved, log_start(log)));
+    } else if (!state->has_checked_segments && log_start(log) < log_local_start(log)) {
+        /* The attempt repeats until the gap is listed, because a full disk can fail it. */
+        if (now_ms >= state->attached_ms + METADATA_WAIT_MS) {
+            (void)restore_from(log, MAX(saved, log_start(log)));
+        }
         tiered_partition_wake_at(partition, now_ms + RETRY_MS);
     }
 }

@@ -59,9 +59,7 @@ struct overdue_records {
 struct start_recovery {
     bool has_checked_segments;
     int64_t attached_ms;
-    bool has_checked_saved_start; /* That check takes the place of the first one, without metadata.
-                                   */
-    bool copy_needs_snapshot;     /* An export could not replay the producer state. */
+    bool copy_needs_snapshot; /* An export could not replay the producer state. */
     bool is_running;
     int32_t leader_epoch; /* Of the record before the snapshot that is being restored. */
     struct backoff backoff;

@@ -731,6 +731,83 @@ static void a_lost_first_segment_is_repaired_without_remote_metadata(void **stat
     three_brokers_free(t);
 }
 
+/* Broker 1 restarts without its leader epochs, and nothing has been uploaded. Its first segment was
+ * deleted on purpose. */
+static struct three_brokers *cluster_with_lost_epochs(int count, bool has_metadata,
+                                                      bool loses_segment)
+{
+    const char *no_metadata[] = {"rlmm.config.remote.log.metadata.topic.replication.factor=4",
+                                 NULL};
+    struct three_brokers *t = tiered_brokers_new(1, count, has_metadata ? NULL : no_metadata);
+    tiered_create_topic(t, "t");
+    tiered_set_outage(t, true);
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 3000);
+    log_advance_local_start(log_of(t, 1), SEGMENT);
+    brokers_run(t, 3000);
+    AUTO_FREE char *epochs = path_join(log_of(t, 1)->path, "leader-epoch-checkpoint");
+    AUTO_FREE char *copy = path_join(log_of(t, 1)->path, "leader-epoch-checkpoint.tmp");
+    brokers_kill(t, 1);
+    sim_disk_remove(brokers_get(t, 1)->node, copy);
+    sim_disk_remove(brokers_get(t, 1)->node, epochs);
+    if (loses_segment) {
+        damage_file(t, 1, SEGMENT, ".log", true);
+    }
+    brokers_start(t, 1);
+    return t;
+}
+
+static void a_first_segment_that_is_lost_with_its_epoch_is_repaired(void **state UNUSED)
+{
+    for (int has_metadata = 0; has_metadata < 2; has_metadata++) {
+        struct three_brokers *t = cluster_with_lost_epochs(THREE_BROKERS, has_metadata, true);
+        brokers_run(t, 15000);
+        assert_int_equal(log_local_start(log_of(t, 1)), SEGMENT);
+        assert_int_equal(log_epoch_at(log_of(t, 1), SEGMENT), 0);
+        assert_int_equal(log_damage_count(log_of(t, 1)), 0);
+        three_brokers_free(t);
+    }
+}
+
+static void a_first_segment_that_is_lost_with_its_epoch_is_reported(void **state UNUSED)
+{
+    for (int loses_segment = 0; loses_segment < 2; loses_segment++) {
+        struct three_brokers *t = cluster_with_lost_epochs(ONE_BROKER, false, loses_segment);
+        for (int restarts = 0; restarts < 2; restarts++) {
+            brokers_run(t, 90000);
+            assert_string_equal(reported(t, 1), loses_segment ? "5-10:1 " : "");
+            brokers_kill(t, 1);
+            brokers_start(t, 1);
+        }
+        three_brokers_free(t);
+    }
+}
+
+static void a_lost_first_segment_is_reported_after_a_full_disk(void **state UNUSED)
+{
+    struct three_brokers *t = cluster_with_lost_epochs(ONE_BROKER, false, true);
+    sim_disk_fail(brokers_get(t, 1)->node, ~0U, "05.txnsum", 1, ERR_NO_SPACE, false);
+    brokers_run(t, 90000);
+    assert_int_equal(sim_disk_failed(brokers_get(t, 1)->node), 1);
+    assert_string_equal(reported(t, 1), "5-10:1 ");
+    three_brokers_free(t);
+}
+
+/* If the leader took the gap for a deletion, its followers would delete their copies too. */
+static void a_leader_does_not_skip_a_segment_that_is_lost_with_its_epoch(void **state UNUSED)
+{
+    struct three_brokers *t = cluster_with_lost_start(0);
+    int32_t leader = brokers_leader(t, "t");
+    struct log *log = log_of(t, leader);
+    /* As after a restart without leader-epoch-checkpoint. */
+    assert_true(epochs_truncate_start(&log->epochs, 2 * SEGMENT));
+    log->saved_local_start = 0;
+    assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
+    brokers_run(t, 3000);
+    assert_int_equal(log_start(log), 0);
+    three_brokers_free(t);
+}
+
 /* The test fetches as the recovering leader would, before any scrubber has started. */
 static void the_source_of_a_recovering_leader_rebuilds_lost_indexes(void **state)
 {
@@ -776,6 +853,10 @@ TEST_MAIN()
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
+        cmocka_unit_test(a_first_segment_that_is_lost_with_its_epoch_is_repaired),
+        cmocka_unit_test(a_first_segment_that_is_lost_with_its_epoch_is_reported),
+        cmocka_unit_test(a_lost_first_segment_is_reported_after_a_full_disk),
+        cmocka_unit_test(a_leader_does_not_skip_a_segment_that_is_lost_with_its_epoch),
         cmocka_unit_test(reads_wait_until_lost_first_segments_are_noticed),
         cmocka_unit_test(copying_waits_until_lost_first_segments_are_noticed),
         cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),

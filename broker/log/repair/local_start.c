@@ -129,7 +129,7 @@ static void placeholder_finished(struct task *task)
     damage_save_stable_offset(log);
     producers_mark_damage(log_edit_producers(log), offset, false);
     producers_limit_stable_offset(log_edit_producers(log), 0);
-    struct damage_findings findings = {0};
+    struct damage_findings findings = {.may_lack_epochs = log_epoch_at(log, offset) < 0};
     struct damaged_range range = {
         .first_offset = offset, .next_offset = summary.end_offset, .size = summary.size};
     damage_findings_add(&findings, offset, &range, &task->text);

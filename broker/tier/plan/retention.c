@@ -78,6 +78,9 @@ struct remote_summary retention_summarize(const struct tier_view *view)
  * the leader's. */
 int64_t retention_deleted_end(const struct tier_view *view)
 {
+    if (view->log.config->tiered && view->log.may_lack_segments) {
+        return 0; /* The gap may be a loss that the other replicas can repair. */
+    }
     bool skips_gaps = view->log.config->remote_delete_on_disable;
     int64_t deleted_end = remote_log_deleted_end(view->remote, view->log.lineage);
     int64_t local_start = view->log.local_start;

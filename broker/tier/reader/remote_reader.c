@@ -138,7 +138,7 @@ static enum err report_gap(struct remote_reader *reader, const struct remote_ran
 static int64_t expired_end(const struct remote_range *range)
 {
     const struct remote_log *log = range->log;
-    int64_t deleted_end = remote_log_deleted_end(log, range->lineage);
+    int64_t deleted_end = range->waits_at_gap ? 0 : remote_log_deleted_end(log, range->lineage);
     int at = FIND_INDEX(i, log->segment_count, log->segments[i]->state == REMOTE_COPY_FINISHED);
     return at >= 0 ? smaller_of(log->segments[at]->start_offset, deleted_end) : deleted_end;
 }
