@@ -130,8 +130,6 @@
     X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \
       "A follower that reports a conflict keeps its records and stays out of the ISR.")            \
     X(DAMAGED_LEADER, EXCUSED, "A follower cannot fetch past damage in the log of its leader.")    \
-    LIMIT(UNDECIDED_LOST_START, EXCUSED, "tiered-storage.md#limit-undecided-lost-start",           \
-          "Without its remote log metadata, a lost first segment looks like an uploaded one.")     \
     LIMIT(BLOCKED_RESTORE, EXCUSED, "tiered-storage.md#limit-blocked-restore",                     \
           "A restore waits while remote log metadata is reported as lost.")                        \
     LIMIT(                                                                                         \
@@ -143,8 +141,6 @@
           "Intact batches cannot repair a replica that was compacted to a different offset.")      \
     LIMIT(LATE_REPLICAS, EXCUSED, "operations.md#limit-late-replicas",                             \
           "A restored leader waits only for leader.recovery.timeout.ms.")                          \
-    LIMIT(COMPACTED_CONFLICT, EXCUSED, "operations.md#limit-compacted-conflict",                   \
-          "A new replica of a compacted log has no epoch to compare before its first batch.")      \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
     X(RESTORED_SEGMENT, EXCUSED,                                                                   \
       "The simulator undoes damage in __remote_log_metadata that no replica can repair.")          \

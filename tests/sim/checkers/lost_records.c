@@ -178,8 +178,7 @@ static void check_partition(struct loss_checker *self, const char *topic,
             continue;
         }
         self->has_damage |= lost_records_block_leader(run, replica);
-        if (faults_has_unlisted_damage(server, tracked, replica->log) &&
-            !exempt(EXEMPT_UNDECIDED_LOST_START, remote_history_hides_lost_start(run, replica))) {
+        if (faults_has_unlisted_damage(server, tracked, replica->log)) {
             err_set(&self->objection, "server %d has not found the damage in %s-%d", server->id,
                     topic, partition->partition);
         }
@@ -325,9 +324,15 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
 /* Returns the leader epoch of the missing offset if the replica has that offset, or else -1. */
 static int32_t epoch_of_missing(const struct late_replicas *late, const struct replica *replica)
 {
-    return log_end(replica->log) > late->missing_offset
-               ? log_epoch_at(replica->log, late->missing_offset)
-               : -1;
+    const struct log *log = replica->log;
+    const struct epochs *epochs = log_leader_epochs(log);
+    if (log_end(log) <= late->missing_offset) {
+        return -1;
+    }
+    /* A new copy of a compacted log may lack the first batches of epoch 0, which nothing precedes.
+     */
+    int32_t epoch = log_epoch_at(log, late->missing_offset);
+    return epoch < 0 && epochs->count > 0 && epochs->entries[0].epoch == 0 ? 0 : epoch;
 }
 
 /* `replica` is that of the server with index `at`, or NULL if that need not keep the offset. */
@@ -394,12 +399,8 @@ static void judge_late_replicas(struct loss_checker *self, const struct tracked_
         }
         const struct replica *leader =
             find_online(&run->servers[replica->leader_id - 1], log->topic, log->partition);
-        /* A new copy of a compacted log has no epoch for the offsets before its first batch. */
-        bool is_compacted = leader != NULL && leader->epoch_start > late->missing_offset &&
-                            epoch_of_missing(late, leader) < 0;
         if (leader != NULL && epoch_of_missing(late, leader) != late->missing_epochs[i] &&
-            replica_statistics(replica).conflict_offset < 0 &&
-            !exempt(EXEMPT_COMPACTED_CONFLICT, is_compacted)) {
+            replica_statistics(replica).conflict_offset < 0) {
             err_set(&late->objection, "server %d reports no conflict", i + 1);
         }
     }

@@ -364,14 +364,6 @@ bool remote_history_blocks_leader(const struct simulation *run, const struct rep
            has_lost_metadata(run, replica);
 }
 
-bool remote_history_hides_lost_start(const struct simulation *run, const struct replica *replica)
-{
-    const struct log *log = replica_log(replica);
-    return replica_tiered(replica) != NULL && log_saved_local_start(log) >= 0 &&
-           log_saved_local_start(log) < log_first_base_offset(log) &&
-           has_lost_metadata(run, replica);
-}
-
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
                                     const struct replica *leader)
 {

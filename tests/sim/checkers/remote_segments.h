@@ -60,8 +60,6 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
 bool remote_history_blocks_restore(const struct simulation *run, const struct replica *replica);
 /* Likewise for an elected leader that loads its missing records from the store. */
 bool remote_history_blocks_leader(const struct simulation *run, const struct replica *replica);
-/* Returns true if only such metadata could show whether missing first segments were uploaded. */
-bool remote_history_hides_lost_start(const struct simulation *run, const struct replica *replica);
 /* Returns true if the follower has to skip remote records, and a reported loss prevents that: of
  * the last of those records, or of records in their partition of __remote_log_metadata. */
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
