@@ -229,9 +229,10 @@ const char *backup_rows_name_borrowers(const struct restore_sources *sources,
         restored_topic row;
         if (stored_row_read(stored_table_find(image, STORED_RESTORES, UUID_TEXT(borrower)), arena,
                             &row)) {
-            names = arena_printf(arena, "%s%s%.*s%s", names, names[0] != '\0' ? ", " : "",
-                                 row.name.size, row.name.data,
-                                 held_topic_exists(image, borrower) ? " (deleted and held)" : "");
+            names = arena_printf(
+                arena, "%s%s%.*s%s", names, names[0] != '\0' ? ", " : "", row.name.size,
+                row.name.data,
+                image_topic_by_id(image, borrower) == NULL ? " (deleted, but not purged)" : "");
         }
     }
     return names;

@@ -133,7 +133,7 @@ bool backups_is_source(const struct restore_sources *sources, const struct uuid 
 static bool describe_borrower(const struct image *image, int32_t partition, struct borrower *out)
 {
     const struct uuid *id = &out->topic_id;
-    if (image_topic_by_id(image, id) == NULL && !held_topic_exists(image, id)) {
+    if (image_topic_by_id(image, id) == NULL && !backups_keep_deleted(image, id)) {
         return false;
     }
     LOCAL_ARENA(arena);

@@ -49,7 +49,7 @@ void backups_index_sources(struct restore_sources *sources, const struct image *
 /* Returns true if any topic was restored from this one. */
 bool backups_is_source(const struct restore_sources *sources, const struct uuid *id);
 
-/* An existing or held topic that may need a partition's segments within these offsets. */
+/* A topic whose log or recovery points may need a partition's segments within these offsets. */
 struct borrower {
     struct uuid topic_id;
     int64_t start_offset;

@@ -19,6 +19,7 @@
 #include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/purge_backup.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/take_over_topic.h"
 #include "common/wire/messages/update_restore.h"
@@ -1380,6 +1381,106 @@ static void the_source_of_a_borrower_is_known_after_its_hold(void **state)
     }
 }
 
+static void request_config(const char *name, const char *value)
+{
+    if (request.configs.count == 0) {
+        ITEMS_RESERVE(&f.arena, request.configs, 4);
+    }
+    request.configs.items[request.configs.count++] =
+        (struct restore_topic_request_config){.name = wire_str(name), .value = wire_str(value)};
+}
+
+static struct uuid restore_with_history(void)
+{
+    request_config("remote.backup.target.ms", "2000");
+    request_config("remote.backup.history.ms", "120000");
+    return status_after(5000, restore()->topic_id)->topic_id;
+}
+
+static void truncate_topic(const char *topic, int64_t offset)
+{
+    assert_int_equal(replica_delete_records(brokers_replica(f.cluster, 1, topic), &offset), 0);
+    brokers_run(f.cluster, 20000);
+}
+
+/* Restores "t" as "u" in its own cluster, and then empties "t". */
+static void become_last_user_of_segments(void)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    brokers_run(f.cluster, 8000);
+    request.key_prefix = WIRE_STR_NULL;
+    request.name = wire_str("u");
+    request.replication_factor = 1;
+    restore_with_history();
+    truncate_topic("t", END);
+}
+
+static void assert_segments_last_for_the_history(void)
+{
+    brokers_run(f.cluster, 60000);
+    const char *key = old_log_key(0);
+    brokers_run(f.cluster, 150000);
+    assert_null(sim_store_peek(f.cluster->sim, key));
+}
+
+static void an_earlier_point_keeps_borrowed_segments(void **state UNUSED)
+{
+    become_last_user_of_segments();
+    truncate_topic("u", END);
+    assert_segments_last_for_the_history();
+}
+
+static void the_points_of_a_deleted_topic_keep_borrowed_segments(void **state UNUSED)
+{
+    become_last_user_of_segments();
+    brokers_set_topic_config(f.cluster, "u", "deleted.topic.retention.ms", "0");
+    brokers_delete_topic(f.cluster, "u");
+    assert_segments_last_for_the_history();
+}
+
+static void a_take_over_reports_what_earlier_points_borrow(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = restore_with_history();
+    truncate_topic("t", SEGMENT);
+    take_over();
+    const partition_status *status = status_after(20000, id)->partitions.items;
+    assert_int_equal(status->borrowed_segment_count, 1);
+    assert_contains(status->error_message, "backup purge");
+    call(1, WIRE_PURGE_BACKUP, 0, &(struct purge_backup_request){id, .before_ms = INT64_MAX});
+    status = status_after(20000, id)->partitions.items;
+    assert_int_equal(status->borrowed_segment_count, 0);
+    assert_int_equal(status->error_message.size, 0);
+}
+
+static void records_that_expire_at_once_do_not_delay_a_take_over(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    request.borrow = false;
+    request_config("retention.bytes", "1");
+    request_config("local.retention.bytes", "1");
+    const topic_status *status = status_after(20000, restore_with_history());
+    assert_int_equal(read_from("t", 0), -KAFKA_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(status->partitions.items->borrowed_segment_count, 0);
+}
+
+static void a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    restore_with_history();
+    truncate_topic("t", SEGMENT);
+    const struct description *description = brokers_replica(f.cluster, 1, "t")->backup->description;
+    assert_null(description->check.problem);
+    const char *key = old_log_key(0);
+    sim_store_remove(f.cluster->sim, key);
+    brokers_run(f.cluster, 60000);
+    assert_non_null(description->check.problem);
+    assert_contains(wire_str(description->check.problem), key);
+}
+
 static void many_partitions_keep_the_download_slots_busy(void **state)
 {
     (void)state;
@@ -1522,6 +1623,11 @@ TEST_MAIN()
         RESTORE_TEST(a_take_over_keeps_aborted_records_hidden),
         RESTORE_TEST(a_held_topic_keeps_its_rows_until_the_purge),
         RESTORE_TEST(the_source_of_a_borrower_is_known_after_its_hold),
+        RESTORE_TEST(an_earlier_point_keeps_borrowed_segments),
+        RESTORE_TEST(the_points_of_a_deleted_topic_keep_borrowed_segments),
+        RESTORE_TEST(a_take_over_reports_what_earlier_points_borrow),
+        RESTORE_TEST(records_that_expire_at_once_do_not_delay_a_take_over),
+        RESTORE_TEST(a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment),
         SLOW_TEST(RESTORE_TEST(many_partitions_keep_the_download_slots_busy)),
         RESTORE_TEST(a_source_cannot_leave_the_store),
         RESTORE_TEST(a_restored_compacted_log_is_described_whole),

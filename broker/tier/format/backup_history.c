@@ -464,7 +464,7 @@ static void update_references(const struct backup_partition *old, struct backup_
         add_if_archived(next, *reference);
     }
     FOR_EACH_ITEM(segment, old->segments) {
-        if (backup_history_find(after, &segment->id) == NULL && !is_borrowed_segment(segment)) {
+        if (backup_history_find(after, &segment->id) == NULL) {
             add_if_archived(next, (struct backup_partition_reference){
                                       segment->id, segment->size_bytes, segment->first_generation,
                                       next->generation - 1});

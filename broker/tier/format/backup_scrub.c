@@ -182,7 +182,7 @@ static enum err scrub_newest_point(struct scrub_run *run)
     return ERR_NONE;
 }
 
-/* Checks the chain below the log start offset. Points do not protect borrowed segments. */
+/* Checks the chain below the log start offset. */
 static enum err scrub_earlier_points(struct scrub_run *run)
 {
     struct backup_scrub *scrub = run->scrub;
@@ -196,8 +196,7 @@ static enum err scrub_earlier_points(struct scrub_run *run)
             last--;
         }
         if (segment->valid_end <= written->log_start_offset && last >= 0 &&
-            points[last].time_ms > scrub->affected_ms &&
-            !remote_objects_is_borrowed(at.custom_metadata)) {
+            points[last].time_ms > scrub->affected_ms) {
             RETURN_IF_ERROR(note_result(run, points[last].time_ms,
                                         scrub_segment(run, &at, segment->size_bytes)));
         }

@@ -198,9 +198,6 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
 
 bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment)
 {
-    if (borrowing_has_borrowed_key(segment)) {
-        return false; /* Its objects are not this partition's to keep or to delete. */
-    }
     /* A point names an unfinished copy only if the metadata has lost the record of its end. */
     bool is_needed = backup_history_find(view->backup.needed, &segment->id) != NULL;
     bool is_lent = borrowing_is_lent(view->lent, segment);

@@ -160,15 +160,17 @@ static bool report_progress(struct partition_restore *r)
 
 static void count_borrowed(struct partition_restore *r)
 {
+    const struct image *image = r->tier->config.image;
+    const struct image_topic *topic = image_topic_by_id(image, &r->target.topic_id);
     struct tiered_partition *tiered =
         tier_find_partition(r->tier, &r->target.topic_id, r->target.partition);
     tier_reset_backoff(&r->backoff);
-    if (!log_configuration(r->target.log)->tiered) {
+    if (topic != NULL &&
+        !tier_is_backed_up(r->tier, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
         r->status.borrowed_segment_count = 0;
     } else if (tiered != NULL && tiered_partition_leads(tiered)) {
         LOCAL_ARENA(arena);
-        const restored_topic *row =
-            restores_get_topic(r->tier->config.image, &r->target.topic_id, &arena);
+        const restored_topic *row = restores_get_topic(image, &r->target.topic_id, &arena);
         const char *failure = take_over_update(tiered, row != NULL && row->is_taking_over,
                                                &r->status.borrowed_segment_count);
         r->backoff.message = failure != NULL ? mem_strdup(failure) : NULL;

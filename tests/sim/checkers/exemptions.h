@@ -207,8 +207,6 @@
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up recovery points before they expire.")               \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
-    LIMIT(BORROWED_HISTORY, SKIPPED, "backup.md#limit-borrowed-history",                           \
-          "Earlier recovery points do not protect borrowed segments.")                             \
     LIMIT(EMPTY_DESCRIPTION, EXCUSED, "backup.md#limit-empty-description",                         \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
     LIMIT(OVERTAKEN_DESCRIPTION, EXCUSED, "backup.md#limit-overtaken-description",                 \

@@ -206,9 +206,6 @@ static void note_report(struct simulation *run, struct backed_up_partition *part
     }
     const struct stored_point *newest = partition->points.items;
     FOR_EACH(record, newest->records, newest->record_count) {
-        if (exempt(EXEMPT_BORROWED_HISTORY, record->is_borrowed)) {
-            continue;
-        }
         *find_or_add_record(run, partition, record) =
             (struct reported_record){.record = *record,
                                      .left_ms = INT64_MAX,
@@ -325,7 +322,7 @@ static bool is_restorable(const struct stored_points *points, const struct store
 {
     FOR_EACH_ITEM(point, *points) {
         const struct stored_record *found =
-            !point->lacks_own_segment ? stored_point_find(point, record->offset) : NULL;
+            !point->lacks_segment ? stored_point_find(point, record->offset) : NULL;
         if (found != NULL && found->hash == record->hash) {
             return true;
         }
@@ -433,9 +430,7 @@ static void check_points(struct simulation *run, struct backed_up_partition *par
     }
     FOR_EACH_ITEM(point, partition->points) {
         const char *problem = check_content(partition, point);
-        bool is_earlier = point != partition->points.items || partition->is_deleted;
-        if (point->lacks_own_segment ||
-            (point->lacks_borrowed_segment && !exempt(EXEMPT_BORROWED_HISTORY, is_earlier))) {
+        if (point->lacks_segment) {
             problem = "lacks a segment";
         }
         if (problem != NULL) {
@@ -526,9 +521,11 @@ void recovery_points_on_object(struct simulation *run, enum sim_store_op op, con
     }
 }
 
-void recovery_points_on_source_object(struct simulation *run, const char *key)
+void recovery_points_on_source_object(struct simulation *run, enum sim_store_op op, const char *key)
 {
-    stored_segments_on_object(&run->tiering->points->segments, run->sim, SIM_STORE_PUT, key);
+    if (remote_history_parse_key(key, &(struct segment_key){0})) {
+        recovery_points_on_object(run, op, key, false);
+    }
 }
 
 void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *topic_id)

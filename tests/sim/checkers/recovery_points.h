@@ -5,7 +5,7 @@
  *   - Every listed point has its objects, keeps its records, and joins no diverged histories.
  *   - In the end, every earlier point has expired or was purged, and has left no archive or
  *     description. remote_segments.c then demands the same of the segments.
- * Purges, values that compaction has superseded, and borrowed segments are exempt. */
+ * Purges and values that compaction has superseded are exempt. */
 #pragma once
 
 #include "tests/sim/env/sim_object_store.h"
@@ -20,8 +20,9 @@ void recovery_points_on_commit(struct simulation *run);
 /* Call this when a broker has stored or deleted an object, before any damage to it. */
 void recovery_points_on_object(struct simulation *run, enum sim_store_op op, const char *key,
                                bool is_late);
-/* Call this for each object that an earlier cluster has left. */
-void recovery_points_on_source_object(struct simulation *run, const char *key);
+/* Call this for each object that an earlier cluster has left, and when the operator removes it. */
+void recovery_points_on_source_object(struct simulation *run, enum sim_store_op op,
+                                      const char *key);
 /* Call this before a request to purge a deleted topic. Does nothing in a run without tiering. */
 void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *topic_id);
 /* Checks that a deleted topic's backup reaches `end_offset`, if the cluster calls it complete. */

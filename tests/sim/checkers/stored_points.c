@@ -1,6 +1,5 @@
 #include "tests/sim/checkers/stored_points.h"
 
-#include "broker/tier/format/remote_objects.h"
 #include "common/base/crc32c.h"
 #include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/backup_history.h"
@@ -91,7 +90,6 @@ struct chain_part {
     int64_t start_offset;
     int64_t end_offset;
     bool is_complete;
-    bool is_borrowed;
 };
 
 struct stored_chain {
@@ -105,20 +103,16 @@ struct stored_chain {
 static void add_part(struct stored_chain *chain, const struct backup_partition_segment *named,
                      const struct stored_segment *segment)
 {
-    struct wire_bytes key = named->custom_metadata;
     struct chain_part part = {
         .start_offset =
             MAX(named->start_offset,
                 chain->part_count > 0 ? chain->parts[chain->part_count - 1].end_offset : 0),
         .end_offset = named->valid_end,
-        .is_complete = segment != NULL && segment->objects == ALL_OBJECTS,
-        .is_borrowed = key.size > 0 && remote_objects_is_borrowed((struct slice){
-                                           .data = key.data, .size = (size_t)key.size})};
+        .is_complete = segment != NULL && segment->objects == ALL_OBJECTS};
     chain->parts[chain->part_count++] = part;
     for (size_t i = 0; segment != NULL && i < segment->count; i++) {
         struct stored_record record = segment->items[i];
         record.epoch = -1;
-        record.is_borrowed = part.is_borrowed;
         FOR_EACH_ITEM(entry, named->epochs) {
             record.epoch = entry->offset <= record.offset ? entry->leader_epoch : record.epoch;
         }
@@ -137,11 +131,10 @@ static void add_point(struct stored_points *points, const struct stored_chain *c
     int64_t offset = point.start_offset;
     FOR_EACH(part, chain->parts, chain->part_count) {
         if (part->start_offset <= offset && offset < MIN(part->end_offset, point.end_offset)) {
-            point.lacks_borrowed_segment |= part->is_borrowed && !part->is_complete;
-            offset = part->is_complete || part->is_borrowed ? part->end_offset : offset;
+            offset = part->is_complete ? part->end_offset : offset;
         }
     }
-    point.lacks_own_segment = offset < point.end_offset;
+    point.lacks_segment = offset < point.end_offset;
     *MEM_PUSH(points->items, points->count, points->capacity) = point;
 }
 

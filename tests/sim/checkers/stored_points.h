@@ -13,7 +13,6 @@ struct stored_record {
     uint32_t key_hash;
     int32_t epoch;
     bool has_key;
-    bool is_borrowed; /* Its segment belongs to the source of a restore. */
 };
 
 /* The segments that the bucket has had, by id. Start with a zeroed struct. */
@@ -29,8 +28,7 @@ struct stored_point {
     int64_t end_offset;
     const struct stored_record *records; /* By offset. */
     size_t record_count;
-    bool lacks_own_segment; /* Some offsets are in an incomplete segment of its own, or in none. */
-    bool lacks_borrowed_segment;
+    bool lacks_segment; /* Some offsets are in an incomplete segment, or in none. */
 };
 
 struct stored_points {
