@@ -3,7 +3,8 @@
  * Happy path: every remote.backup.interval.ms, the leader of the first partition of
  * __remote_log_metadata fetches the offsets from the coordinators, deletes the descriptions of the
  * topics that have gone since, and writes a new version. Its first version also takes over the
- * offsets of the stored one, which it reads last, because a replaced writer may still be at work.
+ * offsets of the stored one. A replaced writer may still be at work, so that version is provisional
+ * until the new writer has read the earlier ones again.
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
@@ -72,6 +73,7 @@ struct cluster_task {
     int64_t history_ms; /* The longest of any topic, with its target. */
     struct backup_cluster content;
     struct predecessor old;
+    bool has_late_offsets; /* From a version that was stored after `old` was read. */
     struct lost_topics lost;
     struct arena arena;
     enum err error;
@@ -335,6 +337,52 @@ static int64_t oldest_cut_ms(const struct cluster_task *task)
     return MAX(time_ms - CHECKPOINT_MARGIN_MS, 0) - task->history_ms;
 }
 
+static enum err adopt_if_late(struct cluster_task *task, const struct remote_call *call,
+                              const struct backup_location *location, const char *key)
+{
+    LOCAL_ARENA(arena);
+    const struct backup_cluster *old = &task->old.content;
+    struct backup_cluster version;
+    enum err e = backup_read_copy(call, location, key, &version, &arena, &task->text);
+    /* If `old` is provisional, its own predecessors may have offsets that it lacks. */
+    if (e == ERR_NONE && (version.checkpoint_id > old->checkpoint_id || old->omission.size > 0)) {
+        backup_offsets_adopt(&task->cluster->offsets, task->image, &version);
+        task->has_late_offsets = true;
+    }
+    /* No restore could use such a version. A missing one may have an unlisted successor. */
+    return e == ERR_CORRUPT || e == ERR_UNSUPPORTED || e == ERR_INVALID ? ERR_NONE : e;
+}
+
+/* Without conditional writes, only a version of this epoch keeps a replaced writer's puts from
+ * becoming the newest description. This stores one, and then adopts what those puts have added. */
+static enum err fence_predecessors(struct cluster_task *task, const struct remote_call *call,
+                                   const struct backup_location *location)
+{
+    struct backup_cursor *cursor = &task->cluster->cursor;
+    struct backup_cluster provisional = task->content;
+    provisional.omission = wire_str("the backup may lack the groups that its previous writer saved "
+                                    "last; check the offsets of new groups before you start them");
+    cursor->unread_epoch = cursor->epoch;
+    RETURN_IF_ERROR(backup_write(call, location, cursor, &provisional, &task->text));
+    cursor->unread_epoch = 0;
+    cursor->is_settled = false;
+
+    const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &task->arena);
+    int64_t first_epoch = backup_timeline_epoch(task->old.timeline + task->old.is_foreign, 0);
+    struct object_listing listing;
+    enum err e = object_store_list(&call->objects, folder, &listing, &task->text);
+    for (size_t i = listing.count; e == ERR_NONE && i-- > 0;) {
+        const char *name = listing.entries[i].name;
+        int64_t epoch = backup_version_epoch(name);
+        if (epoch >= first_epoch && epoch < cursor->epoch) {
+            e = adopt_if_late(task, call, location,
+                              arena_printf(&task->arena, "%s%s", folder, name));
+        }
+    }
+    object_listing_free(&listing);
+    return e;
+}
+
 /* Writes the description, and a checkpoint of it if one is due. */
 static enum err write_cluster(struct cluster_task *task, const struct remote_call *call,
                               const struct backup_location *location)
@@ -350,8 +398,16 @@ static enum err write_cluster(struct cluster_task *task, const struct remote_cal
     }
     task->content.checkpoint_id = cluster->current.id;
     task->content.changed_ms = cluster->current.changed_ms;
+    if (!cluster->is_written) {
+        RETURN_IF_ERROR(fence_predecessors(task, call, location));
+        cluster->is_written = true;
+    }
+    if (task->has_late_offsets) {
+        /* They may be newer than this round's log end offsets, so the next round saves them. */
+        cluster->started_ms = -1;
+        return ERR_NONE;
+    }
     RETURN_IF_ERROR(backup_write(call, location, &cluster->cursor, &task->content, &task->text));
-    cluster->is_written = true;
     cluster->has_listed_checkpoints = false;
     double rate = 1000.0 / ROUNDS_PER_CHECKPOINT / (double)MAX(task->interval_ms, 1);
     token_bucket_set_rate(&cluster->checkpoint_rate, rate, CHECKPOINT_BURST, cluster->started_ms);

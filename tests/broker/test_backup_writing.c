@@ -1065,9 +1065,16 @@ static void a_rebuilt_cluster_is_another_owner(void **state)
     assert_false(ownership_permits(first_tier()));
 }
 
-static void a_new_writer_keeps_what_its_predecessor_wrote_late(void **state)
+struct late_version {
+    const char *key;
+    struct bytes content;
+    int64_t epoch;
+    int listing_count;
+};
+
+/* Kills the writer, which alone has the group's offset, and takes its versions out of the store. */
+static struct late_version withhold_last_version(void)
 {
-    (void)state;
     start_cluster(THREE_BROKERS);
     create_untiered_topic("delete");
     brokers_create_topic(t, "__consumer_offsets");
@@ -1085,12 +1092,56 @@ static void a_new_writer_keeps_what_its_predecessor_wrote_late(void **state)
     for (const char *key; (key = tiered_find_object(t, "/cluster/", "")) != NULL;) {
         sim_store_remove(t->sim, arena_strdup(&arena, key));
     }
-    brokers_run(t, 15000);
-    sim_store_put(t->sim, late_key, late.data, late.size);
+    return (struct late_version){.key = late_key, .content = late, .epoch = epoch};
+}
+
+static void assert_version_is_adopted(const struct late_version *late)
+{
     tiered_set_outage(t, false);
-    brokers_run(t, 5000);
-    assert_true(newest_version(&wire_backup_cluster).header.epoch > epoch);
+    brokers_run(t, 30000);
+    assert_true(newest_version(&wire_backup_cluster).header.epoch > late->epoch);
     assert_int_equal(described_cluster()->groups.count, 1);
+    assert_int_equal(described_cluster()->omission.size, 0);
+    assert_null(sim_store_peek(t->sim, late->key));
+}
+
+static void a_new_writer_keeps_what_its_predecessor_wrote_late(void **state UNUSED)
+{
+    struct late_version late = withhold_last_version();
+    brokers_run(t, 15000);
+    sim_store_put(t->sim, late.key, late.content.data, late.content.size);
+    assert_version_is_adopted(&late);
+}
+
+/* The new writer lists the folder once to read it, and again just before its first put. */
+static void store_before_first_put(void *ctx, struct sim_node *node UNUSED, const char *folder)
+{
+    struct late_version *late = ctx;
+    if (strstr(folder, "/cluster/") != NULL && ++late->listing_count == 2) {
+        sim_store_put(t->sim, late->key, late->content.data, late->content.size);
+    }
+}
+
+static void a_new_writer_keeps_what_is_stored_after_its_read(void **state UNUSED)
+{
+    struct late_version late = withhold_last_version();
+    sim_store_watch_listings(t->sim, store_before_first_put, &late);
+    assert_version_is_adopted(&late);
+    sim_store_watch_listings(t->sim, NULL, NULL);
+}
+
+static void a_description_reports_an_unread_predecessor(void **state UNUSED)
+{
+    struct late_version late = withhold_last_version();
+    sim_store_watch_listings(t->sim, store_before_first_put, &late);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                         .key_part = late.key,
+                                                         .error = ERR_UNREACHABLE});
+    brokers_run(t, 15000);
+    sim_store_watch_listings(t->sim, NULL, NULL);
+    assert_int_equal(described_cluster()->groups.count, 0);
+    assert_true(described_cluster()->omission.size > 0);
+    assert_version_is_adopted(&late);
 }
 
 static void exposure_outlasts_a_failover_and_a_clock_jump(void **state)
@@ -1270,6 +1321,8 @@ TEST_MAIN()
                                   end_cluster),
         cmocka_unit_test_teardown(a_rebuilt_cluster_is_another_owner, end_cluster),
         cmocka_unit_test_teardown(a_new_writer_keeps_what_its_predecessor_wrote_late, end_cluster),
+        cmocka_unit_test_teardown(a_new_writer_keeps_what_is_stored_after_its_read, end_cluster),
+        cmocka_unit_test_teardown(a_description_reports_an_unread_predecessor, end_cluster),
         cmocka_unit_test_teardown(exposure_outlasts_a_failover_and_a_clock_jump, end_cluster),
         SLOW_TEST(cmocka_unit_test_teardown(tiering_does_not_adopt_outdated_copies, end_cluster)),
         cmocka_unit_test_teardown(an_equal_size_does_not_make_a_copy_current, end_cluster),

@@ -489,31 +489,39 @@ static int64_t described_offset(const struct backup_cluster *cluster, struct wir
     return -1;
 }
 
-/* Returns true if the committed metadata makes the node the writer of the cluster's description. */
-static bool is_cluster_writer(const struct simulation *run, const struct sim_node *node)
+/* A restore from such a description reports that it may lack groups, and exits with an error. */
+static bool is_provisional(const struct backup_cluster *cluster)
 {
-    const struct image_topic *topic =
-        image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
-    int32_t id = topic != NULL ? topic->partitions[0]->leader : -1;
-    return id > 0 && run->servers[id - 1].node == node;
+    LOCAL_ARENA(arena);
+    return cluster->omission.size > 0 &&
+           strstr(wire_str_dup(&arena, cluster->omission), "previous writer") != NULL;
 }
 
-void backup_history_on_listing(struct simulation *run, const struct sim_node *node,
-                               const char *folder)
+/* The next description that is not provisional must have the groups of both. */
+static void add_earlier_groups(struct backup_cluster *newest, const struct backup_cluster *earlier,
+                               struct arena *arena)
 {
-    struct backup_history *history = &run->disaster->history;
-    if (strstr(folder, "/cluster/") != NULL && strstr(folder, history->cluster_id) != NULL &&
-        is_cluster_writer(run, node)) {
-        history->reader = node;
+    __typeof__(newest->groups) own = newest->groups;
+    ITEMS_RESERVE(arena, newest->groups, own.count + earlier->groups.count);
+    newest->groups.count = 0;
+    FOR_EACH_ITEM(group, own) {
+        newest->groups.items[newest->groups.count++] = *group;
+    }
+    FOR_EACH_ITEM(group, earlier->groups) {
+        newest->groups.items[newest->groups.count++] = *group;
     }
 }
 
-static void check_cluster_description(struct simulation *run, const struct sim_node *node)
+static void check_cluster_description(struct simulation *run)
 {
     struct backup_history *history = &run->disaster->history;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct backup_cluster newest;
-    (void)read_newest(run, locate(run, (struct uuid){0}, 0), &wire_backup_cluster, &newest, &arena);
+    (void)read_newest(run, locate(run, (struct uuid){0}, 0), &wire_backup_cluster, &newest,
+                      &history->arena);
+    if (is_provisional(&newest)) {
+        add_earlier_groups(&newest, &history->cluster, &history->arena);
+    }
     FOR_EACH_ITEM(group, history->cluster.groups) {
         FOR_EACH_ITEM(offset, group->offsets) {
             if (image_topic_by_id(checker_committed_image(run->checker), &offset->topic_id) !=
@@ -535,25 +543,14 @@ static void check_cluster_description(struct simulation *run, const struct sim_n
             }
         }
     }
-    if (history->reader == node) {
-        history->reader = NULL;
-    }
-    if (exempt(EXEMPT_OVERTAKEN_DESCRIPTION,
-               history->reader != NULL && !is_cluster_writer(run, node))) {
-        arena_free(&arena); /* The successor must keep only the offsets that it could read. */
-        return;
-    }
-    arena_free(&history->arena);
-    history->arena = arena;
     history->cluster = newest;
 }
 
-void backup_history_on_object(struct simulation *run, const struct sim_node *node, const char *key,
-                              bool is_deleted)
+void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted)
 {
     struct backup_history *history = &run->disaster->history;
     if (strstr(key, "/cluster/") != NULL) {
-        check_cluster_description(run, node);
+        check_cluster_description(run);
     }
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {
         char id[UUID_TEXT_BYTES];
@@ -633,6 +630,9 @@ bool backup_history_is_settled(struct simulation *run, struct err_text *why)
 {
     const struct backup_history *history = &run->disaster->history;
     why->text[0] = '\0';
+    if (is_provisional(&history->cluster)) {
+        err_set(why, "the cluster's description is provisional");
+    }
     FOR_EACH(topic, history->topics, history->topic_count) {
         for (int32_t i = 0; i < topic->partition_count && why->text[0] == '\0'; i++) {
             find_outdated_partition(run, topic, i, why);

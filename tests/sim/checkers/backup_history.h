@@ -65,8 +65,6 @@ struct backup_history {
     char cluster_id[80];
     struct backup_cluster cluster; /* The newest description of the cluster, in `arena`. */
     struct arena arena;
-    /* The writer that has begun to read that description, and has yet to write, or NULL. */
-    const struct sim_node *reader;
     int64_t next_poll_us;
 };
 
@@ -75,12 +73,8 @@ struct known_topic *backup_history_add_topic(struct backup_history *history, con
 void backup_history_free(struct backup_history *history);
 /* Notes the replicas' committed records, and checks the leaders' reports. */
 void backup_history_poll(struct simulation *run);
-/* Call this when an object has been stored or deleted. `node` is NULL for a late request. */
-void backup_history_on_object(struct simulation *run, const struct sim_node *node, const char *key,
-                              bool is_deleted);
-/* Call this when a node has listed a folder. */
-void backup_history_on_listing(struct simulation *run, const struct sim_node *node,
-                               const char *folder);
+/* Call this when an object has been stored or deleted. */
+void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted);
 /* Returns true if the descriptions are current, and otherwise sets `why`. */
 bool backup_history_is_settled(struct simulation *run, struct err_text *why);
 

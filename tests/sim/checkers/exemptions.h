@@ -209,9 +209,6 @@
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
     LIMIT(EMPTY_DESCRIPTION, EXCUSED, "backup.md#limit-empty-description",                         \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
-    LIMIT(OVERTAKEN_DESCRIPTION, EXCUSED, "backup.md#limit-overtaken-description",                 \
-          "A new writer cannot take over what its predecessor stores between its read and its "    \
-          "write.")                                                                                \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier recovery point may have reported records.")      \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \

@@ -125,7 +125,7 @@ void disaster_on_object(struct simulation *run, enum sim_store_op op, const char
     }
     run->disaster->has_late_put |=
         is_late && op == SIM_STORE_PUT && strstr(key, BACKUP_FOLDER) != NULL;
-    backup_history_on_object(run, node, key, op == SIM_STORE_DELETE);
+    backup_history_on_object(run, key, op == SIM_STORE_DELETE);
 }
 
 void disaster_remove_source(struct simulation *run, const struct restore_plan *plan)

@@ -52,14 +52,6 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
     faults_store_on_change(run, server);
 }
 
-static void on_store_listing(void *ctx, struct sim_node *node, const char *folder)
-{
-    struct simulation *run = ctx;
-    if (run->disaster != NULL) {
-        backup_history_on_listing(run, node, folder);
-    }
-}
-
 static void on_store_fault(void *ctx, struct sim_node *node, const char *key, bool blocks_reader)
 {
     store_recovery_on_fault(server_of(ctx, node), key, blocks_reader);
@@ -95,7 +87,6 @@ struct tiering *tiering_new(struct simulation *run)
     }
     tiering->damage.reads_back = random_chance(run, 40);
     sim_store_watch(run->sim, on_store_change, run);
-    sim_store_watch_listings(run->sim, on_store_listing, run);
     sim_store_watch_faults(run->sim, on_store_fault, run);
     return tiering;
 }
