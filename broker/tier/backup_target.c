@@ -8,6 +8,7 @@
  * samples its log end offset on the monotonic clock. Only timestamps can show how old a record
  * already was when the broker started, or when a lagging follower fetched it. */
 #include "broker/log/log.h"
+#include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
 
 enum { REVIEWS_PER_TARGET = 16, REVIEW_PAUSE_MIN_MS = 50 };
@@ -169,6 +170,45 @@ bool tiered_partition_finish_backup(struct tiered_partition *partition)
     return false;
 }
 
+/* Returns true if a take-over was requested, and has not been failing for as long as the target. */
+static bool expects_take_over(const struct tiered_partition *partition, int64_t target_ms)
+{
+    LOCAL_ARENA(arena);
+    const struct tier *tier = partition->tier;
+    const struct log_config *config = log_configuration(partition->log);
+    const restored_topic *row =
+        restores_get_topic(tier->config.image, &partition->key.topic_id, &arena);
+    struct tier_failure failure = tiered_partition_status(partition).failure;
+    return row != NULL && row->is_taking_over && config->tiered && !config->remote_copy_disabled &&
+           partition->damage.count == 0 &&
+           (failure.message == NULL || env_now_ms(tier->env) - failure.since_ms < target_ms);
+}
+
+/* A recovery point with an expired borrowed segment would need the source for the whole history.
+ * Such a segment therefore expires either before the first point, or after its take-over. */
+static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partition,
+                                         int64_t target_ms, int64_t limit)
+{
+    const struct description *description = tiered_partition_description(partition);
+    const struct remote_log *remote = partition->remote;
+    if (!remote->may_borrow || description == NULL) {
+        return limit;
+    }
+    bool may_have_point = !description->is_loaded || description->is_in_doubt ||
+                          description->content.partition_count > 0;
+    FOR_EACH(segment, remote->segments, remote->segment_count) {
+        if (!borrowing_is_borrowed(remote, *segment)) {
+            continue;
+        }
+        if (may_have_point) {
+            return expects_take_over(partition, target_ms) ? MIN(limit, (*segment)->start_offset)
+                                                           : limit;
+        }
+        limit = MAX(limit, remote_segment_valid_end(*segment, tier_lineage(partition)));
+    }
+    return limit;
+}
+
 /* An outage of the store must not fill the disk, so the wait ends with the target. */
 int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
                                          int64_t high_watermark)
@@ -180,9 +220,12 @@ int64_t tiered_partition_retention_limit(const struct tiered_partition *partitio
     const struct image_configs *configs =
         image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition));
     int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
+    if (target_ms <= 0 || tier_history_ms(tier, configs) == 0 || log_disk_is_full(partition->log)) {
+        return high_watermark;
+    }
     struct backup_status status = tiered_partition_backup(partition);
-    bool waits = env_now_ms(tier->env) - status.exposed_since_ms < target_ms &&
-                 tier_history_ms(tier, configs) > 0 && !log_disk_is_full(partition->log);
-    return waits ? MIN(high_watermark, MAX(status.end_offset, log_start(partition->log)))
-                 : high_watermark;
+    bool waits = env_now_ms(tier->env) - status.exposed_since_ms < target_ms;
+    int64_t limit =
+        adjust_limit_for_borrowed(partition, target_ms, waits ? status.end_offset : high_watermark);
+    return MIN(high_watermark, MAX(limit, log_start(partition->log)));
 }

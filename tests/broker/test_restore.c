@@ -1462,8 +1462,27 @@ static void records_that_expire_at_once_do_not_delay_a_take_over(void **state UN
     request_config("retention.bytes", "1");
     request_config("local.retention.bytes", "1");
     const topic_status *status = status_after(20000, restore_with_history());
+    assert_null(tiered_find_object(
+        f.cluster, arena_printf(&f.arena, "%s/0/%020d-", UUID_TEXT(&status->topic_id), 0), ".log"));
     assert_int_equal(read_from("t", 0), -KAFKA_OFFSET_OUT_OF_RANGE);
     assert_int_equal(status->partitions.items->borrowed_segment_count, 0);
+}
+
+static void retention_waits_for_a_take_over(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = restore_with_history();
+    sim_store_set_fault(f.cluster->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                                 .key_part = ".log",
+                                                                 .hangs = true});
+    take_over();
+    brokers_set_topic_config(f.cluster, "t", "local.retention.bytes", "1");
+    brokers_set_topic_config(f.cluster, "t", "retention.bytes", "1");
+    brokers_run(f.cluster, 5000);
+    tiered_set_outage(f.cluster, false);
+    assert_int_equal(status_after(20000, id)->partitions.items->borrowed_segment_count, 0);
+    assert_int_equal(read_from("t", 0), -KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
 static void a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment(void **state UNUSED)
@@ -1627,6 +1646,7 @@ TEST_MAIN()
         RESTORE_TEST(the_points_of_a_deleted_topic_keep_borrowed_segments),
         RESTORE_TEST(a_take_over_reports_what_earlier_points_borrow),
         RESTORE_TEST(records_that_expire_at_once_do_not_delay_a_take_over),
+        RESTORE_TEST(retention_waits_for_a_take_over),
         RESTORE_TEST(a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment),
         SLOW_TEST(RESTORE_TEST(many_partitions_keep_the_download_slots_busy)),
         RESTORE_TEST(a_source_cannot_leave_the_store),
