@@ -6,7 +6,7 @@
 #include "broker/metadata/backups.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
-#include "broker/replica/held_replicas.h"
+#include "broker/replica/manager/held_replicas.h"
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/config/broker_config.h"
 #include "common/wire/adoption.h"

@@ -3,7 +3,7 @@
  * If the broker does not host the replica yet, it remembers the preferred directory and returns
  * REPLICA_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION, as Kafka does; kafka-reassign-partitions
  * sends this request before the reassignment. An existing replica moves in the background
- * (replica/dir_move.c). The response waits until a restart would continue the move. After
+ * (replica/manager/dir_move.c). The response waits until a restart would continue the move. After
  * REQUEST_TIMED_OUT, the move still goes on.
  */
 #include "broker/api/handlers.h"

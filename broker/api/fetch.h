@@ -56,7 +56,8 @@ struct fetch_part {
      * -1 initially and after an error. */
     int64_t sent_high_watermark;
     int64_t sent_log_start;
-    /* The lowest clean offsets that were last sent to a follower (broker/replica/compaction.c). */
+    /* The lowest clean offsets that were last sent to a follower
+     * (broker/replica/follower/compaction_copy.c). */
     int64_t sent_lowest_clean;
     int64_t sent_lowest_in_sync_clean;
     /* The high watermark that the fetching replica already knows, because it reported the value or
@@ -77,7 +78,8 @@ struct fetch_set {
     struct fetch_session *session; /* NULL for a sessionless request. */
     /* The time of the last fetch in a follower's fetch session; NULL for consumers. */
     struct session_clock *pulse;
-    /* The remaining fields are for a follower's pipelined session (broker/replica/fetcher.c). */
+    /* The remaining fields are for a follower's pipelined session
+     * (broker/replica/follower/fetcher.c). */
     bool is_pipelined;
     struct fetch_window window;
     struct list queued;       /* The requests that wait behind `fetch`, oldest first. */

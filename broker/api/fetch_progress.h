@@ -2,7 +2,7 @@
  * records the follower has yet to store. The functions do no I/O.
  *
  * Source: etcd's tracker.Progress and tracker.Inflights. The follower's side is enum fetch_state in
- * broker/replica/follower.h. */
+ * broker/replica/follower/follower.h. */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -1,10 +1,10 @@
 /* Repair fetches, with which another replica asks for batches that are damaged in its own log
- * (broker/replica/repair.c). Any replica serves them, up to its log end offset, because the other
- * replica compares the leader epochs. The client needs ClusterAction (fetch.c). */
+ * (broker/replica/partition/repair.c). Any replica serves them, up to its log end offset, because
+ * the other replica compares the leader epochs. The client needs ClusterAction (fetch.c). */
 #include "broker/api/fetch.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
-#include "broker/replica/compaction.h"
+#include "broker/replica/follower/compaction_copy.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 

@@ -463,7 +463,7 @@ static enum kafka_error continue_session(struct fetch_sessions *cache,
         *set = &session->set;
         return KAFKA_NONE;
     }
-    /* Followers supersede their delayed requests on purpose (broker/replica/fetcher.c). */
+    /* Followers supersede their delayed requests on purpose (broker/replica/follower/fetcher.c). */
     fetch_abort(&session->set,
                 session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
     if (!fetch_session_apply(session, request)) {

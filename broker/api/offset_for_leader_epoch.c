@@ -1,7 +1,7 @@
 /* OffsetForLeaderEpoch (KIP-101, KIP-320) returns the end offset of an epoch in the leader's
  * log. With a private tagged field, it returns a follower's log position to a recovering leader. */
 #include "broker/api/handlers.h"
-#include "broker/replica/log_position.h"
+#include "broker/replica/partition/log_position.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/offset_for_leader_epoch.h"
 

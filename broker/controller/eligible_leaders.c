@@ -27,10 +27,10 @@
  *    wrong suspicion costs only a new election.
  * 3. A member stays in the ELR across a restart only if it has its log directory, and either
  * stopped cleanly or synced every write. A crash after its topic had flush.messages above 1 removes
- * it. Damage and restored copies are the elected leader's concern (replica/leader_recovery.c). The
- * result is an ordinary ELR, which any later controller can use, including Apache Kafka's. If the
- * ISR had already shrunk to the lost replica, that replica may have committed records alone, and
- * the partition needs an unclean election.
+ * it. Damage and restored copies are the elected leader's concern
+ * (replica/partition/leader_recovery.c). The result is an ordinary ELR, which any later controller
+ * can use, including Apache Kafka's. If the ISR had already shrunk to the lost replica, that
+ * replica may have committed records alone, and the partition needs an unclean election.
  *
  * If the ISR and ELR are both empty, the last leader is elected when it returns, since it probably
  * has the most data. As in Kafka, LastKnownElr holds that one broker.

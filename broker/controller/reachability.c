@@ -2,10 +2,10 @@
  * equivalent.
  *
  * Happy path: each heartbeat lists the brokers that do not respond to its sender
- * (broker/replica/peer_contact.c). A leader that no longer hears from enough followers asks for a
- * move in AlterPartition. If the followers' reports confirm that, the controller elects an ISR
- * member that min.insync.replicas members can reach. The automatic leader rebalance skips a broker
- * that an ISR member cannot reach.
+ * (broker/replica/partition/peer_contact.c). A leader that no longer hears from enough followers
+ * asks for a move in AlterPartition. If the followers' reports confirm that, the controller elects
+ * an ISR member that min.insync.replicas members can reach. The automatic leader rebalance skips a
+ * broker that an ISR member cannot reach.
  *
  * Failure modes: a follower that has stopped reports nothing, so leadership stays. It also stays if
  * no member would do better. */

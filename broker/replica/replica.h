@@ -363,7 +363,7 @@ struct replica_fetch {
     int64_t log_start_offset;
     int64_t clean_offset;         /* See broker/log/cleaner/removal.h; 0 if absent. */
     bool is_damaged;              /* The follower has damaged ranges. */
-    bool needs_copy;              /* See broker/replica/compaction.c. */
+    bool needs_copy;              /* See broker/replica/follower/compaction_copy.c. */
     int64_t known_high_watermark; /* HighWatermark of Fetch v18, or INT64_MAX if absent. */
     int64_t known_log_start;      /* Last log start offset sent in this session, or INT64_MAX. */
     /* The last-request time of the follower's fetch session, or NULL if the request has no

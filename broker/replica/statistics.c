@@ -1,9 +1,9 @@
 #include "broker/replica/statistics.h"
 
-#include "broker/replica/compaction.h"
-#include "broker/replica/follower.h"
-#include "broker/replica/follower_tracking.h"
-#include "broker/replica/isr.h"
+#include "broker/replica/follower/compaction_copy.h"
+#include "broker/replica/follower/follower.h"
+#include "broker/replica/leader/follower_tracking.h"
+#include "broker/replica/leader/isr.h"
 #include "broker/replica/replica_internal.h"
 
 struct replica_statistics replica_statistics(const struct replica *replica)

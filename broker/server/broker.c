@@ -7,7 +7,7 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
-#include "broker/replica/set_aside_review.h"
+#include "broker/replica/manager/set_aside_review.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/rpc/quorum_client.h"

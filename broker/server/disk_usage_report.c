@@ -3,7 +3,7 @@
 #include "broker/controller/disk_usage.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/metadata/owned_moves.h"
-#include "broker/replica/held_replicas.h"
+#include "broker/replica/manager/held_replicas.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"

@@ -8,7 +8,7 @@
  * stays listed until the next restart, at which only its replicas lose their eligibility.
  *
  * A copy of the directory has the marker too, so it only keeps a replica eligible. The replica
- * still compares its log with the others before it leads (replica/leader_recovery.c). */
+ * still compares its log with the others before it leads (replica/partition/leader_recovery.c). */
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/broker_registration.h"

@@ -18,7 +18,7 @@
 #include "broker/server/hung_disks.h"
 
 #include "broker/env/disk_stall.h"
-#include "broker/replica/hung_disks.h"
+#include "broker/replica/state/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/broker_heartbeat.h"
 

@@ -7,7 +7,7 @@
  * Failure modes: a log that is still opening is left out. The controller keeps asking until it has
  * a position from the current leader epoch, so a lost heartbeat needs no handling. */
 #include "broker/log/repair/damage.h"
-#include "broker/replica/log_position.h"
+#include "broker/replica/partition/log_position.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"

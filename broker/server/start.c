@@ -9,7 +9,7 @@
 #include "broker/forwarding/relay.h"
 #include "broker/history/metadata_events.h"
 #include "broker/log/read/batch_cache.h"
-#include "broker/replica/set_aside_review.h"
+#include "broker/replica/manager/set_aside_review.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"

@@ -3,7 +3,7 @@
 #include "broker/api/fetch_session.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/memory/budget.h"
-#include "broker/replica/fetcher_internal.h"
+#include "broker/replica/follower/fetcher_internal.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"

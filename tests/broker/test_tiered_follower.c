@@ -2,7 +2,7 @@
  * files from remote storage. Source: KIP-405, KIP-1023, and observations of Kafka 4.4.0. */
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
-#include "broker/replica/follower.h"
+#include "broker/replica/follower/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"

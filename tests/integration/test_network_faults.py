@@ -37,7 +37,7 @@ FAULT_S = 2.5
 # Time limits after a fault for ISR recovery and for producer progress. Producers get longer because TCP
 # retransmission backs off for about as long as the outage lasted. The short run shares the machine, so it checks no speed.
 IN_SYNC_S, HEAL_S = 60, 60
-# A follower whose link has failed repeatedly stays out of the ISR for replica.lag.time.max.ms (broker/replica/peer_contact.c).
+# A follower whose link has failed repeatedly stays out of the ISR for replica.lag.time.max.ms (broker/replica/partition/peer_contact.c).
 UNSTABLE_LINK, UNSTABLE_LINK_S = 'The link has failed before', 30
 # Limit on controller elections per fault. An isolated voter must not keep raising the epoch (KIP-996).
 MAX_ELECTIONS = 4

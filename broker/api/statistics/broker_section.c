@@ -7,7 +7,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
 #include "broker/quorum/quorum.h"
-#include "broker/replica/hung_disks.h"
+#include "broker/replica/state/hung_disks.h"
 #include "common/base/config.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"

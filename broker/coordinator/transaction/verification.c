@@ -6,7 +6,7 @@
 
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metadata/held_topics.h"
-#include "broker/replica/held_replicas.h"
+#include "broker/replica/manager/held_replicas.h"
 #include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/add_partitions_to_txn.h"

@@ -18,8 +18,8 @@
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
-#include "broker/replica/follower.h"
-#include "broker/replica/leader_recovery.h"
+#include "broker/replica/follower/follower.h"
+#include "broker/replica/partition/leader_recovery.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"

@@ -5,8 +5,8 @@
 
 #include "broker/api/fetch_progress.h"
 #include "broker/log/log_internal.h"
-#include "broker/replica/fetcher_internal.h"
-#include "broker/replica/follower_tracking.h"
+#include "broker/replica/follower/fetcher_internal.h"
+#include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 

@@ -3,7 +3,7 @@
  * whatever the state of the partitions and of the quorum. */
 #include "broker/log/log_internal.h"
 #include "broker/quorum/quorum_internal.h"
-#include "broker/replica/follower.h"
+#include "broker/replica/follower/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"

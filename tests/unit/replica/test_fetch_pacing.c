@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/replica/fetch_pacing.h"
+#include "broker/replica/follower/fetch_pacing.h"
 #include "tests/support/test_main.h"
 
 enum { REQUESTS_MAX = 16, RESPONSES = 300, RESPONSE_INTERVAL_MS = 10 };

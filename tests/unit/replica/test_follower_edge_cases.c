@@ -2,7 +2,7 @@
 #include "tests/unit/replica/fixture.h"
 
 #include "broker/log/set_aside/set_aside.h"
-#include "broker/replica/follower.h"
+#include "broker/replica/follower/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"

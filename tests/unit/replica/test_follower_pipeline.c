@@ -1,7 +1,7 @@
 /* The follower's side of a pipelined session with two partitions. The test acts as the leader. */
 #include "tests/unit/replica/fixture.h"
 
-#include "broker/replica/follower.h"
+#include "broker/replica/follower/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/fetch.h"
 #include "tests/support/test_main.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/replica/role.h"
+#include "broker/replica/state/role.h"
 #include "tests/support/test_main.h"
 
 /* Unattached, Follower, coMparing, Copying, lOading, Leader and Resigned. */

@@ -1,0 +1,426 @@
+/* Coordinates compaction between the replicas of a partition (broker/log/cleaner/removal.h).
+ *
+ * Happy path: each follower reports its clean offset in a private tag of Fetch. The leader returns
+ * the lowest one of all assigned replicas, and no replica removes a tombstone or marker beyond it.
+ * A new leader knows no clean offsets, so removal pauses until every replica has fetched from it.
+ *
+ * Failure modes:
+ * - A follower whose log ends below the leader's removed offset may keep records that the leader
+ *   can no longer cancel. It renames its directory and copies the partition again. The old
+ *   directory is deleted once the follower is in the ISR. No copy starts from a damaged leader. If
+ *   the leader fails or finds damage during the copy, the follower returns to its old log.
+ * - A damaged log that has missed a compaction cannot be repaired, because the other replicas lack
+ *   the tombstones of the damaged range. If it leads, it hands leadership over. As a follower it
+ *   asks for a new copy. The leader takes it out of the ISR once min.insync.replicas permits that,
+ *   and then answers INELIGIBLE_REPLICA, which shows that it cannot be elected while it is empty.
+ *   If that setting needs every replica, all the others must be in sync, and writes with acks=all
+ *   fail during the copy. An older or Apache Kafka controller then puts the follower in the ELR
+ *   (KIP-966), so it keeps its log and rejoins the ISR.
+ * - An Apache Kafka follower reports nothing. Its fetch offset takes the place of its clean offset,
+ *   because it has the tombstones and markers below that offset.
+ * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
+#include "broker/replica/follower/compaction_copy.h"
+
+#include "broker/log/cleaner/removal.h"
+#include "broker/log/repair/damage.h"
+#include "broker/log/set_aside/held_logs.h"
+#include "broker/metadata/min_isr.h"
+#include "broker/replica/follower/fetcher.h"
+#include "broker/replica/follower/follower.h"
+#include "broker/replica/leader/follower_tracking.h"
+#include "broker/replica/leader/isr.h"
+#include "broker/replica/partition/repair.h"
+#include "broker/replica/replica_internal.h"
+
+/* In-sync replicas often compact a little later than the leader, which deserves no warning. */
+enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
+/* Limits the ISR changes that interrupt writes, in case the controller does not permit the copy. */
+enum { REMOVAL_INTERVAL_MS = 60000 };
+
+/* A partition directory that is kept until the copy that replaces it is in sync. */
+struct outdated_copy {
+    struct log_dir *dir;
+    /* The path is NULL if there is none. The end offset is 0 if the log must not be put back. */
+    struct outdated_log old;
+    bool is_abandoned;        /* The old log is being put back. */
+    const char *renaming_to;  /* The path that the running rename will give the current log. */
+    int64_t committed_offset; /* The new copy is incomplete below this offset. */
+    bool is_incomplete;       /* The current log is itself an unfinished copy. */
+};
+
+static int64_t follower_clean_offset(const struct follower *follower)
+{
+    int64_t offset = follower->clean_offset > 0 ? follower->clean_offset : follower->end;
+    return offset > 1 ? offset : 1;
+}
+
+/* Returns true if the partition can do without a follower that has asked for a new copy. */
+static bool can_spare(const struct replica *replica, const struct follower *follower)
+{
+    return follower->needs_copy && replica->isr.change == ISR_STEADY &&
+           log_damage_count(replica->log) == 0 &&
+           replica->isr.count - isr_has(replica, follower->id) >=
+               min_isr_required(replica_min_isr(replica), replica->replica_count - 1);
+}
+
+bool compaction_allows_copy(const struct replica *replica, const struct follower *follower)
+{
+    return can_spare(replica, follower) && !isr_has(replica, follower->id) &&
+           !ids_contain(replica_metadata(replica)->elr, follower->id);
+}
+
+int32_t compaction_discarding_follower(const struct replica *replica)
+{
+    const struct isr *isr = &replica->isr;
+    FOR_EACH_ITEM(follower, replica->followers) {
+        if (follower->needs_copy && isr->change == ISR_SHRINKING &&
+            isr->proposed_count == replica->replica_count - 1 &&
+            !ids_contain((struct image_ids){isr->proposed, isr->proposed_count}, follower->id)) {
+            return follower->id;
+        }
+    }
+    return -1;
+}
+
+static void remove_follower_for_copy(struct replica *replica)
+{
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
+        int64_t now_ms = env_now_ms(replica->manager->env);
+        if (can_spare(replica, follower) && isr_has(replica, follower->id) &&
+            (replica->isr.count > replica_min_isr(replica) ||
+             now_ms >= follower->next_removal_ms)) {
+            follower->next_removal_ms = now_ms + REMOVAL_INTERVAL_MS;
+            replica_log_line(replica, LOGGER_WARN,
+                             "%s-%d: shrinking the ISR: broker %d must copy its damaged log again",
+                             replica->topic, replica->key.partition, follower->id);
+            isr_propose_removal(replica, follower->id);
+        }
+    }
+}
+
+void compaction_request_copy(struct replica *replica, int32_t source_id)
+{
+    const struct follower *source =
+        replica->role == REPLICA_LEADER ? followers_find(replica, source_id) : NULL;
+    if (replica->following != NULL) {
+        fetcher_mark_changed(replica);
+    } else if (source != NULL && replica->isr.change == ISR_STEADY && isr_has(replica, source_id) &&
+               isr_eligible(replica, source) && follower_caught_up(replica, source)) {
+        isr_propose_handoff(replica, source_id);
+    }
+}
+
+static void update_leader(struct replica *replica)
+{
+    int64_t own = replica->followers.count > 0 ? log_clean_offset(replica->log) : INT64_MAX;
+    struct replica_clean_offsets lowest = {own, own};
+    FOR_EACH_ITEM(follower, replica->followers) {
+        int64_t offset = follower_clean_offset(follower);
+        if (offset < lowest.all) {
+            lowest.all = offset;
+        }
+        if (offset < lowest.in_sync && follower->end >= 0 && isr_has(replica, follower->id)) {
+            lowest.in_sync = offset;
+        }
+    }
+    log_set_replica_clean_offsets(replica->log, lowest);
+}
+
+int64_t compaction_reported_offset(const struct replica *replica)
+{
+    return replica->settings->log.compacted ? log_clean_offset(replica->log) : 0;
+}
+
+int64_t compaction_committed_offset(const struct replica *replica)
+{
+    int64_t removed = log_removed_offset(replica->log);
+    const struct outdated_copy *copy = replica->outdated_copy;
+    return copy != NULL && copy->committed_offset > removed ? copy->committed_offset : removed;
+}
+
+void compaction_forget_copy(struct replica *replica)
+{
+    if (replica->outdated_copy != NULL) {
+        mem_free(replica->outdated_copy->old.path);
+        MEM_FREE_AND_NULL(replica->outdated_copy);
+    }
+}
+
+void compaction_on_log_opened(struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    const struct log *log = replica->log;
+    struct outdated_log old;
+    for (int i = 0; i < manager->dir_count && replica->outdated_copy == NULL; i++) {
+        if (log_dir_take_outdated(manager->dirs[i], &replica->key.topic_id, replica->key.partition,
+                                  &old)) {
+            bool is_unfinished =
+                log_end(log) == log_start(log) || log_end(log) < log_removed_offset(log);
+            old.end_offset = is_unfinished ? old.end_offset : 0;
+            replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
+            replica->outdated_copy->dir = manager->dirs[i];
+            replica->outdated_copy->old = old;
+        }
+    }
+}
+
+void compaction_on_replica_dropped(struct replica *replica)
+{
+    const struct outdated_copy *copy = replica->outdated_copy;
+    if (copy != NULL && copy->old.path != NULL) {
+        log_dir_remove_stray(copy->dir, copy->old.path);
+    }
+}
+
+static void delete_outdated_copy(struct replica *replica)
+{
+    const struct outdated_copy *copy = replica->outdated_copy;
+    ASSERT(isr_has(replica, replica->manager->config.broker_id) &&
+           replica->high_watermark >= copy->committed_offset);
+    if (copy->old.path != NULL) {
+        replica_log_line(replica, LOGGER_INFO, "%s-%d: the new copy is in sync; deleting %s",
+                         replica->topic, replica->key.partition, copy->old.path);
+        log_dir_remove_stray(copy->dir, copy->old.path);
+    }
+    compaction_forget_copy(replica);
+}
+
+/* No other replica will confirm the new copy, so the old log is treated like any other stray. */
+static void list_outdated_copy(struct replica *replica)
+{
+    (void)held_logs_list(replica->outdated_copy->dir, replica->outdated_copy->old.path);
+    compaction_forget_copy(replica);
+}
+
+void compaction_advance(struct replica *replica)
+{
+    struct following *following = replica->following;
+    if (replica->role == REPLICA_LEADER && replica->settings->log.compacted) {
+        update_leader(replica);
+    }
+    if (replica->role == REPLICA_LEADER) {
+        remove_follower_for_copy(replica);
+    }
+    if (following != NULL &&
+        following->last_sent.clean_offset != compaction_reported_offset(replica)) {
+        fetcher_mark_changed(replica);
+    }
+    if (replica->outdated_copy != NULL &&
+        (replica->role == REPLICA_LEADER ||
+         (following != NULL && following->leader_high_watermark >= 0 &&
+          log_assigned_end(replica->log) >= following->leader_high_watermark))) {
+        replica->outdated_copy->old.end_offset = 0; /* The ISR may now count on the copy. */
+    }
+    if (replica->outdated_copy != NULL && replica->isr.count > 1 &&
+        isr_has(replica, replica->manager->config.broker_id) &&
+        replica->high_watermark >= replica->outdated_copy->committed_offset) {
+        delete_outdated_copy(replica);
+    } else if (replica->outdated_copy != NULL && replica->outdated_copy->old.path != NULL &&
+               replica->role == REPLICA_LEADER && replica->replica_count == 1) {
+        list_outdated_copy(replica);
+    }
+}
+
+bool compaction_is_waiting(const struct replica *replica)
+{
+    return replica->role == REPLICA_LEADER && log_removal_wait_ms(replica->log) >= 0;
+}
+
+void compaction_warn_if_waiting(struct replica *replica)
+{
+    struct replica_manager *manager = replica->manager;
+    const struct follower *slowest = NULL;
+    FOR_EACH_ITEM(follower, replica->followers) {
+        if (slowest == NULL || follower_clean_offset(follower) < follower_clean_offset(slowest)) {
+            slowest = follower;
+        }
+    }
+    int64_t wait_ms = log_removal_wait_ms(replica->log);
+    if (slowest == NULL || wait_ms < (isr_has(replica, slowest->id) ? WARN_AFTER_MS : 0)) {
+        return;
+    }
+    bool warn = logger_limit_is_first(&manager->compaction_warning, env_now_ms(manager->env),
+                                      WARN_INTERVAL_MS);
+    replica_log_line(replica, warn ? LOGGER_WARN : LOGGER_INFO,
+                     "%s-%d: compaction has kept expired tombstones and transaction markers for "
+                     "%lld s, because broker %d has not compacted up to them. Start that broker or "
+                     "reassign the partition; they are removed anyway after "
+                     "log.cleaner.replica.timeout.ms",
+                     replica->topic, replica->key.partition, (long long)(wait_ms / 1000),
+                     slowest->id);
+}
+
+void compaction_on_fetch(struct replica *replica, struct follower *follower,
+                         const struct replica_fetch *fetch)
+{
+    bool changed = follower->clean_offset != fetch->clean_offset || fetch->needs_copy;
+    int64_t removed = log_removed_offset(replica->log);
+    /* A Barnabas follower acts on the removed offset itself. */
+    if (fetch->clean_offset == 0 && replica->settings->log.compacted &&
+        fetch->fetch_offset > log_start(replica->log) && fetch->fetch_offset < removed &&
+        !follower->is_below_removed) {
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: broker %d resumes at offset %lld, but compaction has removed "
+                         "tombstones or transaction markers up to offset %lld. Its copy may keep "
+                         "deleted records; if it runs Apache Kafka, stop it and delete its copy",
+                         replica->topic, replica->key.partition, follower->id,
+                         (long long)fetch->fetch_offset, (long long)removed);
+    }
+    follower->is_below_removed = fetch->fetch_offset < removed;
+    follower->clean_offset = fetch->clean_offset;
+    follower->needs_copy = fetch->needs_copy;
+    if (changed) {
+        env_post(replica->manager->env, &replica->advance_post);
+    }
+}
+
+void compaction_describe(const struct log *log, struct fetch_response_partition *part)
+{
+    size_t ranges = log_damage_count(log);
+    part->damage_end_offset = ranges > 0 ? log_damage_at(log, ranges - 1)->next_offset : -1;
+    if (log_configuration(log)->compacted || log_removed_offset(log) > 0) {
+        struct replica_clean_offsets lowest = log_replica_clean_offsets(log);
+        part->clean_offset = log_clean_offset(log);
+        part->removed_offset = log_removed_offset(log);
+        part->lowest_clean_offset = lowest.all;
+        part->lowest_in_sync_clean_offset = lowest.in_sync;
+    }
+}
+
+/* Returns true if the leader may have removed a tombstone or marker that this log needs. */
+static bool is_outdated(const struct replica *replica, int64_t removed_offset)
+{
+    const struct log *log = replica->log;
+    int64_t end = log_assigned_end(log);
+    return end > log_local_start(log) && removed_offset > end &&
+           removed_offset > log_clean_offset(log) &&
+           removed_offset > replica->following->accepted_removed_offset;
+}
+
+void compaction_set_aside(struct replica *replica,
+                          void (*done)(void *ctx, enum err error, const struct err_text *text))
+{
+    if (replica->outdated_copy->is_abandoned) {
+        log_dir_put_back(replica->dir, replica->topic, replica->key.partition,
+                         &replica->outdated_copy->old, done, replica);
+        return;
+    }
+    struct outdated_copy *copy = replica->outdated_copy;
+    bool keeps = !copy->is_incomplete && copy->old.path == NULL;
+    copy->renaming_to =
+        log_dir_rename_outdated(replica->dir, replica->topic, replica->key.partition,
+                                keeps ? &copy->old : NULL, done, replica);
+}
+
+void compaction_on_set_aside(struct replica *replica)
+{
+    struct outdated_copy *copy = replica->outdated_copy;
+    const char *path = copy->renaming_to;
+    if (copy->is_abandoned) {
+        if (replica->deleting) {
+            log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition,
+                                 "the replica was removed while its former log was being put back",
+                                 NULL, NULL);
+        }
+        mem_free(copy->old.path);
+        *copy = (struct outdated_copy){.committed_offset = copy->committed_offset};
+    } else if (replica->deleting || copy->is_incomplete || copy->old.path != NULL) {
+        /* An interrupted copy is worth less than the directory that it was meant to replace. */
+        log_dir_remove_stray(replica->dir, path);
+    } else {
+        copy->dir = replica->dir;
+        copy->old.path = mem_strdup(path);
+    }
+}
+
+/* Returns true if the log may be replaced now. A recovering leader stays in the ISR, and serves no
+ * client until it has its copy. */
+static bool prepare_copy(struct replica *replica)
+{
+    /* A move waits for the repair of damage, which an outdated log cannot get. */
+    if (log_damage_count(replica->log) > 0) {
+        dir_move_abandon(replica, "the log is damaged, and must be copied from the leader");
+    }
+    return replica->move == NULL &&
+           (replica->recovery != NULL || !isr_has(replica, replica->manager->config.broker_id));
+}
+
+static void copy_again(struct replica *replica, int64_t committed_offset)
+{
+    if (replica->outdated_copy == NULL) {
+        replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
+    }
+    if (replica->outdated_copy->old.path == NULL) {
+        replica->outdated_copy->old.start_offset = log_start(replica->log);
+        replica->outdated_copy->old.high_watermark = replica->high_watermark;
+        replica->outdated_copy->old.end_offset = log_end(replica->log);
+    }
+    replica->outdated_copy->committed_offset = committed_offset;
+    replica->outdated_copy->is_incomplete =
+        log_assigned_end(replica->log) < log_removed_offset(replica->log);
+    replica_replace_log(replica);
+}
+
+bool compaction_has_set_aside(const struct replica *replica, int64_t offset)
+{
+    const struct outdated_copy *copy = replica->outdated_copy;
+    return copy != NULL && copy->old.path != NULL && copy->dir == replica->dir &&
+           offset >= log_assigned_end(replica->log) && offset < copy->old.end_offset;
+}
+
+bool compaction_abandon_copy(struct replica *replica, const char *cause)
+{
+    if (replica->state != REPLICA_ONLINE || replica->manager->closed != NULL ||
+        !compaction_has_set_aside(replica, log_assigned_end(replica->log)) ||
+        ids_contain(replica_metadata(replica)->elr, replica->manager->config.broker_id) ||
+        !prepare_copy(replica)) {
+        return false;
+    }
+    replica_log_line(
+        replica, LOGGER_WARN,
+        "%s-%d: the new copy stops at offset %lld, because %s; returning to the log in %s",
+        replica->topic, replica->key.partition, (long long)log_assigned_end(replica->log), cause,
+        replica->outdated_copy->old.path);
+    replica->outdated_copy->is_abandoned = true;
+    replica_replace_log(replica);
+    return true;
+}
+
+bool compaction_on_copy_allowed(struct replica *replica)
+{
+    if (!replica->following->last_sent.needs_copy || !repair_needs_copy(replica) ||
+        !prepare_copy(replica)) {
+        return false;
+    }
+    replica_log_line(replica, LOGGER_WARN,
+                     "%s-%d: the log is damaged, and the other replicas have removed tombstones or "
+                     "transaction markers that it has not applied; copying the partition again",
+                     replica->topic, replica->key.partition);
+    copy_again(replica, replica->high_watermark);
+    return true;
+}
+
+enum compaction_verdict compaction_check_response(struct replica *replica,
+                                                  const struct fetch_response_partition *part)
+{
+    ASSERT(replica->following != NULL);
+    if (is_outdated(replica, part->removed_offset)) {
+        /* The leader soon removes this follower from the ISR, because it stops fetching. */
+        if (part->damage_end_offset >= 0 || !prepare_copy(replica)) {
+            return COMPACTION_OUTDATED;
+        }
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: the log ends at offset %lld, but broker %d has removed tombstones "
+                         "or transaction markers up to offset %lld; copying the partition again",
+                         replica->topic, replica->key.partition,
+                         (long long)log_assigned_end(replica->log), replica->following->source,
+                         (long long)part->removed_offset);
+        copy_again(replica, part->removed_offset);
+        return COMPACTION_COPYING_AGAIN;
+    }
+    log_set_replica_clean_offsets(
+        replica->log, (struct replica_clean_offsets){part->lowest_clean_offset,
+                                                     part->lowest_in_sync_clean_offset});
+    replica->following->accepted_removed_offset = part->removed_offset;
+    return COMPACTION_UP_TO_DATE;
+}

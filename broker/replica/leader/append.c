@@ -1,0 +1,205 @@
+/* Leader appends, and the list of appends that wait for their acknowledgement. */
+#include "broker/metrics/counters.h"
+#include "broker/replica/leader/disk_full_handoff.h"
+#include "broker/replica/partition/peer_contact.h"
+#include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
+
+static bool reject_append(struct replica_append *append, enum kafka_error error,
+                          const char *message)
+{
+    append->error = error;
+    append->message = message;
+    append->base_offset = -1;
+    return true;
+}
+
+/* Adds the append to the list of appends that wait to be acknowledged, which is sorted by offset.
+ * The search starts at the tail, because only a producer's retry of an older batch sorts
+ * earlier. */
+static void delay_append(struct replica *replica, struct replica_append *append)
+{
+    struct list *before = &replica->appends;
+    while (before->prev != &replica->appends) {
+        struct replica_append *other = CONTAINER_OF(before->prev, struct replica_append, node);
+        if (other->wait_offset <= append->wait_offset) {
+            break;
+        }
+        before = before->prev;
+    }
+    list_push(before, &append->node);
+}
+
+/* Resets the result fields of `append`. Returns KAFKA_NONE if this broker leads the partition and
+ * can accept appends, or else the Kafka error code. */
+static enum kafka_error init_append(struct replica *replica, struct replica_append *append)
+{
+    ASSERT(append->done != NULL);
+    list_init(&append->node);
+    append->replica = replica;
+    append->error = KAFKA_NONE;
+    append->message = NULL;
+    append->log_append_time_ms = -1;
+    append->log_start_offset = -1;
+    return replica_check(replica, -1, true);
+}
+
+static void count_append(struct replica *replica, const struct log_append_result *result,
+                         size_t size)
+{
+    if (result->duplicate) {
+        return;
+    }
+    struct counters *counters = replica->manager->env->counters;
+    int64_t records = result->last_offset - result->base_offset + 1;
+    replica->traffic.bytes_in += (int64_t)size;
+    replica->traffic.records_in += records;
+    replica_mark_changed(replica);
+    counters_add_topic(counters, &replica->key.topic_id, METRIC_BYTES_IN, (int64_t)size);
+    counters_add_topic(counters, &replica->key.topic_id, METRIC_MESSAGES_IN, records);
+}
+
+/* A producer may reach a new leader before it retries a batch that the old one rejected.
+ * OUT_OF_ORDER_SEQUENCE_NUMBER would make librdkafka fail, or duplicate its unacknowledged batches
+ * (api/producer_sequence_guard.c). */
+static bool expects_retries(const struct replica *replica)
+{
+    enum { RETRIES_MS = 3000 };
+    return replica->leader_epoch > 0 && replica->replica_count > 1 &&
+           env_now_ms(replica->manager->env) - replica->epoch_start_ms < RETRIES_MS;
+}
+
+bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
+                    int16_t acks, struct replica_append *append)
+{
+    ASSERT(acks >= -1 && acks <= 1);
+    enum kafka_error error = init_append(replica, append);
+    if (error != KAFKA_NONE) {
+        return reject_append(append, error, NULL);
+    }
+    if ((acks == -1 && replica_is_isolated(replica)) ||
+        (acks == 1 && peer_contact_is_moving_leader(replica))) {
+        return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
+    }
+    if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
+        return reject_append(append, KAFKA_NOT_ENOUGH_REPLICAS, NULL);
+    }
+    if (hung_disk_blocks_append(replica)) {
+        return reject_append(append, KAFKA_KAFKA_STORAGE_ERROR,
+                             "the leader's disk does not respond; retry later");
+    }
+    struct log_append_result result = {0};
+    log_set_has_followers(replica->log, replica->replica_count > 1);
+    if (append->from_coordinator) {
+        log_append_as_coordinator(replica->log, buf, offset, size, replica->leader_epoch, &result);
+    } else {
+        log_append_for_client(replica->log, buf, offset, size, replica->leader_epoch,
+                              append->account, &result);
+    }
+    if (result.error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && expects_retries(replica)) {
+        return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER,
+                             "the leader has changed; retry this producer's earlier batches first");
+    }
+    if (result.error != KAFKA_NONE) {
+        if (log_full(replica->log)) {
+            handoff_request(replica);
+        }
+        return reject_append(append, result.error, result.message);
+    }
+    count_append(replica, &result, size);
+    append->base_offset = result.base_offset;
+    append->log_append_time_ms = result.append_time_ms;
+    append->log_start_offset = log_start(replica->log);
+    if (acks == 0) {
+        return true;
+    }
+    append->wait_offset = result.last_offset + 1;
+    int64_t exposure = append->wait_offset - replica->high_watermark;
+    if (acks == 1 && exposure > replica->acks_one_exposure) {
+        replica->acks_one_exposure = exposure < INT32_MAX ? (int32_t)exposure : INT32_MAX;
+    }
+    append->wait_high_watermark = acks == -1;
+    delay_append(replica, append);
+    if (result.duplicate) {
+        /* The producer retried a batch that is already in the log, so nothing new is written.
+         * Appends are normally acknowledged when a write completes, so schedule that step
+         * explicitly. */
+        env_post(replica->manager->env, &replica->advance_post);
+    }
+    return false;
+}
+
+bool replica_await_replication(struct replica *replica, struct replica_append *append)
+{
+    enum kafka_error error = init_append(replica, append);
+    if (error != KAFKA_NONE) {
+        return reject_append(append, error, NULL);
+    }
+    append->base_offset = -1;
+    append->wait_offset = log_assigned_end(replica->log);
+    append->wait_high_watermark = true;
+    if (replica_high_watermark(replica) >= append->wait_offset) {
+        return true;
+    }
+    delay_append(replica, append);
+    return false;
+}
+
+void replica_append_cancel(struct replica_append *append)
+{
+    if (append->node.next != NULL) {
+        list_remove(&append->node);
+    }
+}
+
+bool replica_append_is_local_done(const struct replica_append *append)
+{
+    return append->wait_offset <= replica_local_end(append->replica);
+}
+
+static bool is_unwritten(const struct replica_append *append)
+{
+    return append->wait_offset > log_end(append->replica->log);
+}
+
+static bool awaits_replication(const struct replica_append *append)
+{
+    return append->wait_high_watermark;
+}
+
+/* Fails the waiting appends that `matches` selects, or all of them if it is NULL. */
+static void reject_delayed(struct replica *replica, bool (*matches)(const struct replica_append *),
+                           enum kafka_error error, const char *message)
+{
+    /* Move the appends to a local list before running their callbacks, because a callback may
+     * cancel another append. */
+    struct list rejected;
+    list_init(&rejected);
+    LIST_FOREACH(node, &replica->appends) {
+        if (matches == NULL || matches(CONTAINER_OF(node, struct replica_append, node))) {
+            list_remove(node);
+            list_push(&rejected, node);
+        }
+    }
+    struct list *node;
+    while ((node = list_pop(&rejected)) != NULL) {
+        struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
+        (void)reject_append(append, error, message);
+        append->done(append);
+    }
+}
+
+void replica_fail_appends(struct replica *replica, enum kafka_error error)
+{
+    reject_delayed(replica, NULL, error, NULL);
+}
+
+void replica_reject_unwritten(struct replica *replica)
+{
+    reject_delayed(replica, is_unwritten, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
+}
+
+void replica_reject_acks_all(struct replica *replica)
+{
+    reject_delayed(replica, awaits_replication, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
+}

@@ -1,0 +1,128 @@
+/* Connects the leaders of restored topics, and uncleanly elected ones, to broker/tier/restore. */
+#include "broker/log/trim/tiering.h"
+#include "broker/metadata/restores.h"
+#include "broker/replica/leader/follower_tracking.h"
+#include "broker/replica/partition/leader_recovery.h"
+#include "broker/tier/restore/restore.h"
+
+static void on_restored_log_changed(void *ctx, bool is_complete)
+{
+    struct replica *replica = ctx;
+    /* A restart skips committed records, and moves the log's own high watermark too. Otherwise the
+     * segments below the local log may have been lost before they were committed. */
+    if (log_is_restarting(replica->log)) {
+        replica->high_watermark = MAX(replica->high_watermark, log_local_start(replica->log));
+    }
+    replica_clamp_high_watermark(replica);
+    replica_mark_changed(replica);
+    leader_recovery_on_log_loaded(replica);
+    if (is_complete && leader_recovery_follows_load(replica)) {
+        replica_change_role(replica, ROLE_COMPARE);
+    } else if (is_complete) {
+        replica_begin_leading(replica);
+    }
+}
+
+/* The high watermark proves nothing here, because it starts after the borrowed segments. */
+static bool is_restored_log_replicated(void *ctx)
+{
+    const struct replica *replica = ctx;
+    return replica->role == REPLICA_LEADER && replica->isr.count >= replica_min_isr(replica) &&
+           followers_min_end(replica) >= log_assigned_end(replica->log);
+}
+
+static void on_restored_topic_opened(void *ctx)
+{
+    tiering_update(ctx);
+}
+
+static bool accepts_loss(void *ctx)
+{
+    const struct replica *replica = ctx;
+    return replica->settings->log.unclean_election;
+}
+
+/* A partition stays RECOVERING until its leader changes or confirms the ISR (KIP-704). */
+static bool needs_store_recovery(const struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    const struct replica_settings *settings = replica->settings;
+    return manager->config.tier != NULL && manager->image != NULL &&
+           (settings->log.tiered || settings->log.backup_target_ms > 0) &&
+           replica_metadata(replica)->recovery == IMAGE_RECOVERING &&
+           !restores_is_pending(manager->image, &replica->key.topic_id);
+}
+
+/* Starts or finishes the store recovery. Returns true if the replica must wait for it. */
+static bool recover_from_store(struct replica *replica, const struct restore_target *target)
+{
+    bool must_load = false;
+    if (replica->store_recovery == STORE_RECOVERY_NONE && needs_store_recovery(replica)) {
+        ASSERT(replica->restore == NULL);
+        replica->restore =
+            store_recovery_start(replica->manager->config.tier, replica->topic, target);
+        must_load = replica->restore != NULL;
+    } else if (replica->store_recovery == STORE_RECOVERY_STARTED) {
+        RELEASE_AND_NULL(store_recovery_finish, replica->restore);
+    }
+    replica->store_recovery = must_load ? STORE_RECOVERY_STARTED : STORE_RECOVERY_FINISHED;
+    return must_load;
+}
+
+bool replica_is_restoring(const struct replica *replica)
+{
+    return replica->restore != NULL &&
+           restores_is_pending(replica->manager->image, &replica->key.topic_id);
+}
+
+int64_t replica_restore_bytes(const struct replica *replica)
+{
+    const struct image *image = replica->manager->image;
+    if (!restores_is_pending(image, &replica->key.topic_id) || replica->settings->log.tiered) {
+        return 0;
+    }
+    LOCAL_ARENA(arena);
+    restored_partition row =
+        restores_get_partition(image, &replica->key.topic_id, replica->key.partition, &arena);
+    return MAX(row.total_bytes, 0);
+}
+
+bool replica_start_restore(struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    struct restore_target target = {replica->key.topic_id,
+                                    replica->key.partition,
+                                    replica->leader_epoch,
+                                    replica->log,
+                                    replica,
+                                    on_restored_log_changed,
+                                    is_restored_log_replicated,
+                                    on_restored_topic_opened,
+                                    accepts_loss,
+                                    &replica->dir};
+    if (recover_from_store(replica, &target)) {
+        return true;
+    }
+    bool must_load = false;
+    if (manager->config.tier != NULL && replica->restore == NULL) {
+        replica->restore = partition_restore_start(manager->config.tier, &target, &must_load);
+    } else if (manager->config.tier == NULL &&
+               restores_is_pending(manager->image, &target.topic_id)) {
+        must_load = true;
+        replica_log_line(replica, LOGGER_ERROR,
+                         "%s-%d cannot be restored, because this broker lacks "
+                         "remote.log.storage.system.enable=true; add the tiered storage settings",
+                         replica->topic, target.partition);
+    }
+    if (must_load) {
+        leader_recovery_end(replica); /* The object store has what a late replica could offer. */
+    }
+    return must_load;
+}
+
+void replica_stop_restore(struct replica *replica)
+{
+    partition_restore_stop(replica->restore);
+    replica->restore = NULL;
+    replica->store_recovery = STORE_RECOVERY_NONE;
+}

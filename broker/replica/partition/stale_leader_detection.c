@@ -1,0 +1,163 @@
+/* Detects that a leader may have been replaced without knowing it.
+ *
+ * A broker with no controller response for a whole session, or for broker.unresponsive.timeout.ms
+ * if that applies, may have been replaced, for example during a network partition or a process
+ * pause. If no in-sync follower is fetching either, the leader is isolated:
+ *
+ * - New and waiting acks=all appends fail with NOT_LEADER_OR_FOLLOWER. Otherwise producers would
+ *   wait for their timeout, or get OUT_OF_ORDER_SEQUENCE_NUMBER from an outdated log, which is
+ *   fatal to some idempotent producers.
+ * - For the first REDIRECT_MS, the broker rejects all client requests that need the leader and does
+ *   not advertise itself as leader. It then serves again, as Kafka always does, because there may
+ *   be no other leader.
+ *
+ * The server also closes the connection of a rejected client, so that the client refreshes its
+ * metadata from another broker. */
+#include "broker/replica/leader/follower_tracking.h"
+#include "broker/replica/leader/isr.h"
+#include "broker/replica/replica_internal.h"
+
+enum { REDIRECT_MS = 5000, CHECK_INTERVAL_MS = 500 };
+/* If the broker notices the expiry of its controller session more than LATE_MS late, it assumes
+ * that its process was paused. Follower fetches and heartbeat responses may then be left over from
+ * before the pause. For the next STALE_MS, they do not count as proof that the broker is still the
+ * leader. */
+enum { LATE_MS = 1000, STALE_MS = 200 };
+
+static bool session_expired(struct isolation *isolation, int64_t now)
+{
+    if (now < isolation->expires_ms) {
+        return false;
+    }
+    if (isolation->stale_before_ms < 0) {
+        bool was_paused = now > isolation->expires_ms + LATE_MS;
+        isolation->stale_before_ms = was_paused ? now + STALE_MS : 0;
+    }
+    return true;
+}
+
+static bool has_recent_isr_fetch(const struct replica *replica, int64_t now)
+{
+    const struct isolation *isolation = &replica->manager->isolation;
+    int64_t since_ms = now - isolation->session_ms;
+    since_ms = since_ms > isolation->stale_before_ms ? since_ms : isolation->stale_before_ms;
+    return ARRAY_ANY(follower, replica->followers.items, replica->followers.count,
+                     isr_has(replica, follower->id) && follower_last_fetch_ms(follower) > since_ms);
+}
+
+bool replica_is_isolated(const struct replica *replica)
+{
+    struct isolation *isolation = &replica->manager->isolation;
+    int64_t now = env_now_ms(replica->manager->env);
+    if (!session_expired(isolation, now) || replica->role != REPLICA_LEADER ||
+        replica->isr.count <= 1 || has_recent_isr_fetch(replica, now)) {
+        return false; /* A leader that is the only ISR member cannot have been replaced. */
+    }
+    if (isolation->detected_ms < 0) {
+        isolation->detected_ms = now;
+        env_warn(replica->manager->env,
+                 "no controller response for %lld ms, and followers have stopped fetching, so "
+                 "this broker may have lost leadership. It now rejects acks=all writes, and "
+                 "will redirect clients to other brokers for %d ms",
+                 (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
+    }
+    return true;
+}
+
+bool replica_redirects_clients(const struct replica *replica)
+{
+    return replica_is_isolated(replica) &&
+           env_now_ms(replica->manager->env) <
+               replica->manager->isolation.detected_ms + REDIRECT_MS;
+}
+
+static void on_check_timer(struct env_timer *timer)
+{
+    struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, isolation.timer);
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
+        if (replica_is_isolated(replica)) {
+            replica_reject_acks_all(replica);
+            replica_fire_watches(replica);
+        }
+    }
+    env_timer_after(manager->env, timer, CHECK_INTERVAL_MS);
+}
+
+void stale_leader_init(struct replica_manager *manager)
+{
+    manager->isolation =
+        (struct isolation){.expires_ms = INT64_MAX, .stale_before_ms = -1, .detected_ms = -1};
+    manager->isolation.timer.fire = on_check_timer;
+}
+
+void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, int64_t session_ms)
+{
+    struct isolation *isolation = &manager->isolation;
+    ASSERT(session_ms > 0);
+    bool stale = session_expired(isolation, env_now_ms(manager->env)) &&
+                 since_ms < isolation->stale_before_ms;
+    if (manager->config.rpc == NULL || manager->closed != NULL || stale) {
+        return;
+    }
+    if (isolation->detected_ms >= 0) {
+        env_info(manager->env,
+                 "the controller is reachable again; this broker accepts acks=all requests for "
+                 "the partitions that it leads");
+    }
+    isolation->detected_ms = -1;
+    isolation->stale_before_ms = -1;
+    isolation->session_ms = session_ms;
+    isolation->expires_ms = since_ms + session_ms;
+    env_timer_set(manager->env, &isolation->timer, isolation->expires_ms);
+}
+
+void replicas_resign_all(struct replica_manager *manager)
+{
+    int count = 0;
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
+        if (replica->role == REPLICA_LEADER) {
+            replica_change_role(replica, ROLE_RESIGN);
+            count++;
+        }
+    }
+    if (count > 0) {
+        env_warn(manager->env,
+                 "this broker was fenced because its metadata disk is full; resigning leadership "
+                 "until space is freed (partitions: %d)",
+                 count);
+    }
+}
+
+/* Looks up a replica whose leadership may be stale. In the normal case, when the broker is in
+ * contact with the cluster and has resigned no leadership, returns NULL without a lookup. This
+ * keeps Metadata requests fast, since they call this for every partition. */
+static const struct replica *find_if_any_isolated(struct replica_manager *manager,
+                                                  const struct uuid *topic_id, int32_t partition)
+{
+    bool any = manager->isolation.detected_ms >= 0 || manager->isolation.resigned_count > 0;
+    return any ? replicas_find(manager, topic_id, partition) : NULL;
+}
+
+static bool has_outdated_metadata(const struct replica *replica)
+{
+    return replica->role == REPLICA_RESIGNED &&
+           env_now_ms(replica->manager->env) >= replica->redirect_after_ms;
+}
+
+bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
+                                 int32_t partition)
+{
+    const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
+    return replica != NULL &&
+           (has_outdated_metadata(replica) ||
+            (manager->isolation.detected_ms >= 0 && replica_is_isolated(replica)));
+}
+
+bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
+                              int32_t partition)
+{
+    const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
+    return replica != NULL &&
+           (has_outdated_metadata(replica) ||
+            (manager->isolation.detected_ms >= 0 && replica_redirects_clients(replica)));
+}
