@@ -26,7 +26,7 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/read/range_check.h"
 #include "broker/memory/budget.h"
-#include "broker/replica/read.h"
+#include "broker/replica/partition/read.h"
 #include "common/base/config.h"
 #include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"

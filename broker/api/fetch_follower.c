@@ -5,7 +5,7 @@
  * ClusterAction (fetch.c), the id must belong to a registered broker, the broker epoch must be
  * current (KIP-903) and, in the replica module, the broker must host the partition. */
 #include "broker/api/fetch.h"
-#include "broker/replica/follower/compaction_copy.h"
+#include "broker/replica/leader/compaction_progress.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 

@@ -7,7 +7,7 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
-#include "broker/replica/read.h"
+#include "broker/replica/partition/read.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/list_offsets.h"
 

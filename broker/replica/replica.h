@@ -21,6 +21,7 @@
 #include "broker/rpc/rpc.h"
 #include "broker/tier/tier.h"
 
+struct broker_heartbeat_response;
 struct replica_manager; /* The replica manager, which owns all of this broker's replicas. */
 struct replica;         /* This broker's replica of one partition. */
 
@@ -225,6 +226,10 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
  * when the broker has been fenced but cannot learn the new leaders, because its metadata log is on
  * a full disk. */
 void replicas_resign_all(struct replica_manager *manager);
+/* Resigns every leadership that the controller's response does not list. The response must be at
+ * least as recent as the local metadata. */
+void replicas_resign_unlisted(struct replica_manager *manager,
+                              const struct broker_heartbeat_response *response);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
  * over. Such a partition rejects acks=all (see stale_leader_detection.c). */
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
@@ -429,6 +434,7 @@ bool replica_awaits_followers(const struct replica *replica);
 int32_t replica_list_read_replicas(const struct replica *replica, int64_t offset,
                                    struct read_replica *readers);
 int32_t replica_count(const struct replica *replica);
+int32_t replica_follower_count(const struct replica *replica); /* 0 unless it is the leader. */
 
 /* A one-shot notification that the high or low watermark, log start or end offset, leader epoch or
  * role may have changed. The caller owns the struct and sets `fire`. */

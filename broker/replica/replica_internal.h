@@ -1,8 +1,4 @@
-/* Private declarations of the replica module.
- *
- * On the leader, follower_tracking.c tracks each follower's progress and isr.c maintains the ISR.
- * On a follower, follower.c truncates and appends to one partition, and fetcher.c batches the
- * partitions of each leader into Fetch requests. */
+/* Private declarations of the replica module. broker/ARCHITECTURE.md describes its layers. */
 #pragma once
 
 #include "broker/replica/leader/disk_full_handoff.h"
@@ -119,6 +115,7 @@ struct replica {
     /* True once a directory left by a deleted topic of the same name has been renamed to
      * "-stray". */
     bool stray_removed;
+    bool is_repair_by_copy; /* The running repair has found that the log missed a compaction. */
     bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
     enum replica_role role; /* Only replica_change_role() assigns it. */
     const struct replica_settings *settings;
@@ -181,8 +178,18 @@ struct metadata_update {
     size_t next;
 };
 
+/* The only calls from a lower layer to a higher one. */
+struct replica_callbacks {
+    void (*advance)(struct replica *replica);
+    void (*change_role)(struct replica *replica, enum role_event event);
+    void (*keep_contact)(struct replica_manager *manager, int32_t broker_id);
+    void (*replace_log)(struct replica *replica);
+    void (*abandon_dir_move)(struct replica *replica, const char *cause);
+};
+
 struct replica_manager {
     struct env *env;
+    const struct replica_callbacks *callbacks;
     struct log_dir **dirs;
     int dir_count;
     struct replicas_config config;
@@ -259,6 +266,8 @@ const struct image_broker *replicas_broker(const struct replica_manager *manager
 /* Sends a request to another broker or to the controller, with replica.socket.timeout.ms as its
  * timeout. */
 void replicas_send(struct replica_manager *manager, struct rpc_call *call);
+/* Returns the retry delay after `failures` consecutive failures. */
+int64_t replicas_backoff_ms(const struct replica_manager *manager, int32_t failures);
 
 /* This broker's partitions in a list of throttled replicas, in ascending order. */
 struct throttled_partitions {
@@ -368,6 +377,10 @@ bool hung_disk_blocks_append(const struct replica *replica);
 bool hung_disk_blocks_fetch(const struct replica *replica);
 
 void stale_leader_init(struct replica_manager *manager);
+/* Returns true if the controller may have expired this broker's session by `now`. */
+bool isolation_session_expired(struct isolation *isolation, int64_t now);
+/* Returns when the follower was last caught up, counting incremental fetches of its session. */
+int64_t follower_caught_up_ms(const struct follower *follower);
 /* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
  * may have been replaced without knowing. */
 bool replica_is_isolated(const struct replica *replica);
@@ -391,8 +404,6 @@ void replica_log_role_change(const struct replica *replica,
                              const struct image_partition *partition);
 void replica_log_isr_change(const struct replica *replica, struct image_ids isr,
                             const char *reason);
-/* Applies the leader, epochs, replica list and ISR from the metadata image. */
-void replica_apply_role(struct replica *replica, const struct image_partition *partition);
 /* Starts leading or following in the current leader epoch. The log must be open. */
 void replica_begin_role(struct replica *replica);
 /* Becomes the leader, or first loads the log from the object store if that is necessary. */
@@ -403,6 +414,8 @@ void replica_change_role(struct replica *replica, enum role_event event);
 /* Updates the high watermark, acknowledges the appends that are now complete, and wakes the
  * requests that wait on this replica, such as delayed fetches. */
 void replica_advance(struct replica *replica);
+/* Acknowledges the waiting appends that have reached their offset. */
+void replica_complete_appends(struct replica *replica);
 /* Fails every waiting append with `error`. */
 void replica_fail_appends(struct replica *replica, enum kafka_error error);
 /* Fails the appends that a full disk has blocked. Their records may still be written later. */
@@ -426,3 +439,7 @@ bool replica_durable(const struct replica *replica);
 int64_t replicas_broker_epoch(const struct replica_manager *manager);
 /* Returns the fsynced end offset if flush.messages=1, and the log end offset otherwise. */
 int64_t replica_local_end(const struct replica *replica);
+bool isr_has(const struct replica *replica, int32_t id);
+/* Returns true if `id` is in the maximal ISR: the committed ISR plus a pending addition. */
+bool isr_maximal_has(const struct replica *replica, int32_t id);
+int32_t isr_maximal_count(const struct replica *replica);

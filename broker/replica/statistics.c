@@ -1,7 +1,7 @@
 #include "broker/replica/statistics.h"
 
-#include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/follower.h"
+#include "broker/replica/leader/compaction_progress.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/replica_internal.h"
@@ -20,13 +20,6 @@ struct replica_statistics replica_statistics(const struct replica *replica)
         out.follower_lag = lag > out.follower_lag ? lag : out.follower_lag;
     }
     return out;
-}
-
-int32_t replica_follower_count(const struct replica *replica)
-{
-    return replica->state == REPLICA_ONLINE && replica->role == REPLICA_LEADER
-               ? replica->followers.count
-               : 0;
 }
 
 struct follower_statistics replica_follower_statistics(const struct replica *replica, int32_t index)
@@ -74,4 +67,15 @@ int32_t replicas_count_unclosed(const struct replica_manager *manager)
 {
     int32_t unvisited = manager->changes.count - manager->scan.next_slot;
     return manager->opening + manager->closing + (manager->scan.manager != NULL ? unvisited : 0);
+}
+
+int64_t replica_lag(const struct replica *replica)
+{
+    if (replica->state != REPLICA_ONLINE || replica->role == REPLICA_LEADER) {
+        return 0;
+    }
+    int64_t reported = replica->following != NULL ? replica->following->leader_high_watermark : -1;
+    int64_t high_watermark = reported >= 0 ? reported : replica->high_watermark;
+    int64_t local_end = replica_local_end(replica);
+    return high_watermark > local_end ? high_watermark - local_end : 0;
 }

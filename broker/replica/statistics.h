@@ -31,7 +31,6 @@ struct follower_statistics {
 };
 
 int64_t replicas_count(const struct replica_manager *manager);
-int32_t replica_follower_count(const struct replica *replica); /* 0 unless it is the leader. */
 struct follower_statistics replica_follower_statistics(const struct replica *replica,
                                                        int32_t index);
 

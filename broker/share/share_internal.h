@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/env/scheduler.h"
-#include "broker/replica/read.h"
+#include "broker/replica/partition/read.h"
 #include "broker/replica/replica.h"
 #include "broker/share/share.h"
 #include "common/base/logger_limit.h"

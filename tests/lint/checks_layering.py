@@ -2,12 +2,15 @@
 
 import re
 
+from call_graph import file_graph
 from source_tree import Finding, line_of
 
 INCLUDE = re.compile(r'#[ \t]*include[ \t]+"([^"\n]+)"')
 VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
+# The folders of these modules are layers, lowest first. Their other files are above all layers.
+LAYERS = {"broker/replica": ("state", "leader", "follower", "partition", "manager")}
 
 
 def includes(tree, path):
@@ -86,6 +89,21 @@ def check_symbols(tree):
                               symbol)
 
 
+def layer_of(module, path):
+    layers = LAYERS[module.folder]
+    return next((i for i, layer in enumerate(layers) if path.startswith(f"{module.folder}/{layer}/")), len(layers))
+
+
+def check_layers(tree):
+    for module in tree.modules.values():
+        if module.folder in LAYERS and not tree.unbuilt_modules():
+            for path, uses in file_graph(tree, module).items():
+                for used, symbol in uses.items():
+                    if layer_of(module, used) > layer_of(module, path):
+                        yield Finding("layer", path, 1, f"{symbol} is in {used}, which is in a higher layer",
+                                      "move one of the two functions, or else use a callback")
+
+
 def check_action_kinds(tree):
     for path in tree.c_files():
         if path.startswith("console/") and not path.startswith("console/actions/kinds/"):
@@ -107,4 +125,4 @@ def check_view_identity(tree):
 
 
 CHECKS = [check_parent_includes, check_action_kinds, check_view_identity]
-MODULE_CHECKS = [check_dependencies, check_includes, check_symbols]
+MODULE_CHECKS = [check_dependencies, check_includes, check_symbols, check_layers]

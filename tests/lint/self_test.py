@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 from unittest import mock
 
 import lint
@@ -213,6 +214,13 @@ class LintTest(unittest.TestCase):
         self.write_calls(b="CALL_A()")
         self.expect(("file-cycle", "common/low/a/low.c", 1))
         self.assertIn("(common/low/a/low.c uses b, common/low/b/low.c uses a)", self.lint()[0].problem)
+
+    def test_call_to_a_higher_layer(self):
+        with unittest.mock.patch.dict("checks_layering.LAYERS", {"common/low": ("a", "b")}):
+            self.write_calls(b="a()")
+            self.expect()
+            self.write_calls(a="b()", b="")
+            self.expect(("layer", "common/low/a/low.c", 1))
 
     def test_file_cycle_through_a_pasted_name(self):
         self.write_calls(a="b()", b="#define HANDLER(x, y) x##y\n    void (*volatile handler)(void) = HANDLER(a,)")

@@ -1,10 +1,5 @@
-/* Coordinates compaction between the replicas of a partition (broker/log/cleaner/removal.h).
+/* Replaces a log that has missed a compaction with a new copy. That is needed in two cases:
  *
- * Happy path: each follower reports its clean offset in a private tag of Fetch. The leader returns
- * the lowest one of all assigned replicas, and no replica removes a tombstone or marker beyond it.
- * A new leader knows no clean offsets, so removal pauses until every replica has fetched from it.
- *
- * Failure modes:
  * - A follower whose log ends below the leader's removed offset may keep records that the leader
  *   can no longer cancel. It renames its directory and copies the partition again. The old
  *   directory is deleted once the follower is in the ISR. No copy starts from a damaged leader. If
@@ -15,27 +10,15 @@
  *   and then answers INELIGIBLE_REPLICA, which shows that it cannot be elected while it is empty.
  *   If that setting needs every replica, all the others must be in sync, and writes with acks=all
  *   fail during the copy. An older or Apache Kafka controller then puts the follower in the ELR
- *   (KIP-966), so it keeps its log and rejoins the ISR.
- * - An Apache Kafka follower reports nothing. Its fetch offset takes the place of its clean offset,
- *   because it has the tombstones and markers below that offset.
- * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
+ *   (KIP-966), so it keeps its log and rejoins the ISR. */
 #include "broker/replica/follower/compaction_copy.h"
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/set_aside/held_logs.h"
-#include "broker/metadata/min_isr.h"
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/follower.h"
-#include "broker/replica/leader/follower_tracking.h"
-#include "broker/replica/leader/isr.h"
-#include "broker/replica/partition/repair.h"
 #include "broker/replica/replica_internal.h"
-
-/* In-sync replicas often compact a little later than the leader, which deserves no warning. */
-enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
-/* Limits the ISR changes that interrupt writes, in case the controller does not permit the copy. */
-enum { REMOVAL_INTERVAL_MS = 60000 };
 
 /* A partition directory that is kept until the copy that replaces it is in sync. */
 struct outdated_copy {
@@ -48,82 +31,9 @@ struct outdated_copy {
     bool is_incomplete;       /* The current log is itself an unfinished copy. */
 };
 
-static int64_t follower_clean_offset(const struct follower *follower)
+bool compaction_needs_copy(const struct replica *replica)
 {
-    int64_t offset = follower->clean_offset > 0 ? follower->clean_offset : follower->end;
-    return offset > 1 ? offset : 1;
-}
-
-/* Returns true if the partition can do without a follower that has asked for a new copy. */
-static bool can_spare(const struct replica *replica, const struct follower *follower)
-{
-    return follower->needs_copy && replica->isr.change == ISR_STEADY &&
-           log_damage_count(replica->log) == 0 &&
-           replica->isr.count - isr_has(replica, follower->id) >=
-               min_isr_required(replica_min_isr(replica), replica->replica_count - 1);
-}
-
-bool compaction_allows_copy(const struct replica *replica, const struct follower *follower)
-{
-    return can_spare(replica, follower) && !isr_has(replica, follower->id) &&
-           !ids_contain(replica_metadata(replica)->elr, follower->id);
-}
-
-int32_t compaction_discarding_follower(const struct replica *replica)
-{
-    const struct isr *isr = &replica->isr;
-    FOR_EACH_ITEM(follower, replica->followers) {
-        if (follower->needs_copy && isr->change == ISR_SHRINKING &&
-            isr->proposed_count == replica->replica_count - 1 &&
-            !ids_contain((struct image_ids){isr->proposed, isr->proposed_count}, follower->id)) {
-            return follower->id;
-        }
-    }
-    return -1;
-}
-
-static void remove_follower_for_copy(struct replica *replica)
-{
-    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
-        int64_t now_ms = env_now_ms(replica->manager->env);
-        if (can_spare(replica, follower) && isr_has(replica, follower->id) &&
-            (replica->isr.count > replica_min_isr(replica) ||
-             now_ms >= follower->next_removal_ms)) {
-            follower->next_removal_ms = now_ms + REMOVAL_INTERVAL_MS;
-            replica_log_line(replica, LOGGER_WARN,
-                             "%s-%d: shrinking the ISR: broker %d must copy its damaged log again",
-                             replica->topic, replica->key.partition, follower->id);
-            isr_propose_removal(replica, follower->id);
-        }
-    }
-}
-
-void compaction_request_copy(struct replica *replica, int32_t source_id)
-{
-    const struct follower *source =
-        replica->role == REPLICA_LEADER ? followers_find(replica, source_id) : NULL;
-    if (replica->following != NULL) {
-        fetcher_mark_changed(replica);
-    } else if (source != NULL && replica->isr.change == ISR_STEADY && isr_has(replica, source_id) &&
-               isr_eligible(replica, source) && follower_caught_up(replica, source)) {
-        isr_propose_handoff(replica, source_id);
-    }
-}
-
-static void update_leader(struct replica *replica)
-{
-    int64_t own = replica->followers.count > 0 ? log_clean_offset(replica->log) : INT64_MAX;
-    struct replica_clean_offsets lowest = {own, own};
-    FOR_EACH_ITEM(follower, replica->followers) {
-        int64_t offset = follower_clean_offset(follower);
-        if (offset < lowest.all) {
-            lowest.all = offset;
-        }
-        if (offset < lowest.in_sync && follower->end >= 0 && isr_has(replica, follower->id)) {
-            lowest.in_sync = offset;
-        }
-    }
-    log_set_replica_clean_offsets(replica->log, lowest);
+    return replica->is_repair_by_copy && log_damage_count(replica->log) > 0;
 }
 
 int64_t compaction_reported_offset(const struct replica *replica)
@@ -195,12 +105,6 @@ static void list_outdated_copy(struct replica *replica)
 void compaction_advance(struct replica *replica)
 {
     struct following *following = replica->following;
-    if (replica->role == REPLICA_LEADER && replica->settings->log.compacted) {
-        update_leader(replica);
-    }
-    if (replica->role == REPLICA_LEADER) {
-        remove_follower_for_copy(replica);
-    }
     if (following != NULL &&
         following->last_sent.clean_offset != compaction_reported_offset(replica)) {
         fetcher_mark_changed(replica);
@@ -218,72 +122,6 @@ void compaction_advance(struct replica *replica)
     } else if (replica->outdated_copy != NULL && replica->outdated_copy->old.path != NULL &&
                replica->role == REPLICA_LEADER && replica->replica_count == 1) {
         list_outdated_copy(replica);
-    }
-}
-
-bool compaction_is_waiting(const struct replica *replica)
-{
-    return replica->role == REPLICA_LEADER && log_removal_wait_ms(replica->log) >= 0;
-}
-
-void compaction_warn_if_waiting(struct replica *replica)
-{
-    struct replica_manager *manager = replica->manager;
-    const struct follower *slowest = NULL;
-    FOR_EACH_ITEM(follower, replica->followers) {
-        if (slowest == NULL || follower_clean_offset(follower) < follower_clean_offset(slowest)) {
-            slowest = follower;
-        }
-    }
-    int64_t wait_ms = log_removal_wait_ms(replica->log);
-    if (slowest == NULL || wait_ms < (isr_has(replica, slowest->id) ? WARN_AFTER_MS : 0)) {
-        return;
-    }
-    bool warn = logger_limit_is_first(&manager->compaction_warning, env_now_ms(manager->env),
-                                      WARN_INTERVAL_MS);
-    replica_log_line(replica, warn ? LOGGER_WARN : LOGGER_INFO,
-                     "%s-%d: compaction has kept expired tombstones and transaction markers for "
-                     "%lld s, because broker %d has not compacted up to them. Start that broker or "
-                     "reassign the partition; they are removed anyway after "
-                     "log.cleaner.replica.timeout.ms",
-                     replica->topic, replica->key.partition, (long long)(wait_ms / 1000),
-                     slowest->id);
-}
-
-void compaction_on_fetch(struct replica *replica, struct follower *follower,
-                         const struct replica_fetch *fetch)
-{
-    bool changed = follower->clean_offset != fetch->clean_offset || fetch->needs_copy;
-    int64_t removed = log_removed_offset(replica->log);
-    /* A Barnabas follower acts on the removed offset itself. */
-    if (fetch->clean_offset == 0 && replica->settings->log.compacted &&
-        fetch->fetch_offset > log_start(replica->log) && fetch->fetch_offset < removed &&
-        !follower->is_below_removed) {
-        replica_log_line(replica, LOGGER_WARN,
-                         "%s-%d: broker %d resumes at offset %lld, but compaction has removed "
-                         "tombstones or transaction markers up to offset %lld. Its copy may keep "
-                         "deleted records; if it runs Apache Kafka, stop it and delete its copy",
-                         replica->topic, replica->key.partition, follower->id,
-                         (long long)fetch->fetch_offset, (long long)removed);
-    }
-    follower->is_below_removed = fetch->fetch_offset < removed;
-    follower->clean_offset = fetch->clean_offset;
-    follower->needs_copy = fetch->needs_copy;
-    if (changed) {
-        env_post(replica->manager->env, &replica->advance_post);
-    }
-}
-
-void compaction_describe(const struct log *log, struct fetch_response_partition *part)
-{
-    size_t ranges = log_damage_count(log);
-    part->damage_end_offset = ranges > 0 ? log_damage_at(log, ranges - 1)->next_offset : -1;
-    if (log_configuration(log)->compacted || log_removed_offset(log) > 0) {
-        struct replica_clean_offsets lowest = log_replica_clean_offsets(log);
-        part->clean_offset = log_clean_offset(log);
-        part->removed_offset = log_removed_offset(log);
-        part->lowest_clean_offset = lowest.all;
-        part->lowest_in_sync_clean_offset = lowest.in_sync;
     }
 }
 
@@ -339,7 +177,8 @@ static bool prepare_copy(struct replica *replica)
 {
     /* A move waits for the repair of damage, which an outdated log cannot get. */
     if (log_damage_count(replica->log) > 0) {
-        dir_move_abandon(replica, "the log is damaged, and must be copied from the leader");
+        replica->manager->callbacks->abandon_dir_move(
+            replica, "the log is damaged, and must be copied from the leader");
     }
     return replica->move == NULL &&
            (replica->recovery != NULL || !isr_has(replica, replica->manager->config.broker_id));
@@ -358,7 +197,7 @@ static void copy_again(struct replica *replica, int64_t committed_offset)
     replica->outdated_copy->committed_offset = committed_offset;
     replica->outdated_copy->is_incomplete =
         log_assigned_end(replica->log) < log_removed_offset(replica->log);
-    replica_replace_log(replica);
+    replica->manager->callbacks->replace_log(replica);
 }
 
 bool compaction_has_set_aside(const struct replica *replica, int64_t offset)
@@ -382,13 +221,13 @@ bool compaction_abandon_copy(struct replica *replica, const char *cause)
         replica->topic, replica->key.partition, (long long)log_assigned_end(replica->log), cause,
         replica->outdated_copy->old.path);
     replica->outdated_copy->is_abandoned = true;
-    replica_replace_log(replica);
+    replica->manager->callbacks->replace_log(replica);
     return true;
 }
 
 bool compaction_on_copy_allowed(struct replica *replica)
 {
-    if (!replica->following->last_sent.needs_copy || !repair_needs_copy(replica) ||
+    if (!replica->following->last_sent.needs_copy || !compaction_needs_copy(replica) ||
         !prepare_copy(replica)) {
         return false;
     }

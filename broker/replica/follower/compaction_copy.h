@@ -1,15 +1,8 @@
-/* The exchange of compaction progress between the replicas of a partition (see compaction.c). */
+/* Replaces a log that has missed a compaction with a new copy. */
 #pragma once
 
 #include "broker/replica/replica.h"
 #include "common/wire/messages/fetch.h"
-
-struct follower;
-
-/* Fills in the private tags of a Fetch response for another replica. Call it before the read, and
- * take the removed offset again afterwards if the tags were set: a compaction may run meanwhile.
- * The end of the last damaged range is reported for any log. */
-void compaction_describe(const struct log *log, struct fetch_response_partition *part);
 
 /* Returns true if `offset` is only in the old log that an unfinished copy is replacing. */
 bool compaction_has_set_aside(const struct replica *replica, int64_t offset);
@@ -20,22 +13,13 @@ bool compaction_has_set_aside(const struct replica *replica, int64_t offset);
 int64_t compaction_committed_offset(const struct replica *replica);
 /* Called whenever an offset or the ISR may have changed. */
 void compaction_advance(struct replica *replica);
-/* Returns true if this leader holds tombstones or markers that a follower has not compacted. */
-bool compaction_is_waiting(const struct replica *replica);
-void compaction_warn_if_waiting(struct replica *replica);
-void compaction_on_fetch(struct replica *replica, struct follower *follower,
-                         const struct replica_fetch *fetch);
 /* Returns the clean offset for a follower's Fetch request, or 0 if the topic is not compacted. */
 int64_t compaction_reported_offset(const struct replica *replica);
 
-/* Begins to replace a damaged log that has missed a compaction. Broker `source_id` has the damaged
- * offsets. Call this repeatedly: a leader can hand over only while that broker is in sync. */
-void compaction_request_copy(struct replica *replica, int32_t source_id);
-/* Returns true if this leader lets the follower discard its log and copy the partition again. */
-bool compaction_allows_copy(const struct replica *replica, const struct follower *follower);
-/* Returns the follower that the pending ISR change removes for such a copy, or -1. */
-int32_t compaction_discarding_follower(const struct replica *replica);
-/* Handles that permission in a follower. Returns true if the replica has stopped following. */
+/* Returns true if only a new copy of the whole log can repair its damage. */
+bool compaction_needs_copy(const struct replica *replica);
+/* Handles the leader's permission to discard the log. Returns true if the replica has stopped
+ * following. */
 bool compaction_on_copy_allowed(struct replica *replica);
 
 /* Returns to the old log if a copy that cannot go on has fewer records. Returns true if so; the

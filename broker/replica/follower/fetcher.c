@@ -26,7 +26,6 @@
 
 #include "broker/metrics/counters.h"
 #include "broker/replica/follower/fetcher_internal.h"
-#include "broker/replica/partition/peer_contact.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
@@ -34,7 +33,7 @@
 /* Fetch v15 has topic IDs and the broker epoch (KIP-903). v18 adds the follower's high watermark
  * (KIP-1166). */
 enum { FETCH_MIN_VERSION = 15, FETCH_MAX_VERSION = 18 };
-enum { FIRST_BACKOFF_MS = 10, WRITE_WAIT_MS = 1000 };
+enum { WRITE_WAIT_MS = 1000 };
 /* For SHORT_WAIT_PERIOD_MS after a partition has arrived, fetches wait for SHORT_WAIT_MS. */
 enum { SUPERSEDE_DELAY_MS = 10, SHORT_WAIT_MS = 25, SHORT_WAIT_PERIOD_MS = 100 };
 /* A request must list all partitions that left. Beyond this many slices, a new session begins. */
@@ -45,22 +44,6 @@ enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6, CHEC
 /* A fetcher with this many requests in flight is sure to get a response without a long wait. */
 enum { CALLS_MAX = REPLICA_FETCHES_WAITING_MAX + 8 };
 
-int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures)
-{
-    int64_t limit = manager->config.replication.fetch_backoff_ms;
-    int64_t wait = FIRST_BACKOFF_MS;
-    for (int32_t i = 1; i < failures && wait < limit; i++) {
-        wait *= 2;
-    }
-    return wait < limit ? wait : limit;
-}
-
-int64_t replicas_fetch_slice(const struct replica_manager *manager)
-{
-    /* Fetching a partition costs less than changing its metadata. */
-    return 4 * (int64_t)manager->config.replication.fetch_slice_items;
-}
-
 static void fetcher_wake(struct fetcher *fetcher)
 {
     env_post(fetcher->manager->env, &fetcher->send_post);
@@ -69,7 +52,7 @@ static void fetcher_wake(struct fetcher *fetcher)
 static void back_off(struct fetcher *fetcher, const char *reason)
 {
     fetcher->failures++;
-    int64_t wait_ms = fetcher_backoff_ms(fetcher->manager, fetcher->failures);
+    int64_t wait_ms = replicas_backoff_ms(fetcher->manager, fetcher->failures);
     fetcher->retry_at_ms = env_now_ms(fetcher->manager->env) + wait_ms;
     /* Only the first of consecutive failures is a warning, to avoid flooding the log. */
     env_log(fetcher->manager->env, fetcher->failures == 1 ? LOGGER_WARN : LOGGER_DEBUG,
@@ -543,7 +526,7 @@ void fetcher_join(struct replica *replica)
     struct fetcher *fetcher =
         choose_fetcher(replica->manager, replica->following->source, channel_of(replica));
     replica->following->fetcher = fetcher;
-    peer_contact_keep(replica->manager, fetcher->source);
+    replica->manager->callbacks->keep_contact(replica->manager, fetcher->source);
     list_push(fetcher->members.next, &replica->following->node);
     fetcher->member_count++;
     fetcher_mark_changed(replica);

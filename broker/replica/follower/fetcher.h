@@ -17,8 +17,6 @@ void fetcher_mark_changed(struct replica *replica);
 /* Sets whether the partition has pending writes. Call it again whenever some of them finish: after
  * a second without a call, the fetcher calls follower_stop_awaiting_write(). */
 void fetcher_set_writing(struct following *following, bool is_writing);
-/* Returns the retry delay after `failures` consecutive failures. */
-int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures);
 
 /* The combined state of the fetchers for one broker. */
 struct fetch_activity {

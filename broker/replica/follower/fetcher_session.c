@@ -11,7 +11,6 @@
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/fetcher_internal.h"
-#include "broker/replica/partition/repair.h"
 #include "broker/replica/replica_internal.h"
 
 enum { READY_CHECK_MS = 500 }; /* For a partition that waits for an event and not for a time. */
@@ -192,7 +191,7 @@ static bool is_unchanged_in_session(const struct replica *replica)
            following->last_sent.offset == replica_local_end(replica) &&
            following->last_sent.log_start == log_durable_start(replica->log) &&
            following->last_sent.clean_offset == compaction_reported_offset(replica) &&
-           following->last_sent.needs_copy == repair_needs_copy(replica) &&
+           following->last_sent.needs_copy == compaction_needs_copy(replica) &&
            following->last_sent.is_damaged == (replica->repair != NULL) &&
            following->last_sent.leader_epoch == replica->leader_epoch &&
            following->last_sent.last_epoch == log_last_epoch(replica->log);
@@ -205,7 +204,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     following->last_sent.offset = replica_local_end(replica);
     following->last_sent.log_start = log_durable_start(replica->log);
     following->last_sent.clean_offset = compaction_reported_offset(replica);
-    following->last_sent.needs_copy = repair_needs_copy(replica);
+    following->last_sent.needs_copy = compaction_needs_copy(replica);
     following->last_sent.is_damaged = replica->repair != NULL;
     following->last_sent.leader_epoch = replica->leader_epoch;
     following->last_sent.last_epoch = log_last_epoch(replica->log);

@@ -25,8 +25,6 @@
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/tiered_follower.h"
-#include "broker/replica/leader/disk_full_handoff.h"
-#include "broker/replica/leader/isr.h"
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/state/move_throttle.h"
 #include "broker/tier/follower_state.h"
@@ -109,7 +107,7 @@ void follower_back_off(struct replica *replica, const char *reason)
     struct following *following = replica->following;
     ASSERT(following->fetcher != NULL);
     following->failures++;
-    int64_t wait_ms = fetcher_backoff_ms(replica->manager, following->failures);
+    int64_t wait_ms = replicas_backoff_ms(replica->manager, following->failures);
     int64_t now_ms = env_now_ms(replica->manager->env);
     following->retry_at_ms = now_ms + wait_ms;
     bool warn = following->failures >= WARN_AFTER_FAILURES &&
@@ -723,7 +721,7 @@ int32_t follower_handle_response(struct replica *replica,
         throttle_record(&replica->manager->follower_throttle, env_now_ms(replica->manager->env),
                         part->records.size);
     }
-    replica_advance(replica);
+    replica->manager->callbacks->advance(replica);
     update_catch_up(replica, part->records.size);
     return appended_bytes;
 }
@@ -758,9 +756,18 @@ void follower_advance(struct replica *replica)
     }
 }
 
+/* Returns true if this broker gave up leadership because its disk was full, and the disk is still
+ * full. It must not fetch yet, because it would rejoin the ISR and then stall acks=all
+ * producers. */
+static bool awaits_space_after_handoff(const struct replica *replica)
+{
+    return replica->needs_handoff && log_full(replica->log) &&
+           !isr_has(replica, replica->manager->config.broker_id);
+}
+
 static bool is_kept_out_of_isr(const struct replica *replica)
 {
-    return handoff_blocks_fetch(replica) || hung_disk_blocks_fetch(replica);
+    return awaits_space_after_handoff(replica) || hung_disk_blocks_fetch(replica);
 }
 
 static void on_log_start(struct rpc_call *call, const struct client_result *result)
@@ -783,7 +790,7 @@ static void on_log_start(struct rpc_call *call, const struct client_result *resu
     probe_free(&following->start_probe);
     if (following->conflict_offset < 0 && !log_failed(replica->log)) {
         following->leader_log_start = MAX(following->leader_log_start, offset);
-        replica_advance(replica);
+        replica->manager->callbacks->advance(replica);
     }
 }
 

@@ -1,7 +1,6 @@
 /* Leader appends, and the list of appends that wait for their acknowledgement. */
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader/disk_full_handoff.h"
-#include "broker/replica/partition/peer_contact.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 
@@ -69,6 +68,14 @@ static bool expects_retries(const struct replica *replica)
            env_now_ms(replica->manager->env) - replica->epoch_start_ms < RETRIES_MS;
 }
 
+/* Returns true if the controller is about to decide on a successor, which would lack new acks=1
+ * records. This is brief even if the controller is unreachable. */
+static bool is_moving_leader(const struct replica *replica)
+{
+    return replica->isr.change == ISR_MOVING_LEADER &&
+           env_now_ms(replica->manager->env) < replica->manager->contacts.moving_until_ms;
+}
+
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
                     int16_t acks, struct replica_append *append)
 {
@@ -77,8 +84,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     if (error != KAFKA_NONE) {
         return reject_append(append, error, NULL);
     }
-    if ((acks == -1 && replica_is_isolated(replica)) ||
-        (acks == 1 && peer_contact_is_moving_leader(replica))) {
+    if ((acks == -1 && replica_is_isolated(replica)) || (acks == 1 && is_moving_leader(replica))) {
         return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
     }
     if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
@@ -143,6 +149,39 @@ bool replica_await_replication(struct replica *replica, struct replica_append *a
     }
     delay_append(replica, append);
     return false;
+}
+
+void replica_complete_appends(struct replica *replica)
+{
+    int64_t local_end = replica_local_end(replica);
+    /* Only an acks=1 append can complete above the high watermark. */
+    int64_t limit =
+        replica->acks_one_exposure > 0 ? local_end : MIN(local_end, replica->high_watermark);
+    /* Move the appends to a local list before running their callbacks, because a callback may
+     * cancel another append. */
+    struct list completed;
+    list_init(&completed);
+    LIST_FOREACH(node, &replica->appends) {
+        struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
+        int64_t reached = append->wait_high_watermark ? replica->high_watermark : local_end;
+        if (append->wait_offset > limit) {
+            break; /* The list is sorted, so no later append can be complete. */
+        }
+        if (append->wait_offset > reached) {
+            continue;
+        }
+        list_remove(node);
+        list_push(&completed, node);
+        append->log_start_offset = log_start(replica->log);
+        if (append->wait_high_watermark && isr_maximal_count(replica) < replica_min_isr(replica)) {
+            append->error = KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
+        }
+    }
+    struct list *node;
+    while ((node = list_pop(&completed)) != NULL) {
+        struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
+        append->done(append);
+    }
 }
 
 void replica_append_cancel(struct replica_append *append)

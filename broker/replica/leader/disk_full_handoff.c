@@ -40,7 +40,7 @@ static bool is_ready_for_handoff(const struct replica *replica)
 static bool could_lead(const struct replica *replica, int32_t id)
 {
     const struct follower *follower = followers_find(replica, id);
-    return follower != NULL && isr_has(replica, id) && isr_eligible(replica, follower) &&
+    return follower != NULL && isr_has(replica, id) && follower_is_eligible(replica, follower) &&
            follower->end >= log_end(replica->log);
 }
 
@@ -196,12 +196,6 @@ void handoff_request(struct replica *replica)
     if (!handoff->sent && (reset_backoff || !env_timer_armed(&handoff->timer))) {
         env_timer_after(replica->manager->env, &handoff->timer, INITIAL_DELAY_MS);
     }
-}
-
-bool handoff_blocks_fetch(const struct replica *replica)
-{
-    return replica->needs_handoff && log_full(replica->log) &&
-           !isr_has(replica, replica->manager->config.broker_id);
 }
 
 void handoff_init(struct replica_manager *manager)

@@ -23,10 +23,6 @@ void handoff_init(struct replica_manager *manager);
 void handoff_stop(struct replica_manager *manager);
 /* Schedules a leadership handoff after a full disk caused an append to be rejected. */
 void handoff_request(struct replica *replica);
-/* Returns true if this broker gave up leadership because its disk was full, and the disk is still
- * full. It must not fetch yet, because it would rejoin the ISR and then stall acks=all
- * producers. */
-bool handoff_blocks_fetch(const struct replica *replica);
 
 /* These build the DescribeLogDirs request that finds the free space of another broker's replicas.
  */

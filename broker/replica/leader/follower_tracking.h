@@ -1,10 +1,11 @@
-/* The leader's handling of follower fetches, and its view of each follower's progress. */
+/* The leader's view of each follower's progress. */
 #pragma once
 
 #include "broker/log/log.h"
 #include "common/base/prelude.h"
 
 struct replica;
+struct replica_fetch;
 
 /* The placeholder broker epoch of a follower that has not fetched yet. It differs from -1, which
  * means that the follower's Fetch request carried no broker epoch. */
@@ -22,8 +23,8 @@ struct follower {
     int32_t id;
     int64_t end;             /* The follower's last fetch offset, or -1 if unknown. */
     int64_t log_start;       /* The follower's log start offset, or -1 if unknown. */
-    int64_t clean_offset;    /* As last reported (compaction.c), or 0. */
-    bool needs_copy;         /* As last reported (compaction.c). */
+    int64_t clean_offset;    /* As last reported (compaction_progress.c), or 0. */
+    bool needs_copy;         /* As last reported (compaction_copy.c). */
     bool is_damaged;         /* As last reported. */
     bool is_below_removed;   /* The last fetch offset was below the leader's removed offset. */
     int64_t served_offset;   /* The last fetch offset at which it was sent records, or -1. */
@@ -67,8 +68,13 @@ bool follower_lags(const struct replica *replica, const struct follower *followe
 bool follower_caught_up(const struct replica *replica, const struct follower *follower);
 /* Keeps the high watermark from waiting for a follower outside the ISR until it has caught up. */
 void follower_forget_progress(struct follower *follower);
-/* Returns the time of the follower's last fetch, including incremental fetches of its session. */
-int64_t follower_last_fetch_ms(const struct follower *follower);
 /* Called when the leader's log grows. While a partition is idle, any request in a follower's fetch
- * session counts as being caught up. This ends that rule for the followers that are now behind. */
-void followers_on_log_growth(struct replica *replica);
+ * session counts as being caught up. This ends that rule for the followers that are now behind, and
+ * returns true if there are any. */
+bool followers_on_log_growth(struct replica *replica);
+/* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
+ * its current broker epoch (KIP-841, KIP-903), has no fault, and its log directory is online. */
+bool follower_is_eligible(const struct replica *replica, const struct follower *follower);
+/* Records the position and the time of a valid fetch. */
+void follower_record_fetch(struct replica *replica, struct follower *follower,
+                           const struct replica_fetch *fetch);

@@ -17,8 +17,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
-#include "broker/replica/follower/compaction_copy.h"
-#include "broker/replica/follower/fetcher.h"
+#include "broker/replica/leader/compaction_progress.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
@@ -28,25 +27,8 @@ enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ }
 /* Limits a request, in units of metadata.slice.max.items. Heartbeats wait behind a request, and the
  * metadata can still supersede a change that is queued. */
 enum { SLICES_PER_REQUEST = 4 };
-
-bool isr_has(const struct replica *replica, int32_t id)
-{
-    return ids_contain((struct image_ids){replica->isr.ids, replica->isr.count}, id);
-}
-
-bool isr_maximal_has(const struct replica *replica, int32_t id)
-{
-    const struct isr *isr = &replica->isr;
-    return isr_has(replica, id) ||
-           (isr->change == ISR_EXPANDING &&
-            ids_contain((struct image_ids){isr->proposed, isr->proposed_count}, id));
-}
-
-int32_t isr_maximal_count(const struct replica *replica)
-{
-    const struct isr *isr = &replica->isr;
-    return isr->change == ISR_EXPANDING ? isr->proposed_count : isr->count;
-}
+/* Limits the ISR changes that interrupt writes, in case the controller does not permit a copy. */
+enum { REMOVAL_INTERVAL_MS = 60000 };
 
 static void drop_change(struct isr *isr)
 {
@@ -73,28 +55,6 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
     replica_mark_changed(replica);
 }
 
-/* Returns true if the follower's log directory is online (KIP-858). Kafka's leader has no such
- * check and treats a follower with a failed directory as a slow one. */
-static bool has_online_dir(const struct replica *replica, const struct image_broker *broker)
-{
-    const struct image_partition *partition = replica_metadata(replica);
-    for (int32_t i = 0; partition != NULL && i < partition->replicas.count; i++) {
-        if (partition->replicas.ids[i] == broker->id) {
-            return image_has_directory(broker, &partition->directories[i]);
-        }
-    }
-    /* The follower's log directory is unknown, so leave the check to the controller. */
-    return true;
-}
-
-bool isr_eligible(const struct replica *replica, const struct follower *follower)
-{
-    const struct image_broker *broker = replicas_broker(replica->manager, follower->id);
-    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
-           (follower->broker_epoch == -1 || follower->broker_epoch == broker->epoch) &&
-           follower->fault == FOLLOWER_NO_FAULT && has_online_dir(replica, broker);
-}
-
 static void propose_change(struct replica *replica, enum isr_change change, int32_t *ids,
                            int32_t count)
 {
@@ -114,7 +74,7 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
     struct isr *isr = &replica->isr;
     if (replica->manager->config.rpc == NULL || isr->change != ISR_STEADY ||
         isr_has(replica, follower->id) || follower->end < replica->high_watermark ||
-        follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
+        follower->end < replica->epoch_start || !follower_is_eligible(replica, follower)) {
         return;
     }
     if (compaction_allows_copy(replica, follower)) {
@@ -180,7 +140,7 @@ void isr_maybe_confirm(struct replica *replica)
     }
 }
 
-void isr_propose_removal(struct replica *replica, int32_t id)
+static void propose_removal(struct replica *replica, int32_t id)
 {
     const struct isr *isr = &replica->isr;
     int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
@@ -191,6 +151,22 @@ void isr_propose_removal(struct replica *replica, int32_t id)
         }
     }
     propose_change(replica, ISR_SHRINKING, ids, count);
+}
+
+void isr_maybe_remove_for_copy(struct replica *replica)
+{
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
+        int64_t now_ms = env_now_ms(replica->manager->env);
+        if (compaction_can_spare(replica, follower) && isr_has(replica, follower->id) &&
+            (replica->isr.count > replica_min_isr(replica) ||
+             now_ms >= follower->next_removal_ms)) {
+            follower->next_removal_ms = now_ms + REMOVAL_INTERVAL_MS;
+            replica_log_line(replica, LOGGER_WARN,
+                             "%s-%d: shrinking the ISR: broker %d must copy its damaged log again",
+                             replica->topic, replica->key.partition, follower->id);
+            propose_removal(replica, follower->id);
+        }
+    }
 }
 
 /* One slow broker can drop out of thousands of ISRs at once. Only this many ISR shrinks per check
@@ -343,7 +319,7 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
         /* After a reassignment, the metadata update follows promptly. After a handoff, the full
          * disk may keep this broker from receiving it. */
         replica->redirect_after_ms = is_handoff ? 0 : env_now_ms(manager->env) + METADATA_DELAY_MS;
-        replica_change_role(replica, ROLE_RESIGN);
+        manager->callbacks->change_role(replica, ROLE_RESIGN);
         return false;
     default:
         requeue_change(replica);
@@ -386,16 +362,10 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     sender->failures = retry ? sender->failures + 1 : 0;
     if (retry) {
         env_timer_after(manager->env, &sender->retry,
-                        fetcher_backoff_ms(manager, sender->failures));
+                        replicas_backoff_ms(manager, sender->failures));
     } else {
         env_post(manager->env, &sender->send_post);
     }
-}
-
-int64_t replicas_broker_epoch(const struct replica_manager *manager)
-{
-    const struct image_broker *self = replicas_broker(manager, manager->config.broker_id);
-    return self != NULL ? self->epoch : -1;
 }
 
 static void fill_partition(struct replica *replica, struct arena *arena,

@@ -42,15 +42,8 @@ struct isr_sender {
     struct env_post send_post;
 };
 
-bool isr_has(const struct replica *replica, int32_t id);
-/* Returns true if `id` is in the maximal ISR: the committed ISR plus a pending addition. */
-bool isr_maximal_has(const struct replica *replica, int32_t id);
-int32_t isr_maximal_count(const struct replica *replica);
 /* Sets the committed ISR and discards any pending change. */
 void isr_set(struct replica *replica, const int32_t *ids, int32_t count);
-/* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
- * its current broker epoch (KIP-841, KIP-903), has no fault, and its log directory is online. */
-bool isr_eligible(const struct replica *replica, const struct follower *follower);
 void isr_maybe_expand(struct replica *replica, const struct follower *follower);
 /* Proposes an ISR without the followers that lag or have a fault. Unreachable followers stay if the
  * ISR would fall below min.insync.replicas. *logged counts the messages, of which only the first
@@ -66,7 +59,7 @@ void isr_propose_leader_move(struct replica *replica);
  * damage. The request repeats the ISR (broker/controller/reassignment_state.c). It also ends the
  * recovery of a sole replica that has a backup (KIP-704). */
 void isr_maybe_confirm(struct replica *replica);
-/* Proposes an ISR without the follower `id`. No other ISR change may be pending. */
-void isr_propose_removal(struct replica *replica, int32_t id);
+/* Proposes an ISR without a follower that has asked for a new copy, if the ISR can spare it. */
+void isr_maybe_remove_for_copy(struct replica *replica);
 void isr_sender_init(struct replica_manager *manager);
 void isr_sender_stop(struct replica_manager *manager);

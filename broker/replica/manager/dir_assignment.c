@@ -77,11 +77,6 @@ static struct log_dir *least_loaded_dir(const struct replica *replica)
     return best;
 }
 
-bool replicas_any_dir_offline(const struct replica_manager *manager)
-{
-    return ARRAY_ANY(dir, manager->dirs, manager->dir_count, log_dir_failed(*dir));
-}
-
 static struct dir_preference *find_preference(const struct replica_manager *manager,
                                               const char *topic, int32_t partition)
 {

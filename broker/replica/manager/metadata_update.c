@@ -14,13 +14,6 @@ struct replica_change {
     enum change_kind kind;
 };
 
-const struct image_partition *replica_metadata(const struct replica *replica)
-{
-    const struct replica_manager *manager = replica->manager;
-    return image_partition_of(replica->awaits_update ? manager->update.previous : manager->image,
-                              &replica->key.topic_id, replica->key.partition);
-}
-
 static void add_change(struct replica_manager *manager, enum change_kind kind,
                        const struct uuid *topic_id, int32_t partition)
 {

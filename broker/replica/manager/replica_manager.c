@@ -11,6 +11,7 @@
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/follower.h"
+#include "broker/replica/leader/compaction_progress.h"
 #include "broker/replica/leader/disk_full_handoff.h"
 #include "broker/replica/leader/full_follower_detection.h"
 #include "broker/replica/leader/isr.h"
@@ -437,6 +438,51 @@ void replica_open_log(struct replica *replica)
     }
 }
 
+static void apply_assignment(struct replica *replica, const struct image_partition *partition)
+{
+    size_t bytes = (size_t)partition->replicas.count * sizeof *replica->replica_ids;
+    replica->replica_ids = intern_replace(&replica->manager->shared, replica->replica_ids,
+                                          partition->replicas.ids, bytes);
+    replica->replica_count = partition->replicas.count;
+    dir_assignment_update(replica); /* A sole replica reports less. */
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
+        if (isr_has(replica, follower->id) && !ids_contain(partition->isr, follower->id)) {
+            follower_forget_progress(follower);
+            peer_contact_note_removal(replica->manager, follower->id);
+        }
+    }
+    isr_set(replica, partition->isr.ids, partition->isr.count);
+    if (replica->role == REPLICA_LEADER) {
+        followers_rebuild(replica, true);
+    }
+}
+
+/* Applies the leader, epochs, replica list and ISR from the metadata image. */
+static void apply_role(struct replica *replica, const struct image_partition *partition)
+{
+    bool new_epoch = partition->leader_epoch != replica->leader_epoch;
+    if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
+        return; /* This partition epoch was already applied from an AlterPartition response. */
+    }
+    replica_log_role_change(replica, partition);
+    if (!ids_contain(partition->isr, replica->leader_id)) {
+        peer_contact_note_removal(replica->manager, replica->leader_id);
+    }
+    replica->leader_id = partition->leader;
+    replica->leader_epoch = partition->leader_epoch;
+    replica->partition_epoch = partition->partition_epoch;
+    if (new_epoch) {
+        replica_change_role(replica, ROLE_NEW_EPOCH);
+    }
+    apply_assignment(replica, partition);
+    leader_recovery_on_metadata(replica);
+    /* A leader that resigned must not resume the same epoch. */
+    if (replica->state == REPLICA_ONLINE && replica->role != REPLICA_RESIGNED) {
+        replica_begin_role(replica);
+        env_post(replica->manager->env, &replica->advance_post);
+    }
+}
+
 /* Returns this broker's index in the partition's replica list, or -1. */
 static int32_t local_replica_index(const struct replica_manager *manager,
                                    const struct image_partition *partition)
@@ -455,7 +501,7 @@ static void open_replica(struct replica_manager *manager, const struct image_top
     replica->initial_epoch = partition->leader_epoch;
     (void)dir_assignment_apply(replica, partition, index);
     replica_assign_dir(replica, partition, false);
-    replica_apply_role(replica, partition);
+    apply_role(replica, partition);
 }
 
 void replicas_apply_partition(struct replica_manager *manager, const struct image_topic *topic,
@@ -471,10 +517,16 @@ void replicas_apply_partition(struct replica_manager *manager, const struct imag
         open_replica(manager, topic, partition, index, cache);
     } else {
         bool allow_empty = dir_assignment_apply(replica, partition, index);
-        replica_apply_role(replica, partition);
+        apply_role(replica, partition);
         replica_try_recover(replica, partition, allow_empty);
     }
 }
+
+static const struct replica_callbacks replica_callbacks = {.advance = replica_advance,
+                                                           .change_role = replica_change_role,
+                                                           .keep_contact = peer_contact_keep,
+                                                           .replace_log = replica_replace_log,
+                                                           .abandon_dir_move = dir_move_abandon};
 
 struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
                                      const struct replicas_config *config)
@@ -482,6 +534,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     ASSERT(dir_count > 0 && config->topic_settings != NULL);
     struct replica_manager *manager = MEM_NEW(struct replica_manager, .env = env, .dirs = dirs,
                                               .dir_count = dir_count, .config = *config);
+    manager->callbacks = &replica_callbacks;
     replication_set_defaults(&manager->config.replication);
     throttle_load_rates(manager);
     change_table_init(&manager->changes);
@@ -505,17 +558,6 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     manager->maintenance.fire = on_maintenance;
     schedule_maintenance(manager);
     return manager;
-}
-
-const struct image_broker *replicas_broker(const struct replica_manager *manager, int32_t id)
-{
-    return manager->image != NULL ? image_broker(manager->image, id) : NULL;
-}
-
-void replicas_send(struct replica_manager *manager, struct rpc_call *call)
-{
-    call->timeout_ms = manager->config.replication.socket_timeout_ms;
-    rpc_send(manager->config.rpc, call);
 }
 
 bool replicas_logs_opened(const struct replica_manager *manager)

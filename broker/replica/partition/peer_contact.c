@@ -374,12 +374,6 @@ void peer_contact_note_removal(struct replica_manager *manager, int32_t id)
     }
 }
 
-bool peer_contact_is_moving_leader(const struct replica *replica)
-{
-    return replica->isr.change == ISR_MOVING_LEADER &&
-           env_now_ms(replica->manager->env) < replica->manager->contacts.moving_until_ms;
-}
-
 void replicas_note_contact(struct replica_manager *manager, int32_t broker_id, int64_t broker_epoch,
                            int32_t probe_timeout_ms)
 {

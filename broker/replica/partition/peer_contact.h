@@ -19,9 +19,6 @@ struct peer_contacts {
 
 /* Keeps contact with broker `id`, from which this broker fetches, until it is unregistered. */
 void peer_contact_keep(struct replica_manager *manager, int32_t id);
-/* Returns true if the controller is about to decide on a successor, which would lack new acks=1
- * records. This is brief even if the controller is unreachable. */
-bool peer_contact_is_moving_leader(const struct replica *replica);
 /* Notes that the controller has removed broker `id` from an ISR. It fences a broker only after the
  * last such change, so the broker's silence meanwhile is no sign of a broken link. */
 void peer_contact_note_removal(struct replica_manager *manager, int32_t id);

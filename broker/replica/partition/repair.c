@@ -12,14 +12,15 @@
  * Failure modes: if no replica has the first batch of a range, the attempt continues after the
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
  * no available source if a replica did not respond, and is tried again every few seconds. A log
- * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
+ * that has missed a compaction cannot take single batches, and is copied again (compaction_copy.c).
+ */
 #include "broker/replica/partition/repair.h"
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
-#include "broker/replica/follower/compaction_copy.h"
+#include "broker/replica/follower/fetcher.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/replica_internal.h"
@@ -58,7 +59,6 @@ struct repair {
     bool unanswered;   /* A replica that may have a copy did not respond. */
     int64_t unanswered_since_ms;
     int32_t compacted_source; /* A replica that has the range, but has compacted too far, or -1. */
-    bool needs_copy;
     bool has_outdated_source; /* A replica has the range, but has missed a compaction. */
     bool is_stored_elsewhere; /* A source has bytes for the range, although they are unusable. */
     int64_t handoff_due_ms;
@@ -207,6 +207,20 @@ static void accept_gap(struct repair *repair, int64_t end_offset, int64_t now_ms
     replica_fire_watches(replica);
 }
 
+/* Begins to replace a damaged log that has missed a compaction. Broker `source_id` has the damaged
+ * offsets. Call this repeatedly: a leader can hand over only while that broker is in sync. */
+static void request_copy(struct replica *replica, int32_t source_id)
+{
+    const struct follower *source =
+        replica->role == REPLICA_LEADER ? followers_find(replica, source_id) : NULL;
+    if (replica->following != NULL) {
+        fetcher_mark_changed(replica);
+    } else if (source != NULL && replica->isr.change == ISR_STEADY && isr_has(replica, source_id) &&
+               follower_is_eligible(replica, source) && follower_caught_up(replica, source)) {
+        isr_propose_handoff(replica, source_id);
+    }
+}
+
 /* Ends the attempt on the damage below `end_offset`, and records why it remains. */
 static void give_up(struct repair *repair, int64_t end_offset)
 {
@@ -218,8 +232,8 @@ static void give_up(struct repair *repair, int64_t end_offset)
         repair->unanswered_since_ms = now_ms;
     }
     if (repair->compacted_source >= 0) {
-        repair->needs_copy = true;
-        compaction_request_copy(replica, repair->compacted_source);
+        replica->is_repair_by_copy = true;
+        request_copy(replica, repair->compacted_source);
     }
     accept_gap(repair, end_offset, now_ms);
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
@@ -616,7 +630,7 @@ static void prefer_complete_leader(struct repair *repair)
     }
     FOR_EACH_ITEM(follower, replica->followers) {
         if (!follower->is_damaged && follower->end >= replica->high_watermark &&
-            isr_has(replica, follower->id) && isr_eligible(replica, follower) &&
+            isr_has(replica, follower->id) && follower_is_eligible(replica, follower) &&
             follower_caught_up(replica, follower)) {
             replica_log_line(replica, LOGGER_WARN,
                              "%s-%d: the log is still damaged; handing leadership to broker %d",
@@ -677,12 +691,6 @@ void repair_start(struct replica *replica)
     }
 }
 
-bool repair_needs_copy(const struct replica *replica)
-{
-    return replica->repair != NULL && replica->repair->needs_copy &&
-           log_damage_count(replica->log) > 0;
-}
-
 void repair_stop(struct replica *replica)
 {
     struct repair *repair = replica->repair;
@@ -707,4 +715,5 @@ void repair_free(struct replica *replica)
     mem_free(repair->asked);
     mem_free(repair);
     replica->repair = NULL;
+    replica->is_repair_by_copy = false;
 }

@@ -15,8 +15,6 @@ struct repairs {
 
 /* Repairs the replica's damaged ranges, and keeps trying until none is left. */
 void repair_start(struct replica *replica);
-/* Returns true if only a new copy of the whole log can repair the damage (compaction.c). */
-bool repair_needs_copy(const struct replica *replica);
 /* Ends the repair of a replica that is no longer online, as soon as its log allows. */
 void repair_stop(struct replica *replica);
 /* Frees the repair, if any. The log must have no change in progress, or have been freed. */

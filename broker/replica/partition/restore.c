@@ -69,24 +69,6 @@ static bool recover_from_store(struct replica *replica, const struct restore_tar
     return must_load;
 }
 
-bool replica_is_restoring(const struct replica *replica)
-{
-    return replica->restore != NULL &&
-           restores_is_pending(replica->manager->image, &replica->key.topic_id);
-}
-
-int64_t replica_restore_bytes(const struct replica *replica)
-{
-    const struct image *image = replica->manager->image;
-    if (!restores_is_pending(image, &replica->key.topic_id) || replica->settings->log.tiered) {
-        return 0;
-    }
-    LOCAL_ARENA(arena);
-    restored_partition row =
-        restores_get_partition(image, &replica->key.topic_id, replica->key.partition, &arena);
-    return MAX(row.total_bytes, 0);
-}
-
 bool replica_start_restore(struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;

@@ -13,63 +13,11 @@
  *
  * The server also closes the connection of a rejected client, so that the client refreshes its
  * metadata from another broker. */
-#include "broker/replica/leader/follower_tracking.h"
-#include "broker/replica/leader/isr.h"
 #include "broker/replica/replica_internal.h"
+#include "common/base/quantity.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
-enum { REDIRECT_MS = 5000, CHECK_INTERVAL_MS = 500 };
-/* If the broker notices the expiry of its controller session more than LATE_MS late, it assumes
- * that its process was paused. Follower fetches and heartbeat responses may then be left over from
- * before the pause. For the next STALE_MS, they do not count as proof that the broker is still the
- * leader. */
-enum { LATE_MS = 1000, STALE_MS = 200 };
-
-static bool session_expired(struct isolation *isolation, int64_t now)
-{
-    if (now < isolation->expires_ms) {
-        return false;
-    }
-    if (isolation->stale_before_ms < 0) {
-        bool was_paused = now > isolation->expires_ms + LATE_MS;
-        isolation->stale_before_ms = was_paused ? now + STALE_MS : 0;
-    }
-    return true;
-}
-
-static bool has_recent_isr_fetch(const struct replica *replica, int64_t now)
-{
-    const struct isolation *isolation = &replica->manager->isolation;
-    int64_t since_ms = now - isolation->session_ms;
-    since_ms = since_ms > isolation->stale_before_ms ? since_ms : isolation->stale_before_ms;
-    return ARRAY_ANY(follower, replica->followers.items, replica->followers.count,
-                     isr_has(replica, follower->id) && follower_last_fetch_ms(follower) > since_ms);
-}
-
-bool replica_is_isolated(const struct replica *replica)
-{
-    struct isolation *isolation = &replica->manager->isolation;
-    int64_t now = env_now_ms(replica->manager->env);
-    if (!session_expired(isolation, now) || replica->role != REPLICA_LEADER ||
-        replica->isr.count <= 1 || has_recent_isr_fetch(replica, now)) {
-        return false; /* A leader that is the only ISR member cannot have been replaced. */
-    }
-    if (isolation->detected_ms < 0) {
-        isolation->detected_ms = now;
-        env_warn(replica->manager->env,
-                 "no controller response for %lld ms, and followers have stopped fetching, so "
-                 "this broker may have lost leadership. It now rejects acks=all writes, and "
-                 "will redirect clients to other brokers for %d ms",
-                 (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
-    }
-    return true;
-}
-
-bool replica_redirects_clients(const struct replica *replica)
-{
-    return replica_is_isolated(replica) &&
-           env_now_ms(replica->manager->env) <
-               replica->manager->isolation.detected_ms + REDIRECT_MS;
-}
+enum { CHECK_INTERVAL_MS = 500 };
 
 static void on_check_timer(struct env_timer *timer)
 {
@@ -94,7 +42,7 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
 {
     struct isolation *isolation = &manager->isolation;
     ASSERT(session_ms > 0);
-    bool stale = session_expired(isolation, env_now_ms(manager->env)) &&
+    bool stale = isolation_session_expired(isolation, env_now_ms(manager->env)) &&
                  since_ms < isolation->stale_before_ms;
     if (manager->config.rpc == NULL || manager->closed != NULL || stale) {
         return;
@@ -125,6 +73,35 @@ void replicas_resign_all(struct replica_manager *manager)
                  "this broker was fenced because its metadata disk is full; resigning leadership "
                  "until space is freed (partitions: %d)",
                  count);
+    }
+}
+
+DEFINE_ORDER(compare_keys, struct replica_key, memcmp(a, b, sizeof *a))
+
+void replicas_resign_unlisted(struct replica_manager *manager,
+                              const struct broker_heartbeat_response *response)
+{
+    size_t count = response->led_partitions.count > 0 ? (size_t)response->led_partitions.count : 0;
+    AUTO_FREE struct replica_key *led = mem_array(count + 1, sizeof *led);
+    for (size_t i = 0; i < count; i++) {
+        led[i] = (struct replica_key){response->led_partitions.items[i].topic_id,
+                                      response->led_partitions.items[i].partition};
+    }
+    qsort(led, count, sizeof *led, compare_keys);
+    int resigned = 0;
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
+        if (replica->role == REPLICA_LEADER &&
+            bsearch(&replica->key, led, count, sizeof *led, compare_keys) == NULL) {
+            replica->redirect_after_ms = 0;
+            replica_change_role(replica, ROLE_RESIGN);
+            resigned++;
+        }
+    }
+    if (resigned > 0) {
+        env_warn(manager->env,
+                 "the metadata log hangs, and this broker no longer leads %d partition%s; "
+                 "redirecting their clients to other brokers",
+                 QUANTITY(resigned));
     }
 }
 

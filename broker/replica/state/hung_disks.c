@@ -1,9 +1,7 @@
 #include "broker/replica/state/hung_disks.h"
 
 #include "broker/log/dir/dir_statistics.h"
-#include "broker/replica/leader/isr.h"
 #include "broker/replica/replica_internal.h"
-#include "common/base/quantity.h"
 
 /* A batch stays queued after its request has timed out and released its memory charge, so the
  * producers' retries would otherwise accumulate for as long as the disk hangs. */
@@ -81,33 +79,4 @@ bool replicas_are_all_replaceable(const struct replica_manager *manager)
         }
     }
     return true;
-}
-
-DEFINE_ORDER(compare_keys, struct replica_key, memcmp(a, b, sizeof *a))
-
-void replicas_resign_unlisted(struct replica_manager *manager,
-                              const struct broker_heartbeat_response *response)
-{
-    size_t count = response->led_partitions.count > 0 ? (size_t)response->led_partitions.count : 0;
-    AUTO_FREE struct replica_key *led = mem_array(count + 1, sizeof *led);
-    for (size_t i = 0; i < count; i++) {
-        led[i] = (struct replica_key){response->led_partitions.items[i].topic_id,
-                                      response->led_partitions.items[i].partition};
-    }
-    qsort(led, count, sizeof *led, compare_keys);
-    int resigned = 0;
-    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        if (replica->role == REPLICA_LEADER &&
-            bsearch(&replica->key, led, count, sizeof *led, compare_keys) == NULL) {
-            replica->redirect_after_ms = 0;
-            replica_change_role(replica, ROLE_RESIGN);
-            resigned++;
-        }
-    }
-    if (resigned > 0) {
-        env_warn(manager->env,
-                 "the metadata log hangs, and this broker no longer leads %d partition%s; "
-                 "redirecting their clients to other brokers",
-                 QUANTITY(resigned));
-    }
 }

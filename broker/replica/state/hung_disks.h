@@ -2,7 +2,7 @@
  * server decides which directories are hung (broker/server/hung_disks.c). Event loop only. */
 #pragma once
 
-#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/wire.h"
 
 struct log_dir;
 struct replica_manager;
@@ -26,8 +26,3 @@ bool replicas_dir_is_hung(const struct replica_manager *manager, const struct lo
 
 /* Returns true if every ISR that contains this broker has min.insync.replicas other members. */
 bool replicas_are_all_replaceable(const struct replica_manager *manager);
-
-/* Resigns every leadership that the controller's response does not list. The response must be at
- * least as recent as the local metadata. */
-void replicas_resign_unlisted(struct replica_manager *manager,
-                              const struct broker_heartbeat_response *response);

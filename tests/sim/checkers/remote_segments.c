@@ -8,7 +8,7 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
-#include "broker/replica/read.h"
+#include "broker/replica/partition/read.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/base/mem.h"

@@ -4,7 +4,7 @@
  * then no longer has the segment's aborted transactions, and a search may have skipped it, so both
  * start again in remote storage. On a broker without tiered storage, remote records give an error.
  * OFFSET_OUT_OF_RANGE would make consumers skip them. */
-#include "broker/replica/read.h"
+#include "broker/replica/partition/read.h"
 
 #include "broker/env/scheduler.h"
 #include "broker/log/format/txn_overlap.h"
