@@ -153,6 +153,7 @@ bool replica_await_replication(struct replica *replica, struct replica_append *a
 
 void replica_complete_appends(struct replica *replica)
 {
+    ASSERT(replica->role == REPLICA_LEADER || list_empty(&replica->appends));
     int64_t local_end = replica_local_end(replica);
     /* Only an acks=1 append can complete above the high watermark. */
     int64_t limit =

@@ -471,8 +471,10 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
     replica->leader_id = partition->leader;
     replica->leader_epoch = partition->leader_epoch;
     replica->partition_epoch = partition->partition_epoch;
+    bool stays_leader =
+        replica->role == REPLICA_LEADER && partition->leader == replica->manager->config.broker_id;
     if (new_epoch) {
-        replica_change_role(replica, ROLE_NEW_EPOCH);
+        replica_change_role(replica, stays_leader ? ROLE_REELECTED : ROLE_NEW_EPOCH);
     }
     apply_assignment(replica, partition);
     leader_recovery_on_metadata(replica);
@@ -480,6 +482,10 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
     if (replica->state == REPLICA_ONLINE && replica->role != REPLICA_RESIGNED) {
         replica_begin_role(replica);
         env_post(replica->manager->env, &replica->advance_post);
+    }
+    /* A recovery may put other records at the offsets of the waiting appends. */
+    if (stays_leader && replica->role != REPLICA_LEADER) {
+        replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
 }
 

@@ -3,7 +3,7 @@
  * Happy path: the metadata makes this broker the leader and the epoch begins in the log. Appends
  * and follower fetches advance the high watermark, which completes delayed requests.
  *
- * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
+ * Failure modes: when the leader changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/replica/follower/compaction_copy.h"
@@ -144,14 +144,13 @@ void replica_change_role(struct replica *replica, enum role_event event)
     assert_role_invariants(replica);
 
     const struct replicas_config *config = &replica->manager->config;
-    bool notifies = transition->append_error != KAFKA_NONE;
-    if (notifies) {
+    if (transition->append_error != KAFKA_NONE) {
         replica_fail_appends(replica, transition->append_error);
     }
     if (transition->fires_watches) {
         replica_fire_watches(replica);
     }
-    if (notifies && old_role == REPLICA_LEADER && config->lost_leadership != NULL) {
+    if (old_role == REPLICA_LEADER && event != ROLE_FREED && config->lost_leadership != NULL) {
         config->lost_leadership(config->ctx, replica->topic, replica->key.partition);
     }
 }

@@ -21,6 +21,7 @@ static const struct role_transition role_transitions[ROLE_EVENT_COUNT] = {
     [ROLE_RESIGN] = {FROM_LEADER, REPLICA_RESIGNED, KAFKA_NOT_LEADER_OR_FOLLOWER, true},
     /* Delayed fetches wait for the next role, in which this broker may lead again. */
     [ROLE_NEW_EPOCH] = {FROM_ANY, REPLICA_UNATTACHED, KAFKA_NOT_LEADER_OR_FOLLOWER, false},
+    [ROLE_REELECTED] = {FROM_LEADER, .to = REPLICA_UNATTACHED},
     [ROLE_LOG_REPLACED] = {FROM_ANY & ~(FROM_LEADER | FROM_RESIGNED), REPLICA_UNATTACHED,
                            KAFKA_NONE, true},
     [ROLE_LOG_FAILED] = {FROM_ANY, REPLICA_UNATTACHED, KAFKA_KAFKA_STORAGE_ERROR, true},

@@ -25,6 +25,7 @@ enum role_event {
     ROLE_PAUSE, /* A late replica has more records, and the leader has not appended yet. */
     ROLE_RESIGN,
     ROLE_NEW_EPOCH,
+    ROLE_REELECTED, /* The leader also leads the new epoch, so its appends keep waiting. */
     ROLE_LOG_REPLACED,
     ROLE_LOG_FAILED,
     ROLE_REASSIGNED,
@@ -37,8 +38,7 @@ enum role_event {
 struct role_transition {
     unsigned from; /* One bit for each role in which the event is legal. */
     enum replica_role to;
-    /* Unless this is KAFKA_NONE, the waiting appends fail with it, and the server is told if the
-     * replica was the leader. */
+    /* Unless this is KAFKA_NONE, the waiting appends fail with it. */
     enum kafka_error append_error;
     bool fires_watches; /* Delayed requests are re-evaluated at once. */
 };

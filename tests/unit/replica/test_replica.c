@@ -290,13 +290,17 @@ static void test_epoch_change(void **state)
     fixture_run(f, 100);
     assert_int_equal(f->elected, led + 1);
     assert_int_equal(log_last_epoch(replica_log(replica)), replica_leader_epoch(replica));
-    /* An epoch bump fails waiting appends even if the leader stays the same. */
+    /* As in Apache Kafka 4.4.0, a leader that stays keeps its appends until they are replicated. */
+    set_isr(f, id, pair, 2);
     assert_false(append(replica, &wait, -1, -1, -1));
     set_leader(f, id, 1);
-    assert_true(wait.done);
-    assert_int_equal(wait.append.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(f->lost, 2);
     fixture_run(f, 100);
+    assert_false(wait.done);
+    set_isr(f, id, local_only, 1);
+    fixture_wait(f, &wait.done);
+    assert_int_equal(wait.append.error, KAFKA_NONE);
+    assert_int_equal(wait.append.base_offset, replica_high_watermark(replica) - 1);
     assert_int_equal(f->elected, led + 2);
     fixture_free(f);
 }

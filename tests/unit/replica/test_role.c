@@ -24,6 +24,7 @@ static void test_every_event_in_every_role(void **state)
         [ROLE_LOG_REPLACED] = "UUUUU..", [ROLE_LOG_FAILED] = "UUUUUUU",
         [ROLE_REASSIGNED] = "UUUUUUU",   [ROLE_TOPIC_DELETED] = "UUUUUUU",
         [ROLE_SHUTDOWN] = "UUUUUUU",     [ROLE_FREED] = "UUUUUUU",
+        [ROLE_REELECTED] = ".....U.",
     };
     for (enum role_event event = 0; event < ROLE_EVENT_COUNT; event++) {
         char actual[REPLICA_ROLE_COUNT + 1] = ".......";
@@ -45,7 +46,8 @@ static void test_stepping_down_fails_waiting_appends(void **state)
     for (enum role_event event = 0; event < ROLE_EVENT_COUNT; event++) {
         const struct role_transition *transition = role_find_transition(REPLICA_LEADER, event);
         if (transition != NULL) {
-            assert_int_equal(transition->append_error == KAFKA_NONE, event == ROLE_FREED);
+            assert_int_equal(transition->append_error == KAFKA_NONE,
+                             event == ROLE_FREED || event == ROLE_REELECTED);
         }
     }
 }
