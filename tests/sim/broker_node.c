@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/missing_disks.h"
+#include "tests/sim/faults/store_scenario.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/checkers/pipelining.h"
@@ -264,7 +265,7 @@ static void set_tiering(struct server *server)
     set_number(server, "log.cleaner.backoff.ms", 100 + random_below(run, 900));
     set_number(server, "remote.log.scrubber.interval.ms", 20 + random_below(run, 80));
     set_number(server, "remote.log.scrubber.read.max.bytes.per.day",
-               run->tiering->damage.reads_back ? INT64_MAX : 0);
+               run->tiering != NULL && run->tiering->damage.reads_back ? INT64_MAX : 0);
     set_number(server, "remote.log.reader.threads", 1 + random_below(run, 4));
     set_number(server, "remote.log.reader.cache.bytes", 262144 << random_below(run, 8));
     set_number(server, "remote.log.index.file.cache.total.size.bytes",
@@ -279,7 +280,11 @@ static void set_backups(struct server *server)
 {
     const struct simulation *run = server->simulation;
     set_number(server, "remote.backup.election.timeout.ms", store_recovery_timeout_ms(run));
-    set_number(server, "remote.backup.history.ms", run->tiering->history_ms);
+    set_number(server, "remote.backup.history.ms",
+               run->scenario != NULL ? run->scenario->history_ms : run->tiering->history_ms);
+    if (run->scenario != NULL) {
+        set_number(server, "remote.backup.interval.ms", run->scenario->interval_ms);
+    }
     set_number(server, "remote.backup.target.min.ms", 100);
     if (run->disaster != NULL) {
         set(server, "rsm.config.key.prefix", disaster_key_prefix(run));
@@ -407,7 +412,7 @@ void server_configure(struct server *server, const char *voters)
     if (run->shares != NULL) {
         set_share_groups(server);
     }
-    if (run->tiering != NULL) {
+    if (run->tiering != NULL || run->scenario != NULL) {
         set_tiering(server);
         set_backups(server);
     }

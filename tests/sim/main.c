@@ -31,6 +31,8 @@ struct arguments {
     bool dir_moves;
     bool undelete;
     bool disaster;
+    bool revert;
+    bool full_disks;
     bool full_follower;
     bool link_faults;
     bool hung_disk;
@@ -98,6 +100,10 @@ static int usage(void)
           "                 (default: 4 of every 23 seeds)\n"
           "  --disaster     destroy the cluster, and restore it from the object store\n"
           "                 (default: 3 of every 29 seeds)\n"
+          "  --revert       revert all nodes to snapshots, while the object store keeps its "
+          "contents\n"
+          "  --full-disks   fill all disks during an outage of the object store\n"
+          "                 (default: each in a further cluster with every 41st seed)\n"
           "  --disk-loss    wipe disks often (default: rarely, with about half of the seeds)\n"
           "  --unsynced     do not sync every write (default: every 19th seed)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
@@ -150,6 +156,8 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--healing", &a->healing},
         {"--restores", &a->restores},
         {"--disaster", &a->disaster},
+        {"--revert", &a->revert},
+        {"--full-disks", &a->full_disks},
         {"--stop", &a->stop},
         {"--phases", &a->phases},
         {"--exemptions", &a->exemptions},
@@ -193,6 +201,9 @@ static bool parse(int argc, char **argv, struct arguments *a)
                         a->link_faults || a->hung_disk)) {
         return false;
     }
+    if (a->revert && a->full_disks) {
+        return false;
+    }
     bool valid_quorum_size = a->servers == 0 || a->servers == 3 || a->servers == 5;
     return a->servers <= 8 && a->servers != 7 && (!a->quorum || valid_quorum_size);
 }
@@ -211,6 +222,10 @@ static void print_tiering(const struct tiering_stats *t)
            " lost by it, %" PRIu64 " purges, %" PRIu64 " restores",
            t->reported_records, t->replaced_records, t->lost_records, t->purges,
            t->earlier_restores);
+    printf("; %" PRIu64 " reverts with %" PRIu64 " lost topics and losses in %" PRIu64
+           " partitions; %" PRIu64 " disks full after an outage of the store, %" PRIu64
+           " times all",
+           t->reverts, t->reverted_topics, t->reverted_partitions, t->full_disks, t->full_clusters);
 }
 
 static const char *const healing_stat_names[] = {
@@ -309,6 +324,8 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.healing = a->healing;
     options.damage = a->damage;
     options.disaster = a->disaster;
+    options.scenario =
+        a->revert ? SCENARIO_REVERT : (a->full_disks ? SCENARIO_FULL_DISKS : SCENARIO_NONE);
     options.clock_jumps = a->clock_jumps;
     options.epoch_jumps = a->epoch_jumps;
     options.missing_disks = a->missing_disks;

@@ -7,6 +7,7 @@
 #include "tests/sim/checkers/disk_account.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
+#include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/pipelining.h"
@@ -42,6 +43,7 @@ enum {
     HEALING_SEEDS = 4,
     DISASTER_PERIOD_SEEDS = 29,
     DISASTER_SEEDS = 3,
+    SCENARIO_PERIOD_SEEDS = 41,
     DIR_MOVES_EVERY_SEEDS = 5,
     UNDELETE_PERIOD_SEEDS = 31,
     UNDELETE_SEEDS = 5,
@@ -82,6 +84,9 @@ const struct topic_plan *simulation_topic_of(const struct simulation *run, int p
 
 static void plan_topics(struct simulation *run)
 {
+    if (run->scenario != NULL) {
+        return;
+    }
     /* A disaster costs a second cluster, which has only the restored topics. */
     run->topic_count =
         run->disaster != NULL ? !disaster_has_struck(run) : 1 + (int)random_below(run, TOPICS_MAX);
@@ -228,7 +233,7 @@ static void make_servers(struct simulation *run, const struct simulation_options
     run->replicas = run->broker_count < REPLICAS ? run->broker_count : REPLICAS;
     bool dedicated = run->broker_count < run->server_count;
     run->restoring = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
-                     !options->link_faults && !options->hung_disk &&
+                     !options->link_faults && !options->hung_disk && run->scenario == NULL &&
                      (options->restores || options->seed % RESTORES_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
@@ -299,6 +304,11 @@ static void make_actors(struct simulation *run)
     if (run->quorum_only) {
         return;
     }
+    if (run->scenario != NULL) {
+        simulation_add_actor(run, stored_topics_workload_new(run));
+        simulation_add_actor(run, offline_partitions_new(run));
+        return;
+    }
     simulation_add_actor(run, admin_new(run));
     for (int i = 0; i < 3; i++) {
         simulation_add_actor(run, producer_new(run, i));
@@ -366,7 +376,7 @@ static void make_actors(struct simulation *run)
 static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
-           !options->link_faults && !options->hung_disk;
+           !options->link_faults && !options->hung_disk && options->scenario == SCENARIO_NONE;
 }
 
 static void simulation_init(struct simulation *run, const struct simulation_options *options,
@@ -393,14 +403,18 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
-    if (generation == 0 && !options->quorum && !options->link_faults &&
-        (options->transactions || disaster != NULL ||
-         options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
+    if (options->scenario != SCENARIO_NONE) {
+        store_scenario_init(run, options->scenario);
+    }
+    bool has_all_workloads =
+        generation == 0 && !options->quorum && !options->link_faults && run->scenario == NULL;
+    if (has_all_workloads && (options->transactions || disaster != NULL ||
+                              options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
         run->transactions = txn_history_new(&run->status);
     }
     sim_net_timeouts(run->sim, run->link_faults ? 60000 : 8000, 3000);
     plan_topics(run);
-    if (generation == 0 && !options->quorum && !options->link_faults &&
+    if (has_all_workloads &&
         (options->share_groups || options->seed % SHARE_GROUP_PERIOD_SEEDS < SHARE_GROUP_SEEDS)) {
         run->shares = share_workload_new(run);
     }
@@ -453,6 +467,7 @@ static void simulation_fini(struct simulation *run)
     excused_losses_free(run);
     segment_backup_free(run);
     healing_scenario_free(run->healing);
+    store_scenario_free(run->scenario);
     voters_end(run);
     faults_restores_free(run);
     metadata_damage_free(run);
@@ -489,6 +504,7 @@ static bool check_invariants(void *ctx)
     if (run->disaster != NULL && sim_now_us(run->sim) >= run->disaster->history.next_poll_us) {
         backup_history_poll(run);
     }
+    kept_backups_step(run);
     voters_step(run);
     metadata_damage_step(run);
     epoch_jumps_check(run);
@@ -631,6 +647,8 @@ static void run_fault_phase(struct simulation *run)
 {
     if (run->full_follower) {
         full_follower_run(run, check_invariants);
+    } else if (run->scenario != NULL) {
+        full_disks_run(run, check_invariants);
     } else if (run->link_faults) {
         link_faults_run(run, check_invariants);
     } else if (run->hung_disk) {
@@ -685,9 +703,13 @@ static void run_recovery_phase(struct simulation *run)
 }
 
 /* Returns the next cluster's part of the disaster, or NULL. */
-static struct disaster *run_phases(struct simulation *run)
+static struct disaster *run_phases(struct simulation *run, struct lost_history *lost)
 {
-    run_fault_phase(run);
+    if (lost == NULL) {
+        run_fault_phase(run);
+    } else if (revert_run(run, lost, check_invariants)) {
+        return NULL;
+    }
     if (!has_ended(run) && run->disaster != NULL && run->disaster->ends_amid_faults) {
         struct disaster *next = disaster_strike(run);
         if (next != NULL) {
@@ -700,16 +722,17 @@ static struct disaster *run_phases(struct simulation *run)
     return run->disaster != NULL && !has_ended(run) ? disaster_strike(run) : NULL;
 }
 
-/* Frees `disaster`, which may be NULL. Returns that of the next cluster, or NULL. */
+/* Frees `disaster`, which may be NULL. Returns that of the next cluster, or NULL. `lost` is NULL
+ * except with SCENARIO_REVERT. */
 static struct disaster *run_cluster(const struct simulation_options *options,
-                                    struct disaster *disaster, struct run_stats *stats,
-                                    struct simulation_result *result)
+                                    struct disaster *disaster, struct lost_history *lost,
+                                    struct run_stats *stats, struct simulation_result *result)
 {
     struct simulation *run = mem_zalloc(sizeof *run);
     simulation_init(run, options, disaster, stats);
     lost_records_begin(run);
     pipelining_observe(run);
-    struct disaster *next = run_phases(run);
+    struct disaster *next = run_phases(run, lost);
     bool has_ended_early = has_ended(run);
     healing_scenario_end(run);
     lost_records_finish(run);
@@ -740,17 +763,63 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     return next;
 }
 
-void simulation_run(const struct simulation_options *options, struct run_stats *stats,
-                    struct simulation_result *result)
+/* An ordinary seed runs its scenario after its other clusters. */
+static enum store_scenario_kind choose_scenario(const struct simulation_options *options)
+{
+    if (!has_usual_faults(options)) {
+        return options->scenario;
+    }
+    switch (options->seed % SCENARIO_PERIOD_SEEDS) {
+    case SCENARIO_PERIOD_SEEDS - 1:
+        return SCENARIO_REVERT;
+    case SCENARIO_PERIOD_SEEDS - 2:
+        return SCENARIO_FULL_DISKS;
+    default:
+        return SCENARIO_NONE;
+    }
+}
+
+static void run_scenario(const struct simulation_options *given, struct run_stats *stats,
+                         struct simulation_result *result)
+{
+    struct simulation_options options = {.seed = given->seed,
+                                         .max_events = given->max_events,
+                                         .servers = given->servers,
+                                         .scenario = choose_scenario(given),
+                                         .sink = given->sink};
+    struct lost_history lost = {0};
+    if (options.scenario != SCENARIO_NONE) {
+        (void)run_cluster(&options, NULL, options.scenario == SCENARIO_REVERT ? &lost : NULL, stats,
+                          result);
+    }
+    if (lost.end_us > 0 && !result->failed) {
+        (void)run_cluster(&options, NULL, &lost, stats, result);
+    }
+    lost_history_free(&lost);
+}
+
+static void run_ordinary_clusters(const struct simulation_options *options, struct run_stats *stats,
+                                  struct simulation_result *result)
 {
     bool has_disaster = options->disaster ||
                         (has_usual_faults(options) && !options->healing &&
                          (options->seed + DISASTER_SEEDS) % DISASTER_PERIOD_SEEDS < DISASTER_SEEDS);
     struct disaster *disaster = has_disaster ? mem_zalloc(sizeof *disaster) : NULL;
-    *result = (struct simulation_result){0};
     do {
-        disaster = run_cluster(options, disaster, stats, result);
+        disaster = run_cluster(options, disaster, NULL, stats, result);
     } while (disaster != NULL);
+}
+
+void simulation_run(const struct simulation_options *options, struct run_stats *stats,
+                    struct simulation_result *result)
+{
+    *result = (struct simulation_result){0};
+    if (options->scenario == SCENARIO_NONE) {
+        run_ordinary_clusters(options, stats, result);
+    }
+    if (!result->failed && !result->has_ended_early) {
+        run_scenario(options, stats, result);
+    }
     stats->seeds++;
     stats->excused_seeds += result->has_excused_loss;
     stats->undone_seeds += result->has_undone_damage;

@@ -24,6 +24,9 @@ enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 struct log;
 struct simulation;
 
+/* See faults/store_scenario.h. */
+enum store_scenario_kind { SCENARIO_NONE, SCENARIO_REVERT, SCENARIO_FULL_DISKS };
+
 /* The state of the faults injected into one server's disk (faults/disk.c). */
 struct disk_faults {
     enum fault error;         /* Kind of the scheduled I/O error. */
@@ -249,6 +252,7 @@ struct simulation {
     struct tiering *tiering;          /* NULL if the run has no tiered storage. */
     struct healing_scenario *healing; /* NULL if the run does not provoke self-healing. */
     struct disaster *disaster;        /* NULL if the seed destroys no cluster. */
+    struct store_scenario *scenario;  /* NULL with SCENARIO_NONE. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -336,6 +340,7 @@ struct simulation_options {
     uint64_t seed;
     uint64_t max_events;                       /* Stop after this many events; 0 for never. */
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
+    enum store_scenario_kind scenario;         /* Run only this one. Ignores the following flags. */
     bool transactions;                         /* Run transactions with every seed. */
     bool share_groups;                         /* Run a share group with every seed. */
     bool tiering;                              /* Use tiered storage with every seed. */

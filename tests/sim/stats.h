@@ -77,6 +77,11 @@ struct tiering_stats {
     uint64_t reported_records; /* Records that were reported as backed up. */
     uint64_t replaced_records; /* Those of them that were then deleted from their log. */
     uint64_t lost_records;     /* Those that a leader then lacked. */
+    uint64_t reverts;
+    uint64_t reverted_partitions; /* Those that lost backed-up records in a revert. */
+    uint64_t reverted_topics;     /* Those that only the backup had after a revert. */
+    uint64_t full_disks;    /* Brokers without space at the end of a store outage. */
+    uint64_t full_clusters; /* Outages at whose end no broker had space. */
     uint64_t purges;
     uint64_t earlier_restores; /* Of an earlier point, in the same cluster. */
 };

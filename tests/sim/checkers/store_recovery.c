@@ -128,7 +128,7 @@ void store_recovery_check(struct simulation *run, const struct replica *replica,
 {
     const struct image_partition *current = image_partition_of(
         checker_committed_image(run->checker), &replica->key.topic_id, replica->key.partition);
-    if (replica->backup == NULL || current == NULL) {
+    if (run->tiering == NULL || replica->backup == NULL || current == NULL) {
         return;
     }
     struct backup_reports *reports = &run->tiering->reports;

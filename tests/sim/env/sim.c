@@ -22,8 +22,7 @@ struct sim_script {
 struct sim *sim_new(const struct sim_options *options)
 {
     struct sim *sim = mem_zalloc(sizeof *sim);
-    rng_seed(&sim->rng, options->seed);
-    rng_seed(&sim->script_rng, options->seed ^ 0x5C21F7A3B9D1E64FULL);
+    sim_reseed(sim, options->seed);
     sim->hash = 0xCBF29CE484222325ULL;
     sim->sink = options->sink;
     sim->sink_ctx = options->sink_ctx;
@@ -79,6 +78,12 @@ void sim_free(struct sim *sim)
 int64_t sim_now_us(const struct sim *sim)
 {
     return sim->now_us;
+}
+
+void sim_reseed(struct sim *sim, uint64_t seed)
+{
+    rng_seed(&sim->rng, seed);
+    rng_seed(&sim->script_rng, seed ^ 0x5C21F7A3B9D1E64FULL);
 }
 
 struct rng *sim_rng(struct sim *sim)

@@ -43,6 +43,8 @@ void sim_free(struct sim *sim);
 int64_t sim_now_us(const struct sim *sim);
 /* Returns the random generator reserved for the test's own decisions. */
 struct rng *sim_rng(struct sim *sim);
+/* Replaces the seed. A node gets other random numbers once it restarts. */
+void sim_reseed(struct sim *sim, uint64_t seed);
 /* Returns a hash of all events so far, including their times and data. */
 uint64_t sim_hash(const struct sim *sim);
 uint64_t sim_events(const struct sim *sim);
@@ -143,6 +145,8 @@ uint64_t sim_disk_failed(const struct sim_node *node);
 /* Sets the disk's capacity. A write beyond it fails with ERR_NO_SPACE and may be partial. On a full
  * disk, creating and renaming fail too. */
 void sim_disk_limit(struct sim_node *node, int64_t total_bytes);
+/* Counts as much space as used, without a file, as leaves `free_bytes` of the capacity. */
+void sim_disk_fill(struct sim_node *node, int64_t free_bytes);
 int64_t sim_disk_used(const struct sim_node *node);
 /* Gives a directory its own volume id. It still shares the capacity, as in a ZFS pool. `path` must
  * be static. */

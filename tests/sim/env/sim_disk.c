@@ -434,6 +434,11 @@ void sim_disk_limit(struct sim_node *node, int64_t total_bytes)
     node->disk.total_bytes = total_bytes;
 }
 
+void sim_disk_fill(struct sim_node *node, int64_t free_bytes)
+{
+    node->disk.used_bytes = node->disk.total_bytes - free_bytes;
+}
+
 void sim_disk_set_subvolume(struct sim_node *node, const char *path)
 {
     node->disk.subvolume = path;

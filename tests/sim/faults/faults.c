@@ -297,6 +297,10 @@ void faults_begin(struct simulation *run)
         /* A restore needs a healthy cluster, which these faults make rare. */
         run->fault_kinds &= ~(1U << FAULT_FLIP | 1U << FAULT_FULL);
     }
+    if (run->scenario != NULL) {
+        /* Its checks allow no other loss of records, and no other change of a disk's size. */
+        run->fault_kinds &= ~(1U << FAULT_FLIP | 1U << FAULT_WIPE | 1U << FAULT_FULL);
+    }
     if (run->blackouts) {
         run->fault_kinds = 1U << FAULT_BLACKOUT;
         run->fault_gap_ms = 1000 + random_below(run, 2000);

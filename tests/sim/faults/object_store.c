@@ -17,7 +17,7 @@ static const unsigned MILD_FAULTS = 1U << FAULT_POWER | 1U << FAULT_AT_OP | 1U <
                                     1U << FAULT_WALL_JUMP | 1U << FAULT_DRIFT |
                                     1U << FAULT_DERIVED_FILE | 1U << FAULT_FLIP;
 
-static struct sim_store_fault choose_fault(struct simulation *run)
+struct sim_store_fault faults_store_choose(struct simulation *run)
 {
     static const enum err errors[] = {ERR_UNREACHABLE, ERR_TIMEOUT, ERR_ACCESS, ERR_IO};
     static const char *const key_parts[] = {NULL, NULL, NULL, ".log", ".indexes", ".rsm-manifest"};
@@ -86,7 +86,7 @@ static void begin_fault(void *ctx)
     } else if (random_chance(run, 30)) {
         object_damage_inject(run);
     } else {
-        sim_store_set_fault(run->sim, choose_fault(run));
+        sim_store_set_fault(run->sim, faults_store_choose(run));
     }
     run->stats->tiering.store_faults++;
     faults->has_begun = true;

@@ -1,0 +1,93 @@
+/* Fills the disks of all brokers with tiered records during an outage of the object store. Nobody
+ * frees or enlarges a disk afterwards, so only uploads can make room for further writes. */
+#include "broker/server/server_internal.h"
+#include "tests/sim/faults/store_scenario.h"
+
+/* Other data takes all but the space of the backlog. That exceeds the 1/40 of the disk which a
+ * follower needs to rejoin the ISR. */
+enum { CAPACITY_BYTES = 16 << 20, BACKLOG_BYTES = 1200 << 10, DRAINED_BYTES = 200 << 10 };
+enum { BEFORE_MAX_MS = 6000, FILL_MAX_MS = 40000, FULL_MAX_MS = 12000, AFTER_MAX_MS = 8000 };
+enum { POLL_MS = 100, LEFT_MAX_BYTES = 20000 };
+
+static void add_segment(void *bytes, const char *path, UNUSED const uint8_t *data, size_t size)
+{
+    if (strstr(path, "/" STORED_TOPIC_PREFIX) != NULL && ends_with(path, ".log")) {
+        *(int64_t *)bytes += (int64_t)size;
+    }
+}
+
+static int64_t tiered_bytes(const struct server *server)
+{
+    int64_t bytes = 0;
+    sim_disk_walk(server->node, "/data", add_segment, &bytes);
+    return bytes;
+}
+
+static bool is_full(const struct server *server)
+{
+return server->disk.capacity_bytes > 0 && CAPACITY_BYTES - sim_disk_used(server->node) < log_reserved_bytes(CAPACITY_BYTES) + LARGE_VALUE_BYTES;
+}
+
+/* Leaves each broker room for `backlog_bytes` of tiered records, including those that it has. */
+static void limit_disks(struct simulation *run, int64_t backlog_bytes, int64_t left_max_bytes)
+{
+    FOR_EACH_MUTABLE(server, run->servers, run->broker_count) {
+        int64_t room_bytes = MAX(backlog_bytes - tiered_bytes(server), 0);
+        room_bytes += random_below(run, left_max_bytes);
+        server->disk.capacity_bytes = CAPACITY_BYTES;
+        server->disk.was_full = true;
+        sim_disk_limit(server->node, CAPACITY_BYTES);
+        sim_disk_fill(server->node, log_reserved_bytes(CAPACITY_BYTES) + room_bytes);
+    }
+}
+
+static void begin_outage(struct simulation *run)
+{
+    static const struct sim_store_fault outages[] = {
+        {.op_mask = SIM_STORE_ANY_OP, .error = ERR_UNREACHABLE},
+        {.op_mask = SIM_STORE_ANY_OP, .hangs = true},
+        {.op_mask = 1U << SIM_STORE_PUT, .error = ERR_ACCESS},
+        {.op_mask = 1U << SIM_STORE_PUT, .error = ERR_IO}};
+    sim_note(run->sim, "the outage of the object store begins");
+    run->scenario->is_in_outage = true;
+    sim_store_set_fault(run->sim, outages[random_below(run, ARRAY_LENGTH(outages))]);
+}
+
+void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run))
+{
+    store_scenario_begin_faults(run);
+    if (sim_run_until(run->sim, check_invariants, run, random_below(run, BEFORE_MAX_MS), 0)) {
+        return;
+    }
+    begin_outage(run);
+    for (int ms = 0; ms < FILL_MAX_MS && !ARRAY_ANY(server, run->servers, run->broker_count,
+                                                    tiered_bytes(server) >= BACKLOG_BYTES);
+         ms += POLL_MS) {
+        if (sim_run_until(run->sim, check_invariants, run, POLL_MS, 0)) {
+            return;
+        }
+    }
+    limit_disks(run, BACKLOG_BYTES * 3 / 4, random_chance(run, 50) ? 0 : LEFT_MAX_BYTES);
+    if (sim_run_until(run->sim, check_invariants, run, 1000 + random_below(run, FULL_MAX_MS), 0)) {
+        return;
+    }
+    int full_count = ARRAY_SUM(int, server, run->servers, run->broker_count, is_full(server));
+    sim_note(run->sim, "the outage of the object store ends with %d full disks", full_count);
+    run->stats->tiering.full_disks += (uint64_t)full_count;
+    run->stats->tiering.full_clusters += full_count == run->broker_count;
+    run->scenario->is_in_outage = false;
+    sim_store_set_fault(run->sim, (struct sim_store_fault){0});
+    sim_run_until(run->sim, check_invariants, run, random_below(run, AFTER_MAX_MS), 0);
+}
+
+bool full_disks_are_drained(const struct simulation *run, struct err_text *why)
+{
+    FOR_EACH(server, run->servers, run->broker_count) {
+        if (is_full(server) || tiered_bytes(server) > DRAINED_BYTES) {
+            return ERR_FAIL(why, false,
+                            "the %sdisk of server %d still has %" PRId64 " bytes of tiered records",
+                            is_full(server) ? "full " : "", server->id, tiered_bytes(server));
+        }
+    }
+    return true;
+}

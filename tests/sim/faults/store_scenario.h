@@ -1,0 +1,66 @@
+/* Two faults that affect all nodes and the object store at once. Each runs in a cluster of its own,
+ * with one workload (workloads/stored_topics.c) and the ordinary faults that lose no records.
+ * simulation.tiering is NULL there, because its checkers assume a single history of the bucket. */
+#pragma once
+
+#include "tests/sim/env/sim_object_store.h"
+#include "tests/sim/simulation.h"
+
+enum { STORED_TOPICS_MAX = 5, STORED_PARTITIONS = 2, LARGE_VALUE_BYTES = 12 << 10 };
+#define STORED_TOPIC_PREFIX "stored"
+#define WEEK_HISTORY_MS     (7 * INT64_C(86400000))
+
+struct sent_record {
+    struct uuid topic_id;
+    int32_t partition;
+    uint32_t hash;    /* See known_record_hash(). */
+    int64_t offset;   /* -1 unless the record was acknowledged. */
+    bool is_final;    /* It was sent after the last fault. */
+    bool is_reported; /* A leader has reported it as backed up. */
+};
+
+/* What the history that a revert discards has left. It outlives its simulation. */
+struct lost_history {
+    int64_t end_us;         /* 0 until that history has run. */
+    uint64_t snapshot_hash; /* sim_hash() at the time of the snapshots. */
+    struct lost_object {
+        const char *key;
+        struct slice content;
+    } * items; /* The whole bucket, by key. */
+    size_t count;
+    size_t capacity;
+    struct arena arena;
+};
+
+struct store_scenario {
+    enum store_scenario_kind kind;
+    int64_t history_ms;  /* remote.backup.history.ms */
+    int64_t interval_ms; /* remote.backup.interval.ms */
+    bool is_in_outage;   /* Other faults of the store wait meanwhile. */
+    bool is_idle;        /* The workload sends no records until the last fault. */
+    struct {
+        struct sent_record *items;
+        size_t count;
+        size_t capacity;
+    } sent;
+    struct kept_backups *backups;
+};
+
+/* Sets run->scenario. Call this before the servers are configured. */
+void store_scenario_init(struct simulation *run, enum store_scenario_kind kind);
+void store_scenario_free(struct store_scenario *scenario); /* Accepts NULL. */
+/* Starts the ordinary faults, and those of the store. */
+void store_scenario_begin_faults(struct simulation *run);
+
+struct actor *stored_topics_workload_new(struct simulation *run);
+
+/* Runs the fault phase of --revert, and calls `check_invariants` after every event. Given a zeroed
+ * `lost`, it fills that and returns true; the caller must then run the seed again with it. */
+bool revert_run(struct simulation *run, struct lost_history *lost,
+                bool (*check_invariants)(void *run));
+void lost_history_free(struct lost_history *lost);
+
+/* Runs the fault phase of --full-disks in the same way. */
+void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run));
+/* Returns true if no broker has a full disk or a backlog of uploads. Otherwise sets `why`. */
+bool full_disks_are_drained(const struct simulation *run, struct err_text *why);
