@@ -200,6 +200,7 @@ struct log {
     bool created; /* The partition directory exists. The first write creates it. */
     bool has_followers;
     bool failed;
+    bool blocks_uploads;   /* See log_set_blocks_uploads(). */
     bool producers_loaded; /* false while a truncation rebuilds producer state */
     enum err error;
     int32_t cache_credit_bytes;  /* While this is positive, new batches go to the batch cache. */

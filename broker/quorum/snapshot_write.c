@@ -25,19 +25,21 @@ struct write_job {
     /* The number of log bytes committed since the previous snapshot. If this write fails on a full
      * disk, the count is restored so that a snapshot is still due. */
     int64_t new_bytes;
+    bool repairs_damage;
     struct snapshot_path path;
     struct snapshot_path part;
     struct snapshot_path dir;
 };
 
-/* Keeps snapshots from using up the disk space that is reserved for the metadata log. */
+/* Keeps snapshots from using up the disk space that is reserved for the metadata log. A repair may
+ * use it, because the other nodes cannot fetch damaged records, and need them to free space. */
 static enum err check_free_space(struct write_job *job, struct env_fs *fs)
 {
     int64_t free_bytes = 0;
     int64_t total = 0;
     struct err_text *text = &job->task.text;
     enum err e = env_fs_space(fs, job->dir.path, &free_bytes, &total, text);
-    if (e == ERR_NONE && free_bytes < log_reserved_bytes(total)) {
+    if (e == ERR_NONE && !job->repairs_damage && free_bytes < log_reserved_bytes(total)) {
         e = ERR_FAIL(text, ERR_NO_SPACE,
                      "not enough disk space for a snapshot: %lld free bytes are reserved for the "
                      "metadata log",
@@ -168,6 +170,7 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     static const struct quorum_task_ops ops = {write_run, write_finished, write_release};
     struct write_job *job = quorum_task_new(quorum, sizeof *job, &ops);
     job->content.source = *source;
+    job->repairs_damage = repairs_damage(quorum);
     job->snapshot.id.end_offset = quorum->listener.next_offset;
     /* After a crash, the log may no longer know the epoch at the end of the newest snapshot. */
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);

@@ -31,7 +31,7 @@ static void on_replayed(struct remote_replay *replay)
         return;
     }
     if (files->error == ERR_NONE) {
-        err_set(&files->text, "the log is being changed, or its disk is full");
+        err_set(&files->text, "the log is being changed");
     }
     err_wrap(&files->text,
              "cannot restore the producer snapshot at offset %lld (if this persists, move the "

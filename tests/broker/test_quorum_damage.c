@@ -276,6 +276,21 @@ static void leader_keeps_leading_when_a_fetch_finds_damage(void **state)
     }
 }
 
+static void leader_repairs_damage_with_the_reserved_space(void **state UNUSED)
+{
+    enum { DISK_BYTES = 1 << 30 };
+    start(440, 1, 1, false, false);
+    int64_t middle = commit_batches(20);
+    struct member *leader = cluster_leader(&cluster);
+    cluster_run(&cluster, NULL, 6000);
+    sim_disk_limit(leader->node, DISK_BYTES);
+    sim_disk_fill(leader->node, log_reserved_bytes(DISK_BYTES) / 2);
+    damage_batch(leader, middle, IN_RECORDS);
+    member_start(&cluster.members[cluster.voters]);
+    assert_true(cluster_run(&cluster, cluster_is_caught_up, 5000));
+    expect_repaired_and_destroy();
+}
+
 /* The only other running voter needs the batch, which the leader has not delivered yet. */
 static void leader_serves_a_damaged_uncommitted_batch_from_memory(void **state)
 {
@@ -601,6 +616,7 @@ TEST_MAIN()
         cmocka_unit_test(unconfirmed_copy_is_compared_with_the_damaged_batch),
         cmocka_unit_test(repaired_batch_restores_its_voter_set),
         SLOW_TEST(cmocka_unit_test(leader_keeps_leading_when_a_fetch_finds_damage)),
+        cmocka_unit_test(leader_repairs_damage_with_the_reserved_space),
         cmocka_unit_test(leader_serves_a_damaged_uncommitted_batch_from_memory),
         SLOW_TEST(cmocka_unit_test(stopped_voter_replaces_a_damaged_snapshot)),
         cmocka_unit_test(lost_snapshot_is_replaced_without_a_leader),

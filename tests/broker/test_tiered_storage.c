@@ -194,6 +194,65 @@ static void disks_that_fill_during_an_outage_drain_after_it(void **state)
     three_brokers_free(t);
 }
 
+static void a_restarted_leader_with_a_full_disk_copies_its_tail_and_drains(void **state UNUSED)
+{
+    enum { RECORD_BYTES = 20000, DISK_BYTES = 16 << 20 };
+    struct three_brokers *t = tiered_brokers_new(1, THREE_BROKERS, (const char *[]){NULL});
+    tiered_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "internal.segment.bytes", "100000");
+    brokers_set_min_isr(t, "t", "2");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 6000);
+    tiered_set_outage(t, true);
+    for (int i = 0; i < 30; i++) {
+        assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", RECORD_BYTES),
+                         KAFKA_NONE);
+    }
+    brokers_run(t, 6000);
+    brokers_stop(t, 2);
+    brokers_run(t, 1000);
+    assert_int_equal(brokers_produce_acks(t, 1, "t", 1), KAFKA_NONE);
+    brokers_stop(t, 1);
+    sim_disk_limit(brokers_get(t, 2)->node, DISK_BYTES);
+    sim_disk_fill(brokers_get(t, 2)->node, log_reserved_bytes(DISK_BYTES) * 9 / 10);
+    brokers_start(t, 2);
+    brokers_start(t, 1);
+    brokers_run(t, 6000);
+    assert_int_equal(brokers_leader(t, "t"), 2);
+    tiered_set_outage(t, false);
+    tiered_await_local_start(t, 2, "t", 20);
+    three_brokers_free(t);
+}
+
+static void a_full_disk_drains_without_its_producer_snapshots(void **state UNUSED)
+{
+    enum { RECORD_BYTES = 20000, DISK_BYTES = 16 << 20, RECORDS = 40 };
+    struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, (const char *[]){NULL});
+    struct sim_node *node = brokers_get(t, 1)->node;
+    tiered_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "internal.segment.bytes", "100000");
+    for (int i = 0; i < RECORDS; i++) {
+        assert_int_equal(brokers_produce_bytes(t, 1, "t", RECORD_BYTES), KAFKA_NONE);
+        if (i == 10) {
+            tiered_await_local_start(t, 1, "t", 4);
+            tiered_set_outage(t, true);
+        }
+    }
+    sim_disk_limit(node, DISK_BYTES);
+    sim_disk_fill(node, log_reserved_bytes(DISK_BYTES) * 3 / 4);
+    brokers_run(t, 6000);
+    assert_int_equal(brokers_produce_bytes(t, 1, "t", RECORD_BYTES), KAFKA_KAFKA_STORAGE_ERROR);
+    for (int offset = 0; offset <= RECORDS; offset++) {
+        char path[128];
+        snprintf(path, sizeof path, "%s/t-0/%020d.snapshot",
+                 log_dir_path(replica_dir(brokers_replica(t, 1, "t"))), offset);
+        sim_disk_remove(node, path);
+    }
+    tiered_set_outage(t, false);
+    tiered_await_local_start(t, 1, "t", 30);
+    three_brokers_free(t);
+}
+
 static void a_hung_store_is_reported_and_does_not_delay_shutdown(void **state)
 {
     (void)state;
@@ -804,6 +863,8 @@ TEST_MAIN()
         cmocka_unit_test(failed_copies_do_not_pile_up),
         cmocka_unit_test(a_broker_starts_with_a_failing_store_and_reports_it),
         cmocka_unit_test(disks_that_fill_during_an_outage_drain_after_it),
+        cmocka_unit_test(a_restarted_leader_with_a_full_disk_copies_its_tail_and_drains),
+        cmocka_unit_test(a_full_disk_drains_without_its_producer_snapshots),
         cmocka_unit_test(a_hung_store_is_reported_and_does_not_delay_shutdown),
         cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),
         cmocka_unit_test(copying_waits_for_either_lag),

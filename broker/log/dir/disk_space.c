@@ -3,7 +3,7 @@
  * A write that fails with ENOSPC stays pending. The directory is marked as full, and its free space
  * is polled once a second. Meanwhile appends are rejected, reads continue, and deletions skip their
  * checkpoint and delay. When space is available, all pending writes are retried.
- * The metadata log may use the reserved space, and a log that frees space may use half of it.
+ * The metadata log may use the reserved space, and a log that frees space may use up to half of it.
  * Reclaimable items (set_aside.h) are erased first, and until then appends only wait.
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
@@ -27,16 +27,22 @@ int64_t log_reserved_bytes(int64_t total_bytes)
     return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
 }
 
+static bool log_frees_space(const struct log *log)
+{
+    return log->config->frees_space ||
+           (log->blocks_uploads && log->config->tiered && log->dir->space.full);
+}
+
 bool disk_space_may_use_reserve(const struct log *log)
 {
-    return log->owner.events->full == NULL || log->config->frees_space;
+    return log->owner.events->full == NULL || log_frees_space(log);
 }
 
 bool log_full(const struct log *log)
 {
     const struct log_writer *writer = &log->activity->writer;
     return log_dir_full(log->dir) && log->owner.events->full != NULL &&
-           (!log->config->frees_space || (writer->lacks_space && log->written < log->assigned));
+           (!log_frees_space(log) || (writer->lacks_space && log->written < log->assigned));
 }
 
 /* The metadata log skips the free space check, because the reserved disk space is meant for it. A
@@ -147,9 +153,9 @@ static void retry_urgent_work(struct log_dir *dir)
             continue;
         }
         write_queue_schedule(log);
-        /* Truncating the metadata log may require a checkpoint write first, so attempt that write
+        /* Truncating such a log may require a checkpoint write first, so attempt that write
          * even though the disk is full. */
-        if (log->owner.events->full == NULL && log_is_truncating(log)) {
+        if (disk_space_may_use_reserve(log) && log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
             env_post(dir->env, &dir->checkpoints.post);
         }
@@ -235,7 +241,7 @@ void disk_space_notify_blocked(struct log *log)
 {
     if (log->state == LOG_OPEN && !log->failed && !log->activity->writer.busy &&
         log->written < log->assigned && !log->dir->space.is_reclaiming &&
-        (!log->config->frees_space || log_full(log))) {
+        (!log_frees_space(log) || log_full(log))) {
         log_notify_owner(log, LOG_EVENT_FULL);
     }
 }

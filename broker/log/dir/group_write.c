@@ -66,8 +66,11 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
         write->log_path = mem_strdup(log->path);
     }
     write->checks_space = disk_space_charge(log, write->bytes);
-    write->frees_space = log->config->frees_space;
-    write->preallocate_bytes = write->frees_space ? 0 : bytes_to_preallocate(log, write);
+    write->reserve_quarters = log->config->frees_space ? 2 : disk_space_may_use_reserve(log);
+    write->preallocate_bytes =
+        log->config->frees_space || (log->config->tiered && log->dir->space.full)
+            ? 0
+            : bytes_to_preallocate(log, write);
     file_cache_mark_busy(segment);
     log_activate(log)->writer.busy = true;
     log->entry->clean = false;
@@ -78,7 +81,7 @@ static enum err check_free_space(struct segment_write *write, struct env_fs *fs,
                                  struct err_text *text)
 {
     enum err e = env_fs_space(fs, path, &write->free_bytes, &write->total_bytes, text);
-    int64_t reserved = log_reserved_bytes(write->total_bytes) / (write->frees_space ? 2 : 1);
+    int64_t reserved = log_reserved_bytes(write->total_bytes) * (4 - write->reserve_quarters) / 4;
     write->free_bytes -= write->bytes;
     if (e == ERR_NONE && reserved > 0 && write->free_bytes < reserved) {
         e = ERR_FAIL(

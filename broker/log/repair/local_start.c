@@ -53,8 +53,7 @@ static bool check_result(struct task *task)
 
 static bool may_restore(const struct log *log)
 {
-    return log->segment_count > 0 && !log->dir->space.full &&
-           arbiter_admits(log, ACCESS_SNAPSHOT, log->segments[0]);
+    return log->segment_count > 0 && arbiter_admits(log, ACCESS_SNAPSHOT, log->segments[0]);
 }
 
 static void snapshot_run(struct task *task, struct env_fs *fs)
@@ -79,6 +78,7 @@ static void snapshot_release(struct task *task)
     bytes_free(&CONTAINER_OF(task, struct restore_task, task)->snapshot);
 }
 
+/* This also runs on a full disk, because the uploads that free it need the snapshot. */
 bool log_restore_first_snapshot(struct log *log, int64_t offset, const struct bytes *snapshot)
 {
     static const struct task_ops ops = {snapshot_run, snapshot_finished, snapshot_release};
@@ -140,7 +140,8 @@ static void placeholder_finished(struct task *task)
 bool log_restore_first_segments(struct log *log, int64_t offset)
 {
     static const struct task_ops ops = {placeholder_run, placeholder_finished, NULL};
-    if (!may_restore(log) || log->local_start != log_first_base_offset(log)) {
+    if (!may_restore(log) || log->dir->space.full ||
+        log->local_start != log_first_base_offset(log)) {
         return false;
     }
     struct restore_task *t = task_new(sizeof *t, log->dir, log, &ops);

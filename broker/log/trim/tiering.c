@@ -32,6 +32,11 @@ const struct epochs *log_leader_epochs(const struct log *log)
     return &log->epochs;
 }
 
+void log_set_blocks_uploads(struct log *log, bool blocks_uploads)
+{
+    log->blocks_uploads = blocks_uploads;
+}
+
 bool log_disk_is_full(const struct log *log)
 {
     return log_dir_full(log->dir);

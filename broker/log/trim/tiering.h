@@ -38,6 +38,10 @@ bool log_describe_segment(const struct log *log, int64_t offset, struct log_segm
 /* The same in logarithmic time, without later_bytes. */
 bool log_find_segment(const struct log *log, int64_t offset, struct log_segment_info *info);
 
+/* Tells the log whether its elected leader must store more records before it can lead and upload. A
+ * tiered log may then use a quarter of the reserved space, because only uploads free its disk. */
+void log_set_blocks_uploads(struct log *log, bool blocks_uploads);
+
 /* A closed segment, with the files that accompany it in remote storage, in Kafka's formats. */
 struct log_export {
     /* Inputs. */

@@ -139,6 +139,10 @@ void replica_change_role(struct replica *replica, enum role_event event)
     const struct role_transition *transition = role_find_transition(old_role, event);
     ASSERT(transition != NULL);
     replica->role = transition->to;
+    if (replica->log != NULL) {
+        log_set_blocks_uploads(replica->log, replica->role == REPLICA_COMPARING ||
+                                                 replica->role == REPLICA_COPYING);
+    }
     leave_role(replica, old_role);
     enter_role(replica, event);
     assert_role_invariants(replica);

@@ -7,7 +7,7 @@
  * follower needs to rejoin the ISR. */
 enum { CAPACITY_BYTES = 16 << 20, BACKLOG_BYTES = 1200 << 10, DRAINED_BYTES = 200 << 10 };
 enum { BEFORE_MAX_MS = 6000, FILL_MAX_MS = 40000, FULL_MAX_MS = 12000, AFTER_MAX_MS = 8000 };
-enum { POLL_MS = 100, LEFT_MAX_BYTES = 20000 };
+enum { POLL_MS = 100, LEFT_MAX_BYTES = 20000, RESTART_PERCENT = 40 };
 
 static void add_segment(void *bytes, const char *path, UNUSED const uint8_t *data, size_t size)
 {
@@ -25,7 +25,9 @@ static int64_t tiered_bytes(const struct server *server)
 
 static bool is_full(const struct server *server)
 {
-return server->disk.capacity_bytes > 0 && CAPACITY_BYTES - sim_disk_used(server->node) < log_reserved_bytes(CAPACITY_BYTES) + LARGE_VALUE_BYTES;
+    return server->disk.capacity_bytes > 0 &&
+           CAPACITY_BYTES - sim_disk_used(server->node) <
+               log_reserved_bytes(CAPACITY_BYTES) + LARGE_VALUE_BYTES;
 }
 
 /* Leaves each broker room for `backlog_bytes` of tiered records, including those that it has. */
@@ -53,12 +55,19 @@ static void begin_outage(struct simulation *run)
     sim_store_set_fault(run->sim, outages[random_below(run, ARRAY_LENGTH(outages))]);
 }
 
+static void restart_all(void *ctx)
+{
+    (random_chance(ctx, 50) ? faults_rolling_restart : faults_blackout)(ctx);
+}
+
 void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run))
 {
     store_scenario_begin_faults(run);
     if (sim_run_until(run->sim, check_invariants, run, random_below(run, BEFORE_MAX_MS), 0)) {
         return;
     }
+    /* A broker that has just measured plenty of space would write into the reserve for a second. */
+    limit_disks(run, 2 * BACKLOG_BYTES, 0);
     begin_outage(run);
     for (int ms = 0; ms < FILL_MAX_MS && !ARRAY_ANY(server, run->servers, run->broker_count,
                                                     tiered_bytes(server) >= BACKLOG_BYTES);
@@ -68,6 +77,9 @@ void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run))
         }
     }
     limit_disks(run, BACKLOG_BYTES * 3 / 4, random_chance(run, 50) ? 0 : LEFT_MAX_BYTES);
+    if (random_chance(run, RESTART_PERCENT)) {
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 1000000), restart_all, run);
+    }
     if (sim_run_until(run->sim, check_invariants, run, 1000 + random_below(run, FULL_MAX_MS), 0)) {
         return;
     }
