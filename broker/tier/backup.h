@@ -50,7 +50,10 @@ struct description {
     bool is_in_doubt;      /* The store may have a later version than `stored`. */
     bool is_unlisted;      /* The store denied the read, as it may for a topic without a target. */
     bool has_loss;         /* The log lacks records of `content`. */
-    struct chain stored;   /* That of the newest point. */
+    /* `content` is from another history, which may have other records with the same offsets and
+     * leader epochs. The next write compares them. */
+    bool may_have_loss;
+    struct chain stored; /* That of the newest point. */
     /* The description as it was last read or written, with a partition count of 0 if there was
      * none. It changes only when a job ends, so the running job may read it. */
     struct backup_partition content;
@@ -156,6 +159,13 @@ void timeline_review(struct tier *tier);
 void timeline_note_error(struct tier *tier, enum err error);
 /* Returns why the watch keeps this broker from writing. */
 struct tier_failure timeline_failure(const struct tier *tier);
+/* Sets *is_shared if the last batch of `foreign`, which must have a segment, is also in `own`.
+ * Downloads a segment of each; a damaged one shares nothing. Returns store errors. Jobs only. */
+enum err timeline_compare_end(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_partition *foreign,
+                              const struct backup_partition *own, bool *is_shared,
+                              struct err_text *text);
 /* Adds the topics that the store has and `image` has lost, given the cluster's description from
  * the other history. Returns store errors. Jobs only. */
 enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,

@@ -205,6 +205,14 @@ static bool prepare_chain(struct description *description, struct chain *chain)
     struct chain_plan plan = chain_plan(&view);
     *chain = plan.chain;
     description->copy_offset = plan.copy_offset;
+    /* The comparison with another history needs this log's copy of the same offsets. */
+    if (description->may_have_loss && chain->end_offset < description->min_end_offset &&
+        !log_configuration(partition->log)->remote_copy_disabled) {
+        struct log_segment_info last;
+        plan.is_describable = false;
+        plan.rolls_log |= view_find_local(&view, description->min_end_offset - 1, &last) &&
+                          last.later_segments == 0;
+    }
     if (plan.rolls_log) {
         log_roll(partition->log);
     }
@@ -347,11 +355,17 @@ enum err description_delete(const struct tier *tier, struct env_fs *fs, struct t
 static enum err write_point(struct description_task *task, const struct remote_call *call,
                             const struct backup_location *location)
 {
-    const struct backup_partition *old = &task->description->content;
+    struct backup_partition *old =
+        arena_dup(&task->arena, &task->description->content, sizeof *old);
     struct backup_cursor *cursor = &task->description->cursor;
     struct backup_partition *next = &task->content;
+    bool is_shared = !task->description->has_loss;
+    if (task->description->may_have_loss) {
+        RETURN_IF_ERROR(timeline_compare_end(call, location, old, next, &is_shared, &task->text));
+        old->has_target |= !is_shared; /* As in adopt_content(). */
+    }
     const struct backup_partition *archive =
-        backup_history_advance(old, task->description->has_loss, &task->policy, next, &task->arena);
+        backup_history_advance(old, !is_shared, &task->policy, next, &task->arena);
     task->needed = backup_history_segments(next, &task->arena);
     bool has_unread =
         next->unread_since_ms > 0 ||
@@ -519,7 +533,8 @@ static void adopt_content(struct description *description, struct description_ta
     }
     description->has_loss = lacks_described_records(description->partition, content);
     if (is_foreign) {
-        description->has_loss |= has_unknown_end(description->partition, chain);
+        description->may_have_loss =
+            !description->has_loss && has_unknown_end(description->partition, chain);
         /* The point has the only trace of the lost segments, also of a topic that is only tiered.
          */
         content->has_target |= description->has_loss;
@@ -527,7 +542,7 @@ static void adopt_content(struct description *description, struct description_ta
                                        image_offset(description->partition->tier->config.image));
     }
     /* After a loss, the same offset may follow other transactions. */
-    if (chain->count > 0 && !description->has_loss) {
+    if (chain->count > 0 && !description->has_loss && !description->may_have_loss) {
         open->count = 0;
         FOR_EACH_ITEM(transaction, content->open_transactions) {
             *MEM_PUSH(open->items, open->count, open->capacity) = *transaction;
@@ -595,6 +610,7 @@ static void finish_write(struct description *description, struct description_tas
         description->min_end_offset = task->chain.end_offset;
         description->is_written = true;
         description->has_loss = false;
+        description->may_have_loss = false;
         description->written_ms = now_ms;
         set_content(description, task);
     } else if (description->is_unlisted && task->error == ERR_ACCESS) {

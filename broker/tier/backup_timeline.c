@@ -10,6 +10,7 @@
  * controller records the topics that only the store has as deleted topics that never expire. */
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_catalog.h"
+#include "broker/tier/format/backup_check.h"
 
 /* An image usually catches up by itself, which costs the controller nothing. */
 enum { CATCH_UP_MS = 3000 };
@@ -156,6 +157,59 @@ struct tier_failure timeline_failure(const struct tier *tier)
             : "a copy of this cluster with other metadata writes to the same backup, so this "
               "broker neither writes nor deletes objects. Stop one of the two clusters, and "
               "restart the brokers of the other"};
+}
+
+/* Finds the last batch that begins at or below `offset` in the segment which supplies that offset.
+ * Leaves *found unchanged if there is none. */
+static enum err read_batch(const struct remote_call *call, const struct backup_location *location,
+                           const struct backup_partition *point, int64_t offset,
+                           struct batch *found, struct err_text *text)
+{
+    const struct backup_partition_segment *named =
+        ARRAY_FIND(item, point->segments.items, point->segments.count, item->valid_end > offset);
+    if (named == NULL) {
+        return ERR_NONE;
+    }
+    LOCAL_ARENA(arena);
+    struct remote_segment segment = {.start_offset = named->start_offset,
+                                     .end_offset = named->end_offset,
+                                     .size_bytes = named->size_bytes};
+    struct object_scan scan = {
+        call, &segment, backup_locate_segment(location, wire_str_dup(&arena, point->topic), named),
+        .max_message_bytes = segment.size_bytes};
+    enum err e = ERR_NONE;
+    while (e == ERR_NONE && scan.downloaded_bytes < segment.size_bytes) {
+        struct slice block = {0};
+        struct batch batch;
+        e = object_scan_next(&scan, &block, text);
+        for (size_t at = 0;
+             at < block.size &&
+             batch_parse(block.data + at, block.size - at, &batch, NULL) == ERR_NONE &&
+             batch.base_offset <= offset;
+             at += batch.size) {
+            *found = batch;
+        }
+    }
+    object_scan_free(&scan);
+    return e;
+}
+
+enum err timeline_compare_end(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_partition *foreign,
+                              const struct backup_partition *own, bool *is_shared,
+                              struct err_text *text)
+{
+    int64_t offset = foreign->segments.items[foreign->segments.count - 1].valid_end - 1;
+    struct batch theirs = {0};
+    struct batch ours = {0};
+    enum err e = read_batch(call, location, foreign, offset, &theirs, text);
+    if (e == ERR_NONE) {
+        e = read_batch(call, location, own, offset, &ours, text);
+    }
+    *is_shared = e == ERR_NONE && ours.size > 0 && ours.base_offset == theirs.base_offset &&
+                 ours.crc == theirs.crc;
+    return backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
 }
 
 /* A topic that is deleted here may have been undeleted in the other history. */

@@ -75,6 +75,7 @@ static struct backup_facts gather_backup(const struct description *description)
                                  .partial_copy_bytes = description->partial_copy_bytes,
                                  .copy_offset = description->copy_offset,
                                  .knows_needed = description->needed.items != NULL,
+                                 .is_unlisted = description->is_unlisted,
                                  .needed = description->needed};
 }
 

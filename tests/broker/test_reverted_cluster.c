@@ -293,6 +293,40 @@ static void the_backup_goes_on_and_keeps_the_lost_records(void **state UNUSED)
     }
 }
 
+static void records_that_were_uploaded_after_the_snapshot_are_no_loss(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 3);
+    brokers_produce(t, "t", 4);
+    assert_int_equal(described("t")->end_offset, 3);
+    take_snapshots();
+    restart(1);
+    assert_int_equal(described("t")->end_offset, 7);
+    revert();
+    brokers_run(t, RESUME_MS);
+    assert_no_failure();
+    assert_int_equal(described("t")->timeline, 1);
+    assert_int_equal(described("t")->end_offset, 7);
+    assert_null(find_loss("t"));
+}
+
+static void an_unclean_leader_loads_nothing_from_the_lost_history(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 3);
+    take_snapshots();
+    restart(1);
+    brokers_produce(t, "t", 20);
+    brokers_run(t, SETTLE_MS);
+    revert();
+    brokers_set_topic_config(t, "t", "flush.messages", "1000");
+    brokers_produce(t, "t", 2);
+    restart(1);
+    brokers_run(t, RESUME_MS);
+    assert_in_range(described("t")->end_offset, 3, 5);
+    assert_non_null(find_loss("t"));
+}
+
 static void put_objects(struct files objects)
 {
     FOR_EACH_ITEM(object, objects) {
@@ -358,6 +392,10 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_newer_topic_keeps_its_backup_until_it_is_purged, end_cluster),
         cmocka_unit_test_teardown(the_backup_goes_on_and_keeps_the_lost_records, end_cluster),
+        cmocka_unit_test_teardown(records_that_were_uploaded_after_the_snapshot_are_no_loss,
+                                  end_cluster),
+        cmocka_unit_test_teardown(an_unclean_leader_loads_nothing_from_the_lost_history,
+                                  end_cluster),
         cmocka_unit_test_teardown(an_undeleted_topic_outlasts_its_old_deletion, end_cluster),
         cmocka_unit_test_teardown(a_failed_read_does_not_skip_the_watch, end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),

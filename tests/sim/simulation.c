@@ -299,6 +299,15 @@ static void add_restore_actors(struct simulation *run)
     }
 }
 
+static void add_tiering_actors(struct simulation *run)
+{
+    simulation_add_actor(run, tiering_admin_new(run));
+    simulation_add_actor(run, backup_purger_new(run));
+    simulation_add_actor(run, tiering_producer_new(run));
+    simulation_add_actor(run, tiering_consumer_new(run));
+    simulation_add_actor(run, operator_mistakes_new(run));
+}
+
 static void make_actors(struct simulation *run)
 {
     if (run->quorum_only) {
@@ -361,11 +370,7 @@ static void make_actors(struct simulation *run)
         }
     }
     if (run->tiering != NULL) {
-        simulation_add_actor(run, tiering_admin_new(run));
-        simulation_add_actor(run, backup_purger_new(run));
-        simulation_add_actor(run, tiering_producer_new(run));
-        simulation_add_actor(run, tiering_consumer_new(run));
-        simulation_add_actor(run, operator_mistakes_new(run));
+        add_tiering_actors(run);
     }
     if (run->healing != NULL) {
         run->reassigns = true;
@@ -377,6 +382,15 @@ static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
            !options->link_faults && !options->hung_disk && options->scenario == SCENARIO_NONE;
+}
+
+static void start_servers(struct simulation *run)
+{
+    for (int i = 0; i < run->server_count; i++) {
+        if (!healing_scenario_withhold(&run->servers[i])) {
+            server_start(&run->servers[i]);
+        }
+    }
 }
 
 static void simulation_init(struct simulation *run, const struct simulation_options *options,
@@ -444,11 +458,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     election_checker_begin(run);
     run->checker = checker_new(run);
     (generation > 0 ? add_restore_actors : make_actors)(run);
-    for (int i = 0; i < run->server_count; i++) {
-        if (!healing_scenario_withhold(&run->servers[i])) {
-            server_start(&run->servers[i]);
-        }
-    }
+    start_servers(run);
 }
 
 static void simulation_fini(struct simulation *run)

@@ -6,6 +6,7 @@
  * Failure modes: when the leader changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/follower.h"
 #include "broker/replica/leader/compaction_progress.h"

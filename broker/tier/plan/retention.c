@@ -198,9 +198,11 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
 
 bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment)
 {
-    /* A point names an unfinished copy only if the metadata has lost the record of its end. */
+    /* A point names an unfinished copy only if the metadata has lost the record of its end, as
+     * after a revert to a snapshot. Failed copies must not pile up where no point can be read. */
     bool is_needed = backup_history_find(view->backup.needed, &segment->id) != NULL;
     bool is_lent = borrowing_is_lent(view->lent, segment);
     bool is_unknown = tier_mode_has_replica(view->mode) && !view->backup.knows_needed;
-    return is_needed || is_lent || (segment->state != REMOTE_COPY_STARTED && is_unknown);
+    bool is_exempt = segment->state == REMOTE_COPY_STARTED && view->backup.is_unlisted;
+    return is_needed || is_lent || (is_unknown && !is_exempt);
 }

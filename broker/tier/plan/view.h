@@ -107,6 +107,7 @@ struct backup_facts {
     int64_t partial_copy_bytes;
     int64_t copy_offset;
     bool knows_needed;
+    bool is_unlisted; /* The store has denied the read of the description. */
     struct history_segments needed;
 };
 

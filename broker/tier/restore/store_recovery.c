@@ -9,6 +9,8 @@
  * - The store does not answer in time. The leader continues with its own log.
  * - The store fails later. The leader now knows that committed records are missing, so it retries,
  *   unless the topic accepts losses. Leader recovery treats a broker in the same way.
+ * - The description is from another history of the metadata (backup_timeline.c). Its leader epochs
+ *   say nothing about this log, so the leader loads nothing.
  * - An object is missing or damaged. The load ends before it.
  * - The load replaces local records. The leader first reads their replacements once, so that a
  *   failure leaves the log as it was. After the truncation it retries even if the topic accepts
@@ -323,10 +325,24 @@ static void apply_comparison(struct partition_restore *r)
     }
 }
 
+/* A stamp that stays ahead of the image ends in the timeout. */
+static void check_stamp(struct partition_restore *r)
+{
+    const struct backup_partition *stored = &r->attempt.plan.description;
+    enum stamp_verdict verdict =
+        timeline_judge(r->tier, STAMP_OF(stored), &(struct stamp_doubt){0});
+    if (verdict == STAMP_FOREIGN) {
+        note_progress(r);
+        end_recovery(r);
+    } else if (verdict == STAMP_OWN || stored->leader_epoch > r->target.leader_epoch) {
+        apply_comparison(r);
+    }
+}
+
 static void begin_comparing(struct partition_restore *r)
 {
     if (r->tier->backup_id[0] != '\0' && restore_take_slot(r, RESTORE_SLOT_COMPARISON)) {
-        restore_run_job(r, read_description, apply_comparison);
+        restore_run_job(r, read_description, check_stamp);
     }
 }
 

@@ -4,18 +4,12 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
+#include "tests/sim/checkers/backup_history.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/stored_points.h"
 
 enum { POLL_US = 20000 };
-
-enum revert_loss {
-    REVERT_LOSS_NONE,
-    REVERT_LOSS_POSSIBLE, /* The last backed-up record was sent before the snapshots, but not
-                           * acknowledged.
-                           */
-    REVERT_LOSS_CERTAIN
-};
 
 struct kept_partition {
     struct uuid topic_id;
@@ -23,7 +17,13 @@ struct kept_partition {
     char name[48];
     char folder[192];
     struct stored_points points; /* As they are in the bucket. */
-    enum revert_loss loss;
+    /* The end of the lost history's newest point, or 0 if that has no record, and its last record.
+     */
+    int64_t lost_end_offset;
+    uint32_t lost_hash;
+    int32_t lost_epoch;
+    bool awaits_comparison; /* This history has not written a point since. */
+    bool has_expired_end;   /* Its first point began at or after that end. */
     bool may_be_lost_topic; /* The lost history has described it, and no snapshot has its deletion.
                              */
     struct stored_record *items; /* The records that must stay. */
@@ -37,6 +37,10 @@ struct kept_backups {
     struct kept_partition *items;
     size_t count;
     size_t capacity;
+    /* These describe the time of the revert. */
+    size_t sent_count;
+    int64_t metadata_end_offset; /* The highest of any node. */
+    int64_t described_offset;    /* The metadata offset of the cluster's description, or 0. */
     int64_t next_poll_us;
 };
 
@@ -98,6 +102,28 @@ static bool reports_loss(const struct kept_partition *partition)
                      archive->precedes_loss);
 }
 
+/* Returns false if this history has acknowledged the last record that the other has backed up. */
+static bool may_have_loss(const struct store_scenario *scenario,
+                          const struct kept_partition *partition)
+{
+    return partition->lost_end_offset > 0 &&
+           (!ARRAY_ANY(sent, scenario->sent.items, scenario->sent.count,
+                       sent->hash == partition->lost_hash &&
+                           sent->offset == partition->lost_end_offset - 1) ||
+            exempt(EXEMPT_EXPIRED_BEFORE_COMPARISON, partition->has_expired_end));
+}
+
+/* Returns true if a new record has taken a backed-up offset. That need not happen, because an
+ * unclean leader loads the missing records from the store. */
+static bool has_loss(const struct store_scenario *scenario, const struct kept_partition *partition)
+{
+    size_t first = scenario->backups->sent_count;
+    return ARRAY_ANY(sent, scenario->sent.items + first, scenario->sent.count - first,
+                     sent->offset >= 0 && sent->offset < partition->lost_end_offset &&
+                         sent->partition == partition->index &&
+                         uuid_equal(&sent->topic_id, &partition->topic_id));
+}
+
 static void check_partition(struct simulation *run, struct kept_partition *partition)
 {
     const struct backup_partition *stored = &partition->points.description;
@@ -116,7 +142,12 @@ static void check_partition(struct simulation *run, struct kept_partition *parti
     FOR_EACH_ITEM(record, *partition) {
         check_record(run, partition, record);
     }
-    if (partition->loss == REVERT_LOSS_NONE && reports_loss(partition)) {
+    if (partition->awaits_comparison &&
+        (stored->timeline > 0 || stored->leader_epoch != partition->lost_epoch)) {
+        partition->awaits_comparison = false;
+        partition->has_expired_end = stored->log_start_offset >= partition->lost_end_offset;
+    }
+    if (reports_loss(partition) && !may_have_loss(run->scenario, partition)) {
         report_violation(&run->status,
                          "false alarm: %s reports a loss, but has lost no backed-up record",
                          partition->name);
@@ -171,23 +202,26 @@ static void keep_record(struct kept_partition *partition, struct stored_record r
     }
 }
 
-static enum revert_loss judge_loss(const struct store_scenario *scenario,
-                                   const struct stored_point *newest)
+static int64_t read_described_offset(struct simulation *run, const struct lost_history *lost)
 {
-    if (newest->record_count == 0) {
-        return REVERT_LOSS_NONE;
+    LOCAL_ARENA(arena);
+    struct backup_cluster cluster = {0};
+    const struct lost_object *version =
+        ARRAY_FIND(object, lost->items, lost->count, strstr(object->key, "/cluster/") != NULL);
+    if (version != NULL) {
+        char *folder = arena_strdup(&arena, version->key);
+        strrchr(folder, '/')[1] = '\0';
+        (void)backup_history_read(run->sim, folder, &wire_backup_cluster, &cluster, &arena);
     }
-    const struct sent_record *sent =
-        ARRAY_FIND(record, scenario->sent.items, scenario->sent.count,
-                   record->hash == newest->records[newest->record_count - 1].hash);
-    return sent == NULL ? REVERT_LOSS_CERTAIN
-                        : (sent->offset < 0 ? REVERT_LOSS_POSSIBLE : REVERT_LOSS_NONE);
+    return cluster.metadata_offset;
 }
 
 void kept_backups_on_revert(struct simulation *run, const struct lost_history *lost)
 {
     struct kept_backups *self = run->scenario->backups;
     self->lost = lost;
+    self->sent_count = run->scenario->sent.count;
+    self->described_offset = read_described_offset(run, lost);
     stored_segments_free(&self->segments);
     self->segments = (struct stored_segments){0};
     FOR_EACH_ITEM(object, *lost) {
@@ -199,10 +233,16 @@ void kept_backups_on_revert(struct simulation *run, const struct lost_history *l
         if (partition->points.count == 0) {
             continue;
         }
-        partition->loss = judge_loss(run->scenario, partition->points.items);
+        const struct stored_point *newest = partition->points.items;
+        if (newest->record_count > 0) {
+            partition->lost_end_offset = newest->end_offset;
+            partition->lost_epoch = partition->points.description.leader_epoch;
+            partition->awaits_comparison = true;
+            partition->lost_hash = newest->records[newest->record_count - 1].hash;
+        }
         partition->may_be_lost_topic =
             !backups_record_deletion(checker_committed_image(run->checker), &partition->topic_id);
-        run->stats->tiering.reverted_partitions += partition->loss == REVERT_LOSS_CERTAIN;
+        run->stats->tiering.reverted_partitions += may_have_loss(run->scenario, partition);
         run->stats->tiering.reverted_topics +=
             partition->index == 0 && is_lost_topic(run, &partition->topic_id);
         FOR_EACH_ITEM(point, partition->points) {
@@ -253,6 +293,13 @@ static void note_report(struct simulation *run, struct kept_partition *partition
 void kept_backups_step(struct simulation *run)
 {
     struct kept_backups *self = run->scenario != NULL ? run->scenario->backups : NULL;
+    FOR_EACH(server, run->servers, self != NULL && self->lost == NULL ? run->server_count : 0) {
+        const struct quorum *quorum = server->broker != NULL ? server->broker->quorum : NULL;
+        if (quorum != NULL && quorum_log(quorum) != NULL) {
+            self->metadata_end_offset =
+                MAX(self->metadata_end_offset, log_assigned_end(quorum_log(quorum)));
+        }
+    }
     if (self == NULL || sim_now_us(run->sim) < self->next_poll_us) {
         return;
     }
@@ -310,6 +357,22 @@ static bool is_cluster_described(const struct simulation *run, struct err_text *
     return true;
 }
 
+static bool is_loss_reported(const struct simulation *run, const struct kept_partition *partition,
+                             struct err_text *why)
+{
+    const struct kept_backups *self = run->scenario->backups;
+    const struct image *image = checker_committed_image(run->checker);
+    if (image_topic_by_id(image, &partition->topic_id) != NULL) {
+        return !has_loss(run->scenario, partition) || reports_loss(partition) ||
+               exempt(EXEMPT_EXPIRED_BEFORE_COMPARISON, partition->has_expired_end) ||
+               ERR_FAIL(why, false, "the loss of records in %s is not reported", partition->name);
+    }
+    return !partition->may_be_lost_topic || backups_keep_deleted(image, &partition->topic_id) ||
+           exempt(EXEMPT_UNDESCRIBED_LOST_TOPIC,
+                  self->described_offset < self->metadata_end_offset) ||
+           ERR_FAIL(why, false, "the loss of the topic of %s is not reported", partition->name);
+}
+
 bool kept_backups_are_settled(struct simulation *run, struct err_text *why)
 {
     const struct image *image = checker_committed_image(run->checker);
@@ -321,13 +384,9 @@ bool kept_backups_are_settled(struct simulation *run, struct err_text *why)
         }
     }
     FOR_EACH_MUTABLE(partition, run->scenario->backups->items, run->scenario->backups->count) {
-        bool exists = image_topic_by_id(image, &partition->topic_id) != NULL;
         note_report(run, partition);
-        if (partition->loss == REVERT_LOSS_CERTAIN &&
-            !(exists ? reports_loss(partition)
-                     : backups_keep_deleted(image, &partition->topic_id))) {
-            return ERR_FAIL(why, false, "the loss of %s %s is not reported",
-                            exists ? "records in" : "the topic of", partition->name);
+        if (!is_loss_reported(run, partition, why)) {
+            return false;
         }
     }
     return is_cluster_described(run, why);

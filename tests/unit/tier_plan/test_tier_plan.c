@@ -60,6 +60,7 @@ struct situation {
     int64_t undescribed_ms; /* For how long the description has lacked the log start offset. */
     struct log_damage damage;
     bool is_unread;
+    bool is_unlisted;
     bool is_unwritten;
     bool is_in_doubt;
     bool has_target;
@@ -208,6 +209,7 @@ static void build_replica(const struct situation *in, struct tier_view *view)
     view->backup.is_tracked = !in->is_follower;
     view->backup.is_written = !in->is_unwritten;
     view->backup.knows_needed = !in->is_unread;
+    view->backup.is_unlisted = in->is_unlisted;
     view->backup.is_in_doubt = in->is_in_doubt;
     view->backup.min_end_offset = in->min_end_offset;
     view->backup.current_ms = NOW_MS - in->undescribed_ms;
@@ -342,6 +344,16 @@ static const struct row PLANS[] = {
     {"the points are not known yet",
      {.remote = {{0, 30, DELETING}}, .start = 30, .local_start = 30, .is_unread = true},
      ""},
+    {"an unread point may name an unfinished copy",
+     {.remote = {{0, 30, UNFINISHED}}, .start = 30, .local_start = 30, .is_unread = true},
+     "release a"},
+    {"unless the store denies the read",
+     {.remote = {{0, 30, UNFINISHED}},
+      .start = 30,
+      .local_start = 30,
+      .is_unread = true,
+      .is_unlisted = true},
+     "delete a"},
     {"a borrower keeps an orphan's objects",
      {.remote = {{0, 10, 0}, {10, 20, LENT}, {20, 30, 0}}, .mode = TIER_MODE_ORPHAN},
      "delete a, release b, delete c"},
