@@ -1,5 +1,6 @@
 /* Gathers the facts from which the functions in plan/ decide. Nothing here changes a partition. */
 #include "broker/log/cleaner/removal.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
 
@@ -28,6 +29,14 @@ static bool has_too_many_segments(const struct tiered_partition *partition)
                             memory_account_bytes(account, MEMORY_REMOTE_SEGMENTS));
 }
 
+static bool is_under_min_isr(const struct tiered_partition *partition)
+{
+    const struct image_partition *state = image_partition_of(
+        partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
+    int32_t min_isr = log_configuration(partition->log)->min_insync_replicas;
+    return state != NULL && state->isr.count < min_isr_required(min_isr, state->replicas.count);
+}
+
 static bool find_local_segment(const void *log, int64_t offset, struct log_segment_info *info)
 {
     return log_find_segment(log, offset, info);
@@ -48,11 +57,13 @@ static struct local_facts gather_log(const struct tiered_partition *partition,
                                 .local_start = log_local_start(log),
                                 .high_watermark = high_watermark,
                                 .stable_offset = log_last_stable_offset(log, high_watermark),
+                                .knows_transactions = log_knows_transactions(log),
                                 .clean_offset = log_highest_clean_offset(log),
                                 .mapped_offset = log_mapped_offset(log),
                                 .removed_offset = log_removed_offset(log),
                                 .inherited_mapped_offset = inherited_mapped_offset(partition),
                                 .is_disk_full = log_disk_is_full(log),
+                                .is_under_min_isr = is_under_min_isr(partition),
                                 .may_lack_segments = start_recovery_is_pending(partition),
                                 .is_discarding = tiered_partition_is_discarding(partition),
                                 .segments = log,

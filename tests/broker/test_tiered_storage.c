@@ -375,6 +375,86 @@ static void an_open_transaction_stops_copying(void **state)
     three_brokers_free(t);
 }
 
+/* Opens a transaction at offset 0, and fills the followers' disks during an outage of the store. */
+static struct txn_fixture *fill_disks_behind_transaction(bool fills_leader)
+{
+    enum { RECORD_BYTES = 20000, FREE_BYTES = 1 << 20 };
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    struct txn_fixture *f = mem_zalloc(sizeof *f);
+    *f = (struct txn_fixture){.cluster = t, .timeout_ms = 300000};
+    brokers_set_topic_config(t, "t", "internal.segment.bytes", "100000");
+    brokers_set_min_isr(t, "t", fills_leader ? "1" : "2");
+    brokers_create_topic(t, "__transaction_state");
+    brokers_set_min_isr(t, "__transaction_state", "2");
+    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    assert_int_equal(produce(f, 9, 0, 0), KAFKA_NONE);
+    sim_store_set_fault(
+        t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .error = ERR_NO_SPACE});
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        if (fills_leader || id != brokers_leader(t, "t")) {
+            brokers_set_free_space(t, id, FREE_BYTES);
+        }
+    }
+    brokers_run(t, 6000);
+    for (int i = 0; i < FREE_BYTES / RECORD_BYTES + 10; i++) {
+        (void)brokers_produce_bytes(t, brokers_leader(t, "t"), "t", RECORD_BYTES);
+        brokers_run(t, 200);
+    }
+    brokers_run(t, 5000);
+    assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", RECORD_BYTES),
+                     fills_leader ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE);
+    return f;
+}
+
+static void drain_disks(struct three_brokers *t)
+{
+    tiered_set_outage(t, false);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        tiered_await_local_start(t, id, "t", 30);
+    }
+    brokers_await_isr(t, 1, "t", THREE_BROKERS);
+}
+
+static void expect_transaction_ended(struct txn_fixture *f, bool is_committed)
+{
+    assert_string_equal(txn_state(f), is_committed ? "CompleteCommit" : "CompleteAbort");
+    const struct fetch_response_partition *part = fetch_committed(f, 0);
+    assert_true(part->records.size > 0);
+    assert_int_equal(part->last_stable_offset, part->high_watermark);
+    assert_int_equal(part->aborted_transactions.count, is_committed ? 0 : 1);
+}
+
+static void an_open_transaction_does_not_keep_disks_full(void **state)
+{
+    (void)state;
+    for (int fills_leader = 1; fills_leader >= 0; fills_leader--) {
+        struct txn_fixture *f = fill_disks_behind_transaction(fills_leader);
+        drain_disks(f->cluster);
+        /* The transaction's record is only remote now, and must stay hidden. */
+        brokers_cycle_power(f->cluster);
+        brokers_run(f->cluster, 30000);
+        assert_int_equal(list_committed(f, -1), 0);
+        assert_int_equal(list_committed(f, 0), -1);
+        assert_int_equal(fetch_committed(f, 0)->records.size, 0);
+        assert_int_equal(fetch_committed(f, 10)->records.size, 0);
+        assert_int_equal(end_txn(f, 3, 0, fills_leader), KAFKA_NONE);
+        expect_transaction_ended(f, fills_leader);
+        txn_fixture_free(f);
+    }
+}
+
+static void a_transaction_that_times_out_on_full_disks_is_aborted(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = fill_disks_behind_transaction(true);
+    brokers_run(f->cluster, f->timeout_ms);
+    drain_disks(f->cluster);
+    brokers_run(f->cluster, 30000);
+    expect_transaction_ended(f, false);
+    txn_fixture_free(f);
+}
+
 /* Kafka: only whole remote segments are deleted, and the log may start inside one. */
 static void retention_deletes_whole_remote_segments(void **state)
 {
@@ -871,6 +951,8 @@ TEST_MAIN()
         cmocka_unit_test(partitions_share_the_copy_quota_in_turns),
         SLOW_TEST(cmocka_unit_test(many_small_segments_do_not_exhaust_memory)),
         cmocka_unit_test(an_open_transaction_stops_copying),
+        cmocka_unit_test(an_open_transaction_does_not_keep_disks_full),
+        cmocka_unit_test(a_transaction_that_times_out_on_full_disks_is_aborted),
         cmocka_unit_test(retention_deletes_whole_remote_segments),
         cmocka_unit_test(damage_below_the_log_start_is_left_out_of_the_copy),
         cmocka_unit_test(a_leader_without_a_controller_deletes_nothing),

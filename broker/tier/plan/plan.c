@@ -7,6 +7,7 @@
  *
  * Failure modes: records whose remote copy is damaged are uploaded again at once, and after a delay
  * also by a follower. If they are no longer local, their segment is rebuilt from its log object.
+ * Uploads do not wait for a transaction whose marker the partition cannot store.
  *
  * Source: KIP-405, KIP-1241; Kafka's RLMCopyTask and RLMExpirationTask. */
 #include "broker/tier/plan/plan.h"
@@ -46,6 +47,23 @@ static int64_t next_upload_offset(const struct tier_view *view)
     return remote_log_covered_end(view->remote, view->log.lineage, view->log.local_start);
 }
 
+/* Such an upload is safe, because the segment's producer snapshot lists the open transactions, and
+ * readers look for abort markers in later segments. */
+static bool uploads_open_transactions(const struct tier_view *view)
+{
+    const struct local_facts *log = &view->log;
+    /* A deletion stops the producers, so their transactions may never end. The description lists
+     * them as open, and they must not keep other records out of the backup. */
+    if (log->awaits_final_upload) {
+        return true;
+    }
+    /* A marker needs the space that only uploads free. Full followers leave the ISR. The uploads
+     * continue until the transaction ends, because its coordinator may need more space. */
+    return log->config->tiered && log->knows_transactions &&
+           (log->is_disk_full || log->is_under_min_isr ||
+            view->summary.end_offset > log->stable_offset);
+}
+
 static void plan_leader_upload(const struct tier_view *view, struct upload_plan *plan)
 {
     struct log_segment_info *segment = &plan->local;
@@ -55,10 +73,8 @@ static void plan_leader_upload(const struct tier_view *view, struct upload_plan 
     }
     bool replaces = offset == view->damage.repair_offset;
     plan->rolls_log = replaces && segment->later_segments == 0;
-    /* A deletion stops the producers, so their transactions may never end. The description lists
-     * them as open, and they must not keep other records out of the backup. */
     int64_t limit =
-        view->log.awaits_final_upload ? view->log.high_watermark : view->log.stable_offset;
+        uploads_open_transactions(view) ? view->log.high_watermark : view->log.stable_offset;
     if (segment->is_closed && segment->end_offset <= limit &&
         (replaces || view->settings.backup_target_ms > 0 ||
          has_reached_lag(&view->settings, segment, view->timestamp_ms))) {

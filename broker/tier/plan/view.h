@@ -78,6 +78,7 @@ struct local_facts {
     int64_t local_start;
     int64_t high_watermark;
     int64_t stable_offset;
+    bool knows_transactions;  /* See log_knows_transactions(). */
     bool awaits_final_upload; /* The topic's deletion waits for the backup. */
     /* See log_highest_clean_offset(), log_mapped_offset() and log_removed_offset(). */
     int64_t clean_offset;
@@ -86,6 +87,7 @@ struct local_facts {
     /* Like mapped_offset, but includes the compactions in the source of a restore. */
     int64_t inherited_mapped_offset;
     bool is_disk_full;
+    bool is_under_min_isr;
     bool may_lack_segments; /* See start_recovery_is_pending(). */
     bool is_discarding;     /* See tiered_partition_is_discarding(). */
     /* The segments are looked up, because a log may have many. These only read `segments`, and

@@ -50,6 +50,7 @@ struct situation {
     int64_t start;
     int64_t local_start;
     int64_t unstable_offsets;
+    int64_t open_offsets; /* The distance from the last stable offset to the high watermark. */
     int64_t compacted_end;
     int64_t removed_offset;
     int64_t retention_ms;
@@ -68,6 +69,8 @@ struct situation {
     bool is_taking_over;
     bool is_copying;
     bool is_disk_full;
+    bool is_under_min_isr;
+    bool lacks_transactions;
     bool may_lack_segments;
     bool has_too_many_segments;
     bool has_waited_for_leader;
@@ -174,7 +177,9 @@ static struct local_facts build_log(const struct situation *in)
                                 .start = in->start,
                                 .local_start = MAX(in->start, in->local_start),
                                 .high_watermark = END - in->unstable_offsets,
-                                .stable_offset = END - in->unstable_offsets,
+                                .stable_offset = END - in->unstable_offsets - in->open_offsets,
+                                .knows_transactions = !in->lacks_transactions,
+                                .is_under_min_isr = in->is_under_min_isr,
                                 .clean_offset = in->compacted_end,
                                 .mapped_offset = in->compacted_end,
                                 .removed_offset = in->removed_offset,
@@ -321,6 +326,14 @@ static const struct row PLANS[] = {
     {"never the active one", {.remote = {{0, 30, 0}}}, ""},
     {"only stable records", {.remote = {{0, 20, 0}}, .unstable_offsets = 6}, ""},
     {"up to the last stable offset", {.remote = {{0, 20, 0}}, .unstable_offsets = 5}, "upload 20"},
+    {"no open transaction", {.remote = {{0, 10, 0}}, .open_offsets = END - 10}, ""},
+    {"unless the disk is full", {.open_offsets = END, .is_disk_full = true}, "upload 0"},
+    {"or the ISR is too small", {.open_offsets = END, .is_under_min_isr = true}, "upload 0"},
+    {"or its upload has begun", {.remote = {{0, 10, 0}}, .open_offsets = END - 9}, "upload 10"},
+    {"never above the high watermark", {.unstable_offsets = END - 9, .is_disk_full = true}, ""},
+    {"nor with unknown transactions",
+     {.open_offsets = END, .is_disk_full = true, .lacks_transactions = true},
+     ""},
     {"an unfinished copy covers nothing", {.remote = {{0, 10, UNFINISHED}}}, "upload 0"},
     {"nor does another lineage", {.remote = {{0, 10, DIVERGED}}}, "upload 0"},
     {"nor a segment whose records were lost", {.remote = {{0, 10, UNRECORDED}}}, "upload 0"},
