@@ -85,7 +85,7 @@ static void check_record(struct simulation *run, const struct kept_partition *pa
 {
     FOR_EACH_ITEM(point, partition->points) {
         const struct stored_record *found = stored_point_find(point, record->offset);
-        if (found != NULL && found->hash == record->hash && !point->lacks_own_segment) {
+        if (found != NULL && found->hash == record->hash && !point->lacks_segment) {
             return;
         }
     }
