@@ -168,8 +168,10 @@ static void set_fetchers(struct server *server)
     set_number(server, "replica.fetch.max.in.flight",
                (int64_t[]){16, 16, 16, 2, 16, 32, 1}[choice % 7]);
     set_number(server, "num.replica.fetchers", (int64_t[]){1, 1, 3}[choice / 7 % 3]);
-    set_number(server, "replica.fetch.response.max.bytes",
-               (int64_t[]){10 << 20, 1 << 10, 10 << 20, 10 << 20, 16 << 10}[choice % 5]);
+    int64_t window_bytes = (int64_t[]){10 << 20, 1 << 10, 10 << 20, 10 << 20, 16 << 10}[choice % 5];
+    set_number(server, "replica.fetch.response.max.bytes", window_bytes);
+    /* A partition moves to the catch-up fetcher only after a response of half this size. */
+    set_number(server, "replica.fetch.max.bytes", MIN(window_bytes, 1 << 20));
 }
 
 static void set_consumer_timeouts(struct server *server)

@@ -30,6 +30,26 @@ static void check_vote(struct quorum_memory *memory, const struct server *server
     }
 }
 
+/* A crash rarely falls between a vote and its fsync, so this does not wait for one. */
+static void check_granted_votes(const struct server *server, const struct quorum *quorum)
+{
+    FOR_EACH_VOTER(quorum, i) {
+        const struct server *voter = &server->simulation->servers[quorum->peers[i].voter.id - 1];
+        const struct quorum *other = voter->broker != NULL ? voter->broker->quorum : NULL;
+        if (quorum->peers[i].ballot != BALLOT_GRANTED || voter == server || other == NULL ||
+            other->election.epoch != quorum->election.epoch ||
+            other->election.voted_id != server->id) {
+            continue;
+        }
+        const struct quorum_election *durable = &other->state_file.durable;
+        if (durable->epoch != other->election.epoch || durable->voted_id != server->id) {
+            report_violation(&server->simulation->status,
+                             "server %d leads epoch %d with a vote that server %d has not stored",
+                             server->id, quorum->election.epoch, voter->id);
+        }
+    }
+}
+
 void quorum_memory_check(struct quorum_memory *memory, const struct server *server)
 {
     const struct quorum *quorum = server->broker != NULL ? server->broker->quorum : NULL;
@@ -38,6 +58,10 @@ void quorum_memory_check(struct quorum_memory *memory, const struct server *serv
         return;
     }
     check_vote(memory, server, quorum);
+    if (quorum->role == QUORUM_LEADER && quorum->election.epoch != memory->led_epoch) {
+        memory->led_epoch = quorum->election.epoch;
+        check_granted_votes(server, quorum);
+    }
     if (log_assigned_end(quorum->log) < memory->committed_end) {
         report_violation(&server->simulation->status,
                          "server %d had fsynced the committed metadata below offset %lld, but its "

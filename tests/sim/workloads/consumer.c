@@ -51,13 +51,14 @@ struct consumer {
     /* Each partition's highest acknowledged or consumed end offset when the fetch was sent. */
     int64_t high[PARTS_MAX];
     struct watermarks watermarks[PARTS_MAX];
-    int32_t epochs[PARTS_MAX];       /* Leader epochs sent in the current fetch. */
-    struct seen seen[PARTS_MAX];     /* The last record read from each partition. */
-    int lookup_part;                 /* Partition index of the current ListOffsets request. */
-    int64_t lookup_timestamp;        /* The ListOffsets timestamp, LATEST or LARGEST_TIME. */
-    char rack[8];                    /* Empty if the consumer has no rack. */
-    int32_t read_replica[PARTS_MAX]; /* Preferred read replicas; NO_REPLICA selects the leader. */
-    int32_t broker_id;               /* The broker that the current fetch was sent to. */
+    int32_t epochs[PARTS_MAX];        /* Leader epochs sent in the current fetch. */
+    struct seen seen[PARTS_MAX];      /* The last record read from each partition. */
+    int32_t lookup_epochs[PARTS_MAX]; /* The last leader epoch that prompted a lookup. */
+    int lookup_part;                  /* Partition index of the current ListOffsets request. */
+    int64_t lookup_timestamp;         /* The ListOffsets timestamp, LATEST or LARGEST_TIME. */
+    char rack[8];                     /* Empty if the consumer has no rack. */
+    int32_t read_replica[PARTS_MAX];  /* Preferred read replicas; NO_REPLICA selects the leader. */
+    int32_t broker_id;                /* The broker that the current fetch was sent to. */
     /* The count of server starts when the reread from offset 0 began, to detect later restarts. */
     uint64_t audited_starts;
     /* The reread from offset 0 began after the producers had finished. */
@@ -477,15 +478,36 @@ static int64_t choose_timestamp(const struct consumer *consumer)
         return LATEST;
     }
     int64_t back_ms = (int64_t)random_below(run, LOOK_BACK_MS);
-    return random_chance(run, 20) ? LARGEST_TIME : seen->time_ms - back_ms;
+    return random_chance(run, 50) ? LARGEST_TIME : seen->time_ms - back_ms;
 }
 
-/* Sends ListOffsets for a random partition. Returns false if its leader is unknown. */
+/* Returns the partition whose offsets to look up now, or -1. A new leader comes first, because its
+ * high watermark is stale only briefly (KIP-207). */
+static int choose_lookup(struct consumer *consumer)
+{
+    struct simulation *run = consumer->actor.simulation;
+    int count = history_partition_count(run->history);
+    for (int part = 0; part < count; part++) {
+        int32_t partition = 0;
+        const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
+        const struct route *route = sim_client_route(consumer->actor.client, plan->name);
+        if (route != NULL && route->epochs[partition] > consumer->lookup_epochs[part]) {
+            consumer->lookup_epochs[part] = route->epochs[partition];
+            return part;
+        }
+    }
+    return random_chance(run, LIST_OFFSETS_PERCENT) ? (int)random_below(run, count) : -1;
+}
+
+/* Returns false if no lookup is due, or the leader is unknown. */
 static bool send_list_offsets(struct consumer *consumer)
 {
     struct simulation *run = consumer->actor.simulation;
     int32_t partition = 0;
-    consumer->lookup_part = (int)random_below(run, history_partition_count(run->history));
+    consumer->lookup_part = choose_lookup(consumer);
+    if (consumer->lookup_part < 0) {
+        return false;
+    }
     const struct topic_plan *plan = simulation_topic_of(run, consumer->lookup_part, &partition);
     const struct route *route = sim_client_route(consumer->actor.client, plan->name);
     if (route == NULL || route->leaders[partition] < 0) {
@@ -563,8 +585,7 @@ static void step(struct actor *actor)
     }
     if (consumer->audit && consumer->audit_done) {
         actor_after(actor, 100);
-    } else if (consumer->audit || !random_chance(actor->simulation, LIST_OFFSETS_PERCENT) ||
-               !send_list_offsets(consumer)) {
+    } else if (consumer->audit || !send_list_offsets(consumer)) {
         fetch(consumer);
     }
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "broker/quorum/voter_set.h"
@@ -19,7 +20,7 @@
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/simulation.h"
 
-enum { CHANGE_GAP_MS = 1500 };
+enum { CHANGE_GAP_MS = 1500, OVERLAPPING_GAP_MS = 10 };
 
 struct voters {
     struct api_call call;
@@ -37,6 +38,7 @@ struct voters {
     int64_t durable[SERVERS_MAX];
     int64_t lost_durable[SERVERS_MAX];
     int64_t high_watermarks[SERVERS_MAX];
+    bool is_leader[SERVERS_MAX];
     int incarnations[SERVERS_MAX];
     int64_t committed; /* Offset of the last committed voter set. */
 };
@@ -54,6 +56,7 @@ static void note_disk(struct voters *v, const struct server *server, int at)
     if (v->incarnations[at] != server->incarnation) {
         v->incarnations[at] = server->incarnation;
         v->high_watermarks[at] = -1;
+        v->is_leader[at] = false;
     }
     if (quorum != NULL) {
         v->directories[at] = quorum->config.directory_id;
@@ -76,6 +79,8 @@ static void check_high_watermark(struct simulation *run, struct quorum *quorum, 
 {
     struct voters *v = run->voters;
     int64_t high_watermark = quorum_high_watermark(quorum);
+    bool was_leader = v->is_leader[at];
+    v->is_leader[at] = quorum_role(quorum) == QUORUM_LEADER;
     if (high_watermark <= v->high_watermarks[at]) {
         return;
     }
@@ -85,7 +90,8 @@ static void check_high_watermark(struct simulation *run, struct quorum *quorum, 
     for (int32_t i = 0; i < set->count; i++) {
         have += has_durably(v, &set->voters[i], high_watermark);
     }
-    if (quorum_role(quorum) == QUORUM_LEADER && 2 * have <= set->count) {
+    /* A leader resigns in the step that commits its own removal. */
+    if ((quorum_role(quorum) == QUORUM_LEADER || was_leader) && 2 * have <= set->count) {
         report_violation(&run->status,
                          "server %d advanced the quorum high watermark to %lld, which is durable "
                          "on only %d of %d voters",
@@ -121,6 +127,31 @@ static void check_sets(struct simulation *run, const struct quorum *quorum)
     }
 }
 
+static void check_one_change_at_a_time(struct simulation *run, const struct quorum *quorum)
+{
+    const struct quorum_history *history = &quorum->history;
+    size_t count = history->voters_count;
+    if (quorum->role == QUORUM_LEADER && count >= 2 &&
+        history->voters[count - 1]->offset > quorum->leader.epoch_start_offset &&
+        history->voters[count - 2]->offset >= MAX(quorum->high_watermark, 0)) {
+        report_violation(
+            &run->status,
+            "server %d changed the voters before the change at offset %lld was committed",
+            quorum->config.node_id, (long long)history->voters[count - 2]->offset);
+    }
+}
+
+static void check_identity(struct simulation *run, const struct quorum *quorum)
+{
+    const struct quorum_voter *voter =
+        quorum_set_find(quorum_voters(quorum), quorum->config.node_id);
+    if (voter != NULL && !uuid_equal(&voter->directory_id, &quorum->config.directory_id) &&
+        quorum_self_is_voter(quorum)) {
+        report_violation(&run->status, "server %d acts as the voter whose disk it has lost",
+                         voter->id);
+    }
+}
+
 void voters_step(struct simulation *run)
 {
     for (int i = 0; run->dynamic && i < run->server_count; i++) {
@@ -131,6 +162,8 @@ void voters_step(struct simulation *run)
         if (quorum != NULL) {
             check_high_watermark(run, quorum, i);
             check_sets(run, quorum);
+            check_one_change_at_a_time(run, quorum);
+            check_identity(run, quorum);
         }
     }
 }
@@ -228,8 +261,9 @@ static void next_change(void *ctx)
     if (run->recovering) {
         return;
     }
-    sim_at(run->sim, sim_now_us(run->sim) + 1000 * (1 + random_below(run, CHANGE_GAP_MS)),
-           next_change, run);
+    int64_t gap_ms = random_chance(run, 25) ? OVERLAPPING_GAP_MS : CHANGE_GAP_MS;
+    sim_at(run->sim, sim_now_us(run->sim) + 1000 * (1 + random_below(run, gap_ms)), next_change,
+           run);
     if (leader == NULL) {
         return;
     }
