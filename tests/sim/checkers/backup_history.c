@@ -355,7 +355,9 @@ static void check_description(struct simulation *run, const struct known_topic *
     }
     int64_t offset = stored.log_start_offset;
     FOR_EACH_ITEM(segment, stored.segments) {
-        bool has_gap = segment->start_offset > offset;
+        bool has_gap =
+            segment->start_offset > offset &&
+            !excused_losses_explain_gap(run, topic->name, index, offset, segment->start_offset);
         if (has_gap || backup_history_segment_key(run, topic, index, segment, &arena) == NULL) {
             report_violation(&run->status, "data loss: the backup of %s-%d has a %s at offset %lld",
                              topic->name, index, has_gap ? "gap" : "deleted segment",

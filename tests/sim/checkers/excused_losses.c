@@ -186,6 +186,13 @@ bool excused_losses_explain_error(const struct simulation *run, const char *topi
            excused_losses_overlap(run, topic, partition, offset, offset + 1);
 }
 
+bool excused_losses_explain_gap(const struct simulation *run, const char *topic, int32_t partition,
+                                int64_t first, int64_t next)
+{
+    int64_t kept = excused_losses_next_kept(run, topic, partition, first);
+    return exempt(EXEMPT_LOST_OFFSETS, first < next && next <= kept && kept != DIVERGED_END);
+}
+
 bool excused_losses_overlap(const struct simulation *run, const char *topic, int32_t partition,
                             int64_t first, int64_t next)
 {

@@ -38,6 +38,10 @@ int64_t excused_losses_next_kept(const struct simulation *run, const char *topic
 /* Returns true if a read has failed with this error because the offset is lost. */
 bool excused_losses_explain_error(const struct simulation *run, const char *topic,
                                   int32_t partition, int64_t offset, int16_t error);
+/* Returns true if [first, next) is not empty and lies wholly in lost ranges, and then counts an
+ * exemption. A divergence explains no gap. */
+bool excused_losses_explain_gap(const struct simulation *run, const char *topic, int32_t partition,
+                                int64_t first, int64_t next);
 /* Returns true if one of the offsets [first, next) is lost, and then counts an exemption. */
 bool excused_losses_overlap(const struct simulation *run, const char *topic, int32_t partition,
                             int64_t first, int64_t next);

@@ -448,8 +448,8 @@ static void check_partition(struct simulation *run, struct backed_up_partition *
     const struct backup_partition *stored = &partition->points.description;
     poll_partition(run, partition);
     stored_points_free(&partition->points);
-    partition->points =
-        stored_points_read(run->sim, &run->tiering->points->segments, partition->folder);
+    partition->points = stored_points_read(run, &run->tiering->points->segments, partition->folder,
+                                           partition->index);
     if (partition->points.count > 0) {
         snprintf(partition->name, sizeof partition->name, "%.*s-%d", stored->topic.size,
                  stored->topic.data, partition->index);

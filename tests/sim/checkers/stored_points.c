@@ -3,6 +3,7 @@
 #include "common/base/crc32c.h"
 #include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/backup_history.h"
+#include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/remote_segments.h"
 
 enum { OBJECTS = 3, ALL_OBJECTS = (1 << OBJECTS) - 1, BATCH_MAX_BYTES = 1 << 22 };
@@ -138,7 +139,8 @@ static void add_point(struct stored_points *points, const struct stored_chain *c
     *MEM_PUSH(points->items, points->count, points->capacity) = point;
 }
 
-static void add_points(struct stored_points *points, const struct stored_segments *segments,
+static void add_points(const struct simulation *run, int32_t index, struct stored_points *points,
+                       const struct stored_segments *segments,
                        const struct backup_partition *description)
 {
     struct stored_chain chain = {.parts = arena_array(&points->arena,
@@ -147,6 +149,15 @@ static void add_points(struct stored_points *points, const struct stored_segment
     FOR_EACH_ITEM(named, description->segments) {
         *MEM_PUSH(points->segment_ids, points->segment_count, points->segment_capacity) = named->id;
         add_part(&chain, named, find_segment(segments, &named->id));
+    }
+    /* No point can have the offsets that every replica lost before their upload. */
+    const char *topic = wire_str_dup(&points->arena, description->topic);
+    int64_t end = description->log_start_offset;
+    FOR_EACH_MUTABLE(part, chain.parts, chain.part_count) {
+        if (excused_losses_explain_gap(run, topic, index, end, part->start_offset)) {
+            part->start_offset = end;
+        }
+        end = part->end_offset;
     }
     /* This entry keeps the array from being empty, and is in no point. */
     *MEM_PUSH(chain.items, chain.count, chain.capacity) =
@@ -165,25 +176,26 @@ static void add_points(struct stored_points *points, const struct stored_segment
     }
 }
 
-struct stored_points stored_points_read(struct sim *sim, const struct stored_segments *segments,
-                                        const char *folder)
+struct stored_points stored_points_read(const struct simulation *run,
+                                        const struct stored_segments *segments, const char *folder,
+                                        int32_t index)
 {
     struct stored_points points = {0};
-    if (!backup_history_read(sim, folder, &wire_backup_partition, &points.description,
+    if (!backup_history_read(run->sim, folder, &wire_backup_partition, &points.description,
                              &points.arena)) {
         return points;
     }
-    add_points(&points, segments, &points.description);
+    add_points(run, index, &points, segments, &points.description);
     FOR_EACH_ITEM(entry, points.description.archives) {
         const char *key =
             arena_printf(&points.arena, "%s%.*s", folder, entry->object.size, entry->object.data);
-        const struct bytes *content = sim_store_peek(sim, key);
+        const struct bytes *content = sim_store_peek(run->sim, key);
         struct backup_partition archive;
         if (content == NULL) {
             points.missing_archive = key;
         } else {
             (void)backup_history_decode(content, &wire_backup_partition, &archive, &points.arena);
-            add_points(&points, segments, &archive);
+            add_points(run, index, &points, segments, &archive);
         }
     }
     return points;

@@ -6,6 +6,8 @@
 #include "broker/tier/format/backup_objects.h"
 #include "tests/sim/env/sim_object_store.h"
 
+struct simulation;
+
 /* The offset and `hash` identify a record. */
 struct stored_record {
     int64_t offset;
@@ -28,7 +30,7 @@ struct stored_point {
     int64_t end_offset;
     const struct stored_record *records; /* By offset. */
     size_t record_count;
-    bool lacks_segment; /* Some offsets are in an incomplete segment, or in none. */
+    bool lacks_segment; /* A segment is incomplete, or no excused loss explains a gap. */
 };
 
 struct stored_points {
@@ -48,9 +50,11 @@ void stored_segments_on_object(struct stored_segments *segments, struct sim *sim
                                enum sim_store_op op, const char *key);
 void stored_segments_free(struct stored_segments *segments);
 
-/* Reads the points of the descriptions in `folder`. The caller frees the result. */
-struct stored_points stored_points_read(struct sim *sim, const struct stored_segments *segments,
-                                        const char *folder);
+/* Reads the points of the descriptions in `folder`, which are of partition `index`. The caller
+ * frees the result. */
+struct stored_points stored_points_read(const struct simulation *run,
+                                        const struct stored_segments *segments, const char *folder,
+                                        int32_t index);
 void stored_points_free(struct stored_points *points);
 /* Returns the point's record at the offset, or NULL. */
 const struct stored_record *stored_point_find(const struct stored_point *point, int64_t offset);
