@@ -738,7 +738,7 @@ static void start_step(struct description *description)
     if (step == STEP_REPLAY) {
         remote_replay_start(&(struct remote_replay){.partition = description->partition,
                                                     .offset = chain.end_offset,
-                                                    .skips_lost_start = true,
+                                                    .skips_gaps = true,
                                                     .done = on_producers_replayed});
     }
     if (step == STEP_NONE || step == STEP_REPLAY) {

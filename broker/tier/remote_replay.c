@@ -4,7 +4,8 @@
  * roll at different offsets, so it may be an earlier snapshot, plus the remote batches after it.
  *
  * Failure modes: an unreadable snapshot is replaced by an earlier one. If the batches cannot be
- * read either, the replay fails, and their segment is recorded as damaged. */
+ * read either, the replay fails, and their segment is recorded as damaged. A replay may pass
+ * lost offsets, so that the partition stays usable after them. */
 #include "broker/log/format/segment_file.h"
 #include "broker/log/log.h"
 #include "broker/tier/tier_internal.h"
@@ -96,6 +97,28 @@ static enum err build_indexes(struct replay_task *t, const struct remote_segment
     return e;
 }
 
+/* Starts again with no producers if a transaction is open at a gap after segment `i`. Its marker
+ * may be lost, and it would then never end. Its earlier records stay hidden, because a
+ * read_committed read fails when its search for the marker reaches the gap. */
+static void pass_gap_after(struct replay_task *t, size_t i)
+{
+    int64_t next = i > 0 ? t->segments[i - 1]->start_offset : t->replay.offset;
+    if (i < t->count && t->ends[i] < next && t->producers.open.count > 0) {
+        producers_free(&t->producers);
+    }
+}
+
+/* Advances the producer state, which is that at the end of segment `i`, to the wanted offset. */
+static enum err replay_after(struct replay_task *t, size_t i)
+{
+    for (; i > 0; i--) {
+        pass_gap_after(t, i);
+        RETURN_IF_ERROR(replay_segment(t, t->segments[i - 1], t->ends[i - 1], NULL));
+    }
+    pass_gap_after(t, 0);
+    return ERR_NONE;
+}
+
 static void replay_run(void *ctx, struct env_fs *fs)
 {
     struct replay_task *t = ctx;
@@ -121,9 +144,7 @@ static void replay_run(void *ctx, struct env_fs *fs)
         producers_free(&t->producers);
     }
     e = i == t->count && t->is_complete ? ERR_NONE : e;
-    for (; e == ERR_NONE && i > 0; i--) {
-        e = replay_segment(t, t->segments[i - 1], t->ends[i - 1], NULL);
-    }
+    e = e == ERR_NONE ? replay_after(t, i) : e;
     files->error =
         e == ERR_NONE && t->replay.indexed != NULL ? build_indexes(t, t->replay.indexed) : e;
     producers_snapshot(&t->producers, &files->producer_snapshot);
@@ -156,6 +177,23 @@ static void replay_release(void *ctx)
     log_export_free(&t->replay.files);
 }
 
+/* Returns the start of the gap that ends at `offset` if the replay may pass it, or else `offset`.
+ * A gap between segments does not prove a loss if the remote log metadata has lost records. */
+static int64_t skip_gap(const struct remote_replay *replay, int64_t offset)
+{
+    const struct tiered_partition *partition = replay->partition;
+    int64_t start = log_start(partition->log);
+    if (!replay->skips_gaps || offset <= start) {
+        return offset;
+    }
+    struct remote_lineage below = {log_leader_epochs(partition->log), offset};
+    int64_t end = remote_log_highest_offset(partition->remote, below) + 1;
+    if (end <= start) {
+        return 0; /* No segment before the gap is part of the log. */
+    }
+    return remote_log_is_complete(partition->remote) ? end : offset;
+}
+
 void remote_replay_start(const struct remote_replay *replay)
 {
     static const struct env_task_ops ops = {replay_run, replay_finished, replay_release};
@@ -163,7 +201,7 @@ void remote_replay_start(const struct remote_replay *replay)
     const struct log *log = partition->log;
     struct tier *tier = partition->tier;
     struct replay_task *t = env_task_new(sizeof *t, &tier->tasks, &ops);
-    int64_t offset = replay->offset;
+    int64_t offset = skip_gap(replay, replay->offset);
     t->replay = *replay;
     t->call = (struct remote_call){{.store = tier->store, .cancelled = replay->cancelled},
                                    &tier->storage};
@@ -177,11 +215,7 @@ void remote_replay_start(const struct remote_replay *replay)
         }
         t->segments[t->count] = remote_segment_clone(segment);
         t->ends[t->count] = offset;
-        offset = segment->start_offset;
-    }
-    if (replay->skips_lost_start) {
-        struct remote_lineage below = {log_leader_epochs(log), offset};
-        offset = remote_log_highest_offset(partition->remote, below) + 1;
+        offset = skip_gap(replay, segment->start_offset);
     }
     t->is_complete = offset <= log_start(log);
     tier_submit(tier, ENV_WORKER_REMOTE_READ, &t->task);

@@ -55,7 +55,7 @@ static void recover_snapshot(struct tiered_partition *partition)
     partition->start.leader_epoch = log_epoch_at(partition->log, offset - 1);
     partition->start.is_running = true;
     remote_replay_start(&(struct remote_replay){
-        .partition = partition, .offset = offset, .skips_lost_start = true, .done = on_replayed});
+        .partition = partition, .offset = offset, .skips_gaps = true, .done = on_replayed});
 }
 
 /* Returns true if no segments are missing, or the log has begun to list them. */

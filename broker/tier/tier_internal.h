@@ -426,8 +426,8 @@ struct remote_replay {
     int64_t offset;                     /* The producer state is wanted at this offset. */
     /* If not NULL, a segment that starts there. It is replayed too, and its indexes are built. */
     const struct remote_segment *indexed;
-    bool reuses_indexes;   /* If the stored indexes of `indexed` are intact, nothing is replayed. */
-    bool skips_lost_start; /* The replay may begin with the first remote segment, after a gap. */
+    bool reuses_indexes; /* If the stored indexes of `indexed` are intact, nothing is replayed. */
+    bool skips_gaps;     /* The replay may pass offsets that no remote segment has. */
     const _Atomic bool *cancelled; /* May be NULL. */
     void (*done)(struct remote_replay *replay);
     /* Results. Of `files`, only the error, the snapshot and the indexes are set. `done` may take

@@ -670,6 +670,52 @@ static void a_lost_first_segment_without_any_copy_is_reported(void **state)
     three_brokers_free(t);
 }
 
+/* The first segment is only remote, and the second is lost with all snapshots before its upload. */
+static void a_lost_first_snapshot_is_restored_across_lost_offsets(void **state)
+{
+    (void)state;
+    for (int loses_marker = 0; loses_marker < 2; loses_marker++) {
+        struct txn_fixture *f = open_transaction(ONE_BROKER);
+        struct three_brokers *t = f->cluster;
+        if (loses_marker) {
+            brokers_produce(t, "t", SEGMENT + 1);
+        }
+        assert_int_equal(end_txn(f, 3, 0, ABORT), KAFKA_NONE);
+        brokers_run(t, 500);
+        brokers_produce(t, "t", loses_marker ? 1 : SEGMENT + 1);
+        tiered_await_local_start(t, 1, "t", 1);
+        tiered_set_outage(t, true);
+        brokers_produce(t, "t", SEGMENT);
+        brokers_run(t, 6000);
+        int64_t gap_start = log_first_base_offset(log_of(t, 1));
+        int64_t gap_end = log_of(t, 1)->segments[1]->base_offset;
+        int64_t end = log_end(log_of(t, 1));
+        AUTO_FREE char *path = mem_strdup(log_of(t, 1)->path);
+        brokers_kill(t, 1);
+        damage_file(t, 1, gap_start, ".log", true);
+        for (int64_t offset = gap_start; offset <= end; offset++) {
+            AUTO_FREE char *snapshot = segment_path(path, offset, ".snapshot");
+            sim_disk_remove(brokers_get(t, 1)->node, snapshot);
+        }
+        tiered_set_outage(t, false);
+        brokers_start(t, 1);
+        brokers_run(t, 15000);
+        assert_int_equal(log_local_start(log_of(t, 1)), gap_end);
+        assert_string_not_equal(reported(t, 1), "");
+        assert_false(log_lacks_first_snapshot(log_of(t, 1)));
+        assert_int_equal(log_of(t, 1)->producers->table.count, !loses_marker);
+        if (loses_marker) { /* The aborted record must not be returned. */
+            struct fetch_request *request = new_fetch_request(&f->arena, 0, 0, 0);
+            request->isolation_level = 1;
+            const struct fetch_response *out = call_leader(f, "t", WIRE_FETCH, 12, request);
+            assert_int_equal(out->responses.items->partitions.items->error_code,
+                             KAFKA_UNKNOWN_SERVER_ERROR);
+        }
+        assert_int_equal(fetch_committed(f, gap_end)->last_stable_offset, end);
+        txn_fixture_free(f);
+    }
+}
+
 /* The state is rebuilt after local retention has released the segment, but before its deletion. */
 static void damage_in_a_released_segment_exposes_no_aborted_record(void **state)
 {
@@ -861,6 +907,7 @@ TEST_MAIN()
         cmocka_unit_test(copying_waits_until_lost_first_segments_are_noticed),
         cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
+        cmocka_unit_test(a_lost_first_snapshot_is_restored_across_lost_offsets),
         cmocka_unit_test(damage_in_a_released_segment_exposes_no_aborted_record),
         cmocka_unit_test(a_lost_first_segment_is_repaired_without_remote_metadata),
         cmocka_unit_test(the_source_of_a_recovering_leader_rebuilds_lost_indexes),
