@@ -31,8 +31,15 @@ def test_a_jump_expires_nothing_until_it_is_confirmed():
     assert 'in 24 hours, data expires by the new time' in health
     assert node.kcat('-C', '-t', 'orders', '-e') == b'paid\n'
 
+    for offset_s, warning in (-9000, '2h behind'), (9000, '2h ahead of'), (30, None):
+        preview = ' '.join(cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + offset_s),
+                                           'clock.trust.delay.ms=86400000').split())
+        assert 'no effect on any other node' in preview
+        assert re.findall("This time is (.*) the console's clock, so it probably confirms nothing", preview) == ([warning] if warning else [])
+    assert 'unconfirmed' in check(node)
+
     preview = cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + DECADE_S))
-    assert 'deletes what has expired' in preview
+    assert 'deletes what has expired' in ' '.join(preview.split())
     node.wait_log('retention advances the log start offset of orders-0')
     wait_for('the end of the warning', lambda: 'unconfirmed' not in check(node))
 

@@ -15,6 +15,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/model/text/command.h"
+#include "console/base/clock.h"
 #include "console/base/config_value.h"
 #include "console/model/snapshot/healing.h"
 
@@ -476,6 +477,28 @@ static void warn_dead_letter_topic(const struct planner *pl)
     }
 }
 
+/* The value is not refused, because the console's own clock may be the wrong one. */
+static void warn_confirmed_time(struct action_plan *plan)
+{
+    enum { TOLERANCE_MS = 60000 };
+    const struct action_row *row = ARRAY_FIND(one, plan->rows, plan->row_count,
+                                              str_equal(one->topic, "clock.confirmed.time.ms"));
+    int64_t time_ms = row != NULL ? config_value_number(row->to_text) : -1;
+    if (time_ms <= 0) {
+        return;
+    }
+    int64_t ahead_ms = time_ms - clock_ms();
+    if (llabs(ahead_ms) > TOLERANCE_MS) {
+        PLAN_NOTE(plan,
+                  "This time is %s %s the console's clock, so it probably confirms nothing; "
+                  "use $(date +%%s000).",
+                  text_age(llabs(ahead_ms), TEXT_BUFFER), ahead_ms < 0 ? "behind" : "ahead of");
+    }
+    PLAN_NOTE(plan,
+              "Each node whose clock is within a minute of this time deletes what has expired. "
+              "It has no effect on any other node.");
+}
+
 static void add_warnings(const struct planner *pl, const char *name)
 {
     struct action_plan *plan = pl->plan;
@@ -486,9 +509,7 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (pl->barnabasd_config != NULL) {
         PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
                   pl->barnabasd_config);
-        if (strcmp(pl->barnabasd_config, "clock.confirmed.time.ms") == 0) {
-            PLAN_NOTE(plan, "Each node whose clock agrees with it deletes what has expired.");
-        }
+        warn_confirmed_time(plan);
     }
     if (pl->removes_unlisted) {
         text_format(plan->confirm_name, "%s", name);
