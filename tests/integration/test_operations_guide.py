@@ -398,8 +398,6 @@ class Guide(unittest.TestCase):
         self.step(RECOVER, 4, first)
         self.restart_and_verify({'orders': 4})
 
-    @pytest.mark.long
-    @pytest.mark.manual
     def test_replacing_one_of_two_disks(self):
         self.create_cluster()
         node = self.nodes[1]
@@ -408,14 +406,17 @@ class Guide(unittest.TestCase):
         config.write_text(config.read_text().replace(node.data, ','.join(disks)))
         node.stop()
         node.start()
-        self.cluster.command('topic', 'create', 'orders', '4')
-        self.cluster.wait_in_sync('orders', 4, 3)
+        self.start_transactions()
+        self.expect_health()
         for disk in disks:
+            self.assertTrue(list(Path(disk).glob('payments-*')))
             self.assertEqual(node.stop(), 0)
             shutil.rmtree(disk)
             node.start()
             self.step(REPLACE, 3, node)
             self.wait_for_voters()
+            self.expect_health()
+        self.transactions.stop_and_verify()
 
     @pytest.mark.long
     @pytest.mark.manual

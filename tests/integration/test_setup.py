@@ -71,6 +71,21 @@ class Site:
             self.setup(number)
         self.start(*nodes)
 
+    def start_transactions(self, topic, request):
+        self.console('topic', 'create', topic, '3')
+        clients = Cluster(0)
+        clients.bootstrap = '%s:%d' % (self.host(1), self.port)
+        clients.client_settings = (self.root / 'prod/admin.kcat').read_text().splitlines()
+        load = TransactionalLoad(clients, topic, 3)
+        request.addfinalizer(load.close)
+        load.start()
+        return load
+
+    def expect_health(self, load):
+        load.wait_more()
+        self.await_health()
+        self.console('cluster', 'check')  # Unlike --wait, this fails for a loss.
+
     def voters(self):
         return sorted(voter['node'] for voter in json.loads(self.console('quorum', 'describe', '--format', 'json'))['voters'])
 
@@ -241,20 +256,23 @@ def test_users_and_certificates_of_a_running_cluster(site):
 
 
 @pytest.mark.slow
-def test_nodes_are_added_replaced_and_retired(site):
-    site.create(1, 2, 3, nodes=[1, 2, 3])
+def test_nodes_are_added_replaced_and_retired(site, request):
+    site.create(1, 2, 3, '--config=transaction.state.log.num.partitions=1', nodes=[1, 2, 3])
     assert site.voters() == [1, 2, 3]
     site.console('topic', 'create', 'orders')
     site.run('kcat', '-F', 'prod/admin.kcat', '-P', '-t', 'orders', data='one\n')
+    load = site.start_transactions('payments', request)
 
     site.nodes[2].kill9()
     site.init(12, '--replace-host', 2)
     site.setup(12)
     site.start(12)
     assert site.host(12) in site.console('quorum', 'describe', '--format', 'json')
+    site.expect_health(load)
     site.init(4)
     site.setup(4)
     site.start(4)
+    site.expect_health(load)
 
     assert 'requires --confirm 3' in site.console('broker', 'retire', '3', status=1)
     site.console('broker', 'retire', '3', '--confirm', '3', '--exec', 'kill %d # {id}' % site.nodes[3].process.pid)
@@ -266,19 +284,15 @@ def test_nodes_are_added_replaced_and_retired(site):
     assert 'add --confirm' in site.init('--remove-host', 3, status=2)
     site.init('--remove-host', 3, '--confirm', 3)
     assert not Path(site.root, 'prod', site.host(3)).exists()
+    site.expect_health(load)
+    load.stop_and_verify()
     assert site.read() == 'one\n'
 
 
 @pytest.mark.slow
 def test_a_host_gets_a_disk_two_neighbours_and_new_certificates_under_transactions(site, request):
     site.create(1, '--data-dirs', site.root / 'disk1', '--config=transaction.state.log.num.partitions=1', nodes=[1])
-    site.console('topic', 'create', 'orders', '3')
-    clients = Cluster(0)
-    clients.bootstrap = '%s:%d' % (site.host(1), site.port)
-    clients.client_settings = (site.root / 'prod/admin.kcat').read_text().splitlines()
-    load = TransactionalLoad(clients, 'orders', 3)
-    request.addfinalizer(load.close)
-    load.start()
+    load = site.start_transactions('orders', request)
 
     site.init(1, '--data-dirs', '%s,%s' % (site.root / 'disk1', site.root / 'disk2'))
     assert site.nodes[1].stop() == 0
@@ -303,7 +317,5 @@ def test_a_host_gets_a_disk_two_neighbours_and_new_certificates_under_transactio
         site.setup(number)
         node.process.send_signal(signal.SIGHUP)
         wait_for('the new certificate', lambda: site.served_certificate(number) != before)
-    load.wait_more()
+    site.expect_health(load)
     load.stop_and_verify()
-    site.await_health()
-    site.console('cluster', 'check')  # Unlike --wait, this fails for a loss.
