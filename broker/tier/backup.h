@@ -128,14 +128,13 @@ enum stamp_verdict {
     ((struct metadata_stamp){(description)->metadata_offset, (description)->metadata_epoch,        \
                              (description)->epoch_checksum})
 
-enum { LOST_TOPICS_MAX = 500 }; /* A later search finds the others. */
-
 /* The owner frees `items`. */
 struct lost_topics {
     struct lost_topic {
         struct uuid id;
         char name[BACKUP_TOPIC_MAX_BYTES + 1];
         int32_t partition_count;
+        struct metadata_stamp stamp; /* Of one of its partitions. */
     } * items;
     size_t count;
     size_t capacity;
@@ -166,11 +165,16 @@ enum err timeline_compare_end(const struct remote_call *call,
                               const struct backup_partition *foreign,
                               const struct backup_partition *own, bool *is_shared,
                               struct err_text *text);
-/* Adds the topics that the store has and `image` has lost, given the cluster's description from
- * the other history. Returns store errors. Jobs only. */
+/* Adds the topics that the store has and `image` may have lost, given the cluster's description,
+ * which is zeroed if there is none. Returns store errors. Jobs only. */
 enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
-                                   const struct image *image, const struct backup_cluster *foreign,
+                                   const struct image *image, const struct backup_cluster *stored,
                                    struct lost_topics *out, struct err_text *text);
+/* Reduces the result of that search to at most 500 topics that the metadata has lost. `own` is the
+ * cluster's description, or NULL if that is foreign. Returns false if the image may be behind, and
+ * the search must be repeated with the same `doubt`. */
+bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
+                                  struct lost_topics *topics, struct stamp_doubt *doubt);
 
 static inline int64_t tier_backup_interval_ms(const struct tier *tier)
 {

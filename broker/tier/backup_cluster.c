@@ -32,7 +32,7 @@ enum {
     CHECKPOINT_MARGIN_MS = 3600000
 };
 
-/* A job has this struct to itself, except for is_running, `doubt` and `lost`. */
+/* A job has this struct to itself, except for is_running, the doubts and `lost`. */
 struct cluster_description {
     bool is_running;
     struct uuid topic_id; /* Of __remote_log_metadata. */
@@ -42,6 +42,7 @@ struct cluster_description {
     int64_t first_offset; /* Of the image in which this broker became the writer. */
     struct backup_cursor cursor;
     struct stamp_doubt doubt;
+    struct stamp_doubt topic_doubt;
     struct lost_topics lost; /* Those that the controller has yet to record. */
     bool is_written;
     struct tiered_key *described; /* The last partition of each backed-up topic. */
@@ -73,7 +74,8 @@ struct cluster_task {
     int64_t history_ms; /* The longest of any topic, with its target. */
     struct backup_cluster content;
     struct predecessor old;
-    bool has_late_offsets; /* From a version that was stored after `old` was read. */
+    bool has_late_offsets;    /* From a version that was stored after `old` was read. */
+    struct lost_topics found; /* Those that the metadata may have lost. */
     struct lost_topics lost;
     struct arena arena;
     enum err error;
@@ -89,6 +91,7 @@ void cluster_description_free(struct tier *tier)
         mem_free(cluster->described);
         mem_free(cluster->lost.items);
         timeline_end_doubt(&cluster->doubt);
+        timeline_end_doubt(&cluster->topic_doubt);
         mem_free(cluster);
         tier->cluster = NULL;
     }
@@ -284,15 +287,6 @@ static enum err keep_foreign_backup(struct cluster_task *task, const struct remo
         task->cluster->has_listed_checkpoints = false;
         RETURN_IF_ERROR(backup_add_checkpoint(call, location, all, old, &task->text));
     }
-    RETURN_IF_ERROR(
-        timeline_find_lost_topics(call, *location, task->image, old, &task->lost, &task->text));
-    if (task->lost.count > 0) {
-        return ERR_FAIL(
-            &task->text, ERR_IN_USE,
-            "the metadata has lost topics that the backup has, such as %s; wait until "
-            "the controller has recorded that, and upgrade it if it is older than this broker",
-            task->lost.items->name);
-    }
     return ERR_NONE;
 }
 
@@ -445,6 +439,10 @@ static void load_run(void *ctx, struct env_fs *fs)
                                           &(struct backup_problems){0}, &old->arena, &task->text);
     task->error = error == ERR_NOT_FOUND || error == ERR_CORRUPT ? ERR_NONE : error;
     old->timeline = backup_last_timeline(&names);
+    if (task->error == ERR_NONE) {
+        task->error = timeline_find_lost_topics(&call, location, task->image, &old->content,
+                                                &task->found, &task->text);
+    }
 }
 
 static void cluster_run(void *ctx, struct env_fs *fs)
@@ -503,6 +501,7 @@ static void cluster_release(void *ctx)
 {
     struct cluster_task *task = ctx;
     image_free(task->image);
+    mem_free(task->found.items);
     mem_free(task->lost.items);
     arena_free(&task->old.arena);
     arena_free(&task->arena);
@@ -589,11 +588,37 @@ static enum err judge_predecessor(struct cluster_task *task)
                                              "%s is newer than this broker's metadata", folder);
 }
 
+/* The cluster's description shows no revert if its last version is from before the snapshot. */
+static enum err judge_topics(struct cluster_task *task)
+{
+    struct cluster_description *cluster = task->cluster;
+    if (!timeline_confirm_lost_topics(cluster->tier,
+                                      task->old.is_foreign ? NULL : &task->old.content,
+                                      &task->found, &cluster->topic_doubt)) {
+        return ERR_FAIL(&task->text, ERR_IN_USE,
+                        "the backup has a topic that is newer than this broker's metadata; wait "
+                        "until the broker has heard from the controller");
+    }
+    task->lost = task->found;
+    task->found.items = NULL;
+    if (task->lost.count > 0) {
+        return ERR_FAIL(
+            &task->text, ERR_IN_USE,
+            "the metadata has lost topics that the backup has, such as %s; wait until "
+            "the controller has recorded that, and upgrade it if it is older than this broker",
+            task->lost.items->name);
+    }
+    return ERR_NONE;
+}
+
 static void load_finished(void *ctx)
 {
     struct cluster_task *task = ctx;
     if (task->error == ERR_NONE) {
         task->error = judge_predecessor(task);
+    }
+    if (task->error == ERR_NONE) {
+        task->error = judge_topics(task);
     }
     if (task->error == ERR_NONE) {
         submit_write(task->cluster, &task->old);
@@ -613,6 +638,7 @@ static void on_offsets_fetched(struct backup_offsets *offsets)
     }
     struct cluster_task *task = new_task(cluster, &ops);
     if (task != NULL) {
+        task->image = image_clone(cluster->tier->config.image);
         tier_submit(cluster->tier, ENV_WORKER_REMOTE_DELETE, &task->task);
     }
 }

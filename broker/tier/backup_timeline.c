@@ -14,6 +14,7 @@
 
 /* An image usually catches up by itself, which costs the controller nothing. */
 enum { CATCH_UP_MS = 3000 };
+enum { LOST_TOPICS_MAX = 500 }; /* A later search finds the others. */
 
 struct metadata_stamp timeline_own_stamp(const struct tier *tier)
 {
@@ -213,41 +214,77 @@ enum err timeline_compare_end(const struct remote_call *call,
 }
 
 /* A topic that is deleted here may have been undeleted in the other history. */
-static bool is_lost(const struct image *image, const struct backup_cluster *foreign,
+static bool is_lost(const struct image *image, const struct backup_cluster *stored,
                     const struct uuid *id)
 {
     return backups_may_be_lost(image, id) &&
            (!backups_keep_deleted(image, id) ||
-            ARRAY_ANY(topic, foreign->topics.items, foreign->topics.count,
+            ARRAY_ANY(topic, stored->topics.items, stored->topics.count,
                       uuid_equal(&topic->topic_id, id) && topic->deleted_ms == 0));
 }
 
 enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
-                                   const struct image *image, const struct backup_cluster *foreign,
+                                   const struct image *image, const struct backup_cluster *stored,
                                    struct lost_topics *out, struct err_text *text)
 {
     LOCAL_ARENA(names);
     struct object_listing folders;
     enum err e = object_store_list(
         &call->objects, backup_folder(&location, BACKUP_OF_CLUSTER, &names), &folders, text);
-    for (size_t i = 0; e == ERR_NONE && i < folders.count && out->count < LOST_TOPICS_MAX; i++) {
+    for (size_t i = 0; e == ERR_NONE && i < folders.count; i++) {
         LOCAL_ARENA(arena);
         char *id = arena_strdup(&arena, folders.entries[i].name);
         id[strlen(id) - 1] = '\0';
-        if (!uuid_parse(id, &location.topic_id) || !is_lost(image, foreign, &location.topic_id)) {
+        if (!uuid_parse(id, &location.topic_id) || uuid_is_zero(&location.topic_id) ||
+            !is_lost(image, stored, &location.topic_id)) {
             continue;
         }
-        struct describe_backup_response_topic topic;
-        e = backup_read_topic(call, &location, &(struct backup_cluster){.time_ms = -1}, 0, &topic,
-                              &(struct backup_problems){0}, &arena, text);
+        struct backup_partition last = {0};
+        e = backup_read_last_partition(call, location, 0, &last, &(struct backup_problems){0},
+                                       &arena, text);
         if (e == ERR_NONE) {
+            struct wire_str name = last.new_name.size > 0 ? last.new_name : last.topic;
             struct lost_topic *lost = MEM_PUSH(out->items, out->count, out->capacity);
-            *lost = (struct lost_topic){topic.topic_id, .partition_count = topic.partition_count};
-            snprintf(lost->name, sizeof lost->name, "%.*s", topic.name.size, topic.name.data);
+            *lost = (struct lost_topic){location.topic_id, .partition_count = last.partition_count,
+                                        .stamp = STAMP_OF(&last)};
+            snprintf(lost->name, sizeof lost->name, "%.*s", name.size, name.data);
         }
         /* A topic without a usable description stays unknown, and is therefore kept. */
         e = backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
     }
     object_listing_free(&folders);
     return e;
+}
+
+/* A deleted topic may have left a description behind, so only a foreign stamp shows a loss. The
+ * stamp must also be newer than `own`, whose writer would otherwise have dealt with the topic. */
+static enum stamp_verdict judge_topic(struct tier *tier, const struct backup_cluster *own,
+                                      const struct lost_topic *topic, struct stamp_doubt *doubt)
+{
+    if (topic->stamp.offset <= own->metadata_offset ||
+        ARRAY_ANY(known, own->topics.items, own->topics.count,
+                  uuid_equal(&known->topic_id, &topic->id))) {
+        return STAMP_OWN;
+    }
+    /* An old stamp must not end the doubt about another topic. */
+    bool is_ahead = topic->stamp.offset > image_offset(tier->config.image);
+    return timeline_judge(tier, topic->stamp, is_ahead ? doubt : &(struct stamp_doubt){0});
+}
+
+bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
+                                  struct lost_topics *topics, struct stamp_doubt *doubt)
+{
+    bool is_decided = true;
+    size_t count = 0;
+    FOR_EACH_ITEM(topic, *topics) {
+        if (count < LOST_TOPICS_MAX && backups_may_be_lost(tier->config.image, &topic->id)) {
+            enum stamp_verdict verdict =
+                own != NULL ? judge_topic(tier, own, topic, doubt) : STAMP_FOREIGN;
+            is_decided &= verdict != STAMP_AHEAD;
+            topics->items[count] = *topic;
+            count += verdict == STAMP_FOREIGN;
+        }
+    }
+    topics->count = count;
+    return is_decided;
 }

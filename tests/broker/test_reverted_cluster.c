@@ -334,6 +334,32 @@ static void put_objects(struct files objects)
     }
 }
 
+static void a_topic_that_the_cluster_has_not_described_is_reported(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("old", 3);
+    struct uuid deleted_id = create_topic("deleted", 3);
+    struct files left_over = find_objects(UUID_TEXT(&deleted_id));
+    brokers_set_topic_config(t, "deleted", "deleted.topic.retention.ms", "0");
+    brokers_delete_topic(t, "deleted");
+    brokers_run(t, 2 * RESUME_MS);
+    assert_true(backups_may_be_lost(image(), &deleted_id));
+    put_objects(left_over);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                         .key_part = "/cluster/",
+                                                         .error = ERR_ACCESS});
+    take_snapshots();
+    struct uuid id = create_topic("new", 3);
+    struct files objects = find_objects(UUID_TEXT(&id));
+    revert();
+    sim_store_set_fault(t->sim, (struct sim_store_fault){0});
+    brokers_run(t, RESUME_MS);
+    assert_no_failure();
+    assert_unchanged(objects);
+    assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
+    assert_false(backups_keep_deleted(image(), &deleted_id));
+}
+
 static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
 {
     struct files versions[20];
@@ -397,6 +423,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(an_unclean_leader_loads_nothing_from_the_lost_history,
                                   end_cluster),
         cmocka_unit_test_teardown(an_undeleted_topic_outlasts_its_old_deletion, end_cluster),
+        cmocka_unit_test_teardown(a_topic_that_the_cluster_has_not_described_is_reported,
+                                  end_cluster),
         cmocka_unit_test_teardown(a_failed_read_does_not_skip_the_watch, end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
         cmocka_unit_test_teardown(restarts_and_deletions_are_no_other_history, end_cluster),

@@ -68,8 +68,7 @@ static enum err read_settings_at(const struct remote_call *call,
     return is_unreadable(e) ? backup_read(call, location, partition, problems, arena, text) : e;
 }
 
-/* Reads the description of any partition, preferably the last, which knows of added partitions. */
-static enum err read_last_partition(const struct remote_call *call, struct backup_location location,
+enum err backup_read_last_partition(const struct remote_call *call, struct backup_location location,
                                     int64_t at_ms, struct backup_partition *partition,
                                     struct backup_problems *problems, struct arena *arena,
                                     struct err_text *text)
@@ -114,9 +113,10 @@ enum err backup_read_topic(const struct remote_call *call, const struct backup_l
         }
     }
     struct backup_partition last = {0};
-    enum err e = uuid_is_zero(&location->topic_id)
-                     ? ERR_NOT_FOUND
-                     : read_last_partition(call, *location, at_ms, &last, problems, arena, text);
+    enum err e =
+        uuid_is_zero(&location->topic_id)
+            ? ERR_NOT_FOUND
+            : backup_read_last_partition(call, *location, at_ms, &last, problems, arena, text);
     if (e != ERR_NONE) {
         topic->is_backed_up |= e == ERR_CORRUPT; /* It must not be restored as an empty topic. */
         return is_unreadable(e) && topic->time_ms >= 0 ? ERR_NONE : e;

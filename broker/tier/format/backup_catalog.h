@@ -7,10 +7,18 @@ struct backup_cluster;
 struct backup_location;
 struct backup_problems;
 struct backup_settings;
+struct backup_partition;
 struct describe_backup_request;
 struct describe_backup_response;
 struct describe_backup_response_topic;
 struct remote_call;
+
+/* Reads the description of any partition of location.topic_id, preferably the last, which knows of
+ * added partitions. Returns ERR_NOT_FOUND or ERR_CORRUPT if none is intact, or a store error. */
+enum err backup_read_last_partition(const struct remote_call *call, struct backup_location location,
+                                    int64_t at_ms, struct backup_partition *partition,
+                                    struct backup_problems *problems, struct arena *arena,
+                                    struct err_text *text);
 
 /* Describes location->topic_id from `cluster` (which may be empty) and from the description of its
  * last described partition, whichever is newer but not after `at_ms` (see struct backup_selection).

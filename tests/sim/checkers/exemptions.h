@@ -211,8 +211,6 @@
           "Brokers may not find a deleted topic's description if it has no segment.")              \
     LIMIT(EXPIRED_BEFORE_COMPARISON, EXCUSED, "backup.md#limit-expired-before-comparison",         \
           "After a revert, a leader cannot tell whether it had records that have since expired.")  \
-    LIMIT(UNDESCRIBED_LOST_TOPIC, EXCUSED, "backup.md#limit-undescribed-lost-topic",               \
-          "Brokers search for lost topics only if the cluster's description shows the revert.")    \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier recovery point may have reported records.")      \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \

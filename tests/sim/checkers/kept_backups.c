@@ -4,7 +4,6 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
-#include "tests/sim/checkers/backup_history.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/stored_points.h"
@@ -37,10 +36,7 @@ struct kept_backups {
     struct kept_partition *items;
     size_t count;
     size_t capacity;
-    /* These describe the time of the revert. */
-    size_t sent_count;
-    int64_t metadata_end_offset; /* The highest of any node. */
-    int64_t described_offset;    /* The metadata offset of the cluster's description, or 0. */
+    size_t sent_count; /* At the time of the revert. */
     int64_t next_poll_us;
 };
 
@@ -202,26 +198,11 @@ static void keep_record(struct kept_partition *partition, struct stored_record r
     }
 }
 
-static int64_t read_described_offset(struct simulation *run, const struct lost_history *lost)
-{
-    LOCAL_ARENA(arena);
-    struct backup_cluster cluster = {0};
-    const struct lost_object *version =
-        ARRAY_FIND(object, lost->items, lost->count, strstr(object->key, "/cluster/") != NULL);
-    if (version != NULL) {
-        char *folder = arena_strdup(&arena, version->key);
-        strrchr(folder, '/')[1] = '\0';
-        (void)backup_history_read(run->sim, folder, &wire_backup_cluster, &cluster, &arena);
-    }
-    return cluster.metadata_offset;
-}
-
 void kept_backups_on_revert(struct simulation *run, const struct lost_history *lost)
 {
     struct kept_backups *self = run->scenario->backups;
     self->lost = lost;
     self->sent_count = run->scenario->sent.count;
-    self->described_offset = read_described_offset(run, lost);
     stored_segments_free(&self->segments);
     self->segments = (struct stored_segments){0};
     FOR_EACH_ITEM(object, *lost) {
@@ -293,13 +274,6 @@ static void note_report(struct simulation *run, struct kept_partition *partition
 void kept_backups_step(struct simulation *run)
 {
     struct kept_backups *self = run->scenario != NULL ? run->scenario->backups : NULL;
-    FOR_EACH(server, run->servers, self != NULL && self->lost == NULL ? run->server_count : 0) {
-        const struct quorum *quorum = server->broker != NULL ? server->broker->quorum : NULL;
-        if (quorum != NULL && quorum_log(quorum) != NULL) {
-            self->metadata_end_offset =
-                MAX(self->metadata_end_offset, log_assigned_end(quorum_log(quorum)));
-        }
-    }
     if (self == NULL || sim_now_us(run->sim) < self->next_poll_us) {
         return;
     }
@@ -360,7 +334,6 @@ static bool is_cluster_described(const struct simulation *run, struct err_text *
 static bool is_loss_reported(const struct simulation *run, const struct kept_partition *partition,
                              struct err_text *why)
 {
-    const struct kept_backups *self = run->scenario->backups;
     const struct image *image = checker_committed_image(run->checker);
     if (image_topic_by_id(image, &partition->topic_id) != NULL) {
         return !has_loss(run->scenario, partition) || reports_loss(partition) ||
@@ -368,8 +341,6 @@ static bool is_loss_reported(const struct simulation *run, const struct kept_par
                ERR_FAIL(why, false, "the loss of records in %s is not reported", partition->name);
     }
     return !partition->may_be_lost_topic || backups_keep_deleted(image, &partition->topic_id) ||
-           exempt(EXEMPT_UNDESCRIBED_LOST_TOPIC,
-                  self->described_offset < self->metadata_end_offset) ||
            ERR_FAIL(why, false, "the loss of the topic of %s is not reported", partition->name);
 }
 
