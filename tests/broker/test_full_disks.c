@@ -219,6 +219,27 @@ static void test_full_broker_stays_out_of_isr(void **state)
     three_brokers_free(t);
 }
 
+static void test_nearly_full_follower_rejoins_only_if_needed(void **state UNUSED)
+{
+    enum { DISK_BYTES = 1 << 30 };
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", 1);
+    int32_t leader = brokers_leader(t, "b");
+    struct sim_node *follower = brokers_get(t, leader % 3 + 1)->node;
+    sim_disk_limit(follower, DISK_BYTES);
+    sim_disk_fill(follower, log_reserved_bytes(DISK_BYTES) - 1);
+    brokers_run(t, 6000);
+    assert_int_equal(brokers_produce_acks(t, leader, "b", 1), KAFKA_NONE);
+    brokers_await_isr(t, leader, "b", 2);
+    sim_disk_fill(follower, log_reserved_bytes(DISK_BYTES) + (1 << 20));
+    brokers_run(t, 10000);
+    assert_int_equal(brokers_partition(t, leader, "b")->isr.count, 2);
+    brokers_set_min_isr(t, "b", "3");
+    brokers_await_isr(t, leader, "b", 3);
+    three_brokers_free(t);
+}
+
 /* A leader whose disk is full tries to hand its partitions to followers, and backs off if that
  * fails. The backoff for one partition must not delay the first handoff of another. */
 static void test_new_handoff_skips_backoff(void **state)
@@ -374,6 +395,7 @@ TEST_MAIN()
         cmocka_unit_test(test_no_handoff_to_full_follower),
         cmocka_unit_test(test_no_handoff_to_lagging_follower),
         cmocka_unit_test(test_full_broker_stays_out_of_isr),
+        cmocka_unit_test(test_nearly_full_follower_rejoins_only_if_needed),
         SLOW_TEST(cmocka_unit_test(test_new_handoff_skips_backoff)),
         SLOW_TEST(cmocka_unit_test(test_full_quorum_recovers)),
         cmocka_unit_test(test_full_controller_resigns),

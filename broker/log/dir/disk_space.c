@@ -148,14 +148,14 @@ static void retry_urgent_work(struct log_dir *dir)
 {
     for (size_t i = 0; i < dir->stored_count; i++) {
         struct log *log = dir->stored[i]->log;
-        if (log == NULL ||
-            (!disk_space_may_use_reserve(log) && log->activity->retention.checkpoint == 0)) {
+        if (log == NULL || (!disk_space_may_use_reserve(log) && !log_is_truncating(log) &&
+                            log->activity->retention.checkpoint == 0)) {
             continue;
         }
         write_queue_schedule(log);
-        /* Truncating such a log may require a checkpoint write first, so attempt that write
+        /* A truncation frees space but may require a checkpoint write first, so attempt that write
          * even though the disk is full. */
-        if (disk_space_may_use_reserve(log) && log_is_truncating(log)) {
+        if (log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
             env_post(dir->env, &dir->checkpoints.post);
         }

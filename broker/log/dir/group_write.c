@@ -15,6 +15,7 @@
 
 enum {
     BATCHES_PER_CALL = 256,
+    SPACE_CHECKS_PER_RESERVE = 16,
     PART_MIN_BYTES = 1 << 20, /* Copying this takes far longer than waking a thread. */
     /* Only large segments are preallocated, because a segment that is
      * rolled before it is full keeps the rest of its last step. */
@@ -31,6 +32,16 @@ static int64_t bytes_to_preallocate(const struct log *log, const struct segment_
     bool due = step > write->position / PREALLOCATE_STEP_BYTES && end > write->position &&
                write->position >= PREALLOCATE_MIN_POSITION;
     return due ? end - write->position : 0;
+}
+
+/* Another program can fill the disk at any time, and a second of writes can exceed the reserved
+ * space. A write therefore also measures if its bytes have taken the estimate into a new step. */
+static bool is_space_check_due(const struct log *log, int64_t charged_bytes)
+{
+    int64_t step_bytes =
+        MAX(log_reserved_bytes(log->dir->space.total_bytes) / SPACE_CHECKS_PER_RESERVE, 1);
+    return log->state == LOG_OPEN && !disk_space_may_use_reserve(log) &&
+           log->dir->space.free_bytes % step_bytes + charged_bytes >= step_bytes;
 }
 
 bool segment_write_prepare(struct log *log, struct sync_item *item)
@@ -65,7 +76,8 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
     if (write->writes_gap_index || write->has_aborted_txns) {
         write->log_path = mem_strdup(log->path);
     }
-    write->checks_space = disk_space_charge(log, write->bytes);
+    write->is_space_in_doubt = disk_space_charge(log, write->bytes);
+    write->checks_space = write->is_space_in_doubt || is_space_check_due(log, write->bytes);
     write->reserve_quarters = log->config->frees_space ? 2 : disk_space_may_use_reserve(log);
     write->preallocate_bytes =
         log->config->frees_space || (log->config->tiered && log->dir->space.full)
@@ -285,12 +297,12 @@ static bool is_short(const struct log_dir *dir UNUSED)
     return true; /* A write only copies to the page cache. */
 }
 
-/* A write that finds too little free space must stop the later ones, so its round is not split. */
+/* A write that may well find the disk full must stop the later ones, so its round is not split. */
 static size_t count_parts(const struct sync_round *round)
 {
     int64_t bytes = 0;
     FOR_EACH(item, round->items, round->item_count) {
-        if (item->write.checks_space) {
+        if (item->write.is_space_in_doubt) {
             return 1;
         }
         bytes += item->write.bytes;

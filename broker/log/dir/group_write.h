@@ -27,8 +27,9 @@ struct segment_write {
     bool has_aborted_txns; /* The segment needs a .txnindex. */
     bool create;
     bool succeeded;
-    int reserve_quarters; /* The part of the reserved space that the write may use. */
-    bool checks_space;    /* The job first measures the next two fields. */
+    int reserve_quarters;   /* The part of the reserved space that the write may use. */
+    bool is_space_in_doubt; /* The last measurement is old or low. Implies checks_space. */
+    bool checks_space;      /* The job first measures the next two fields. */
     int64_t free_bytes;
     int64_t total_bytes;
 };

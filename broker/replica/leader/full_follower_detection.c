@@ -60,6 +60,8 @@ static void apply_free_space(struct replica *replica, struct follower *follower,
                              const struct describe_log_dirs_response_result *dir)
 {
     bool uses_reserve = replica->settings->log.frees_space;
+    /* Below the minimum, nothing is committed, so neither uploads nor retention free more space. */
+    bool is_needed = replica->isr.count < replica_min_isr(replica);
     if (is_full(follower) && uses_reserve && follower->end != follower->disk_full_end) {
         follower->fault = FOLLOWER_NO_FAULT;
     } else if (dir->usable_bytes == 0 && is_behind_in_isr(replica, follower)) {
@@ -67,7 +69,7 @@ static void apply_free_space(struct replica *replica, struct follower *follower,
         follower->disk_full_end = follower->end;
         full_followers_watch(replica);
     } else if (is_full(follower) && follower->end != follower->disk_full_end &&
-               dir->usable_bytes >= spare_bytes(dir->total_bytes)) {
+               dir->usable_bytes >= (is_needed ? 1 : spare_bytes(dir->total_bytes))) {
         follower->fault = FOLLOWER_NO_FAULT;
     }
 }

@@ -211,6 +211,8 @@
           "Brokers may not find a deleted topic's description if it has no segment.")              \
     LIMIT(EXPIRED_BEFORE_COMPARISON, EXCUSED, "backup.md#limit-expired-before-comparison",         \
           "After a revert, a leader cannot tell whether it had records that have since expired.")  \
+    LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "disks.md#limit-no-space-to-rejoin",                        \
+          "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier recovery point may have reported records.")      \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \

@@ -18,6 +18,7 @@
 #include "tests/sim/checkers/statistics.h"
 #include "tests/sim/checkers/strays.h"
 #include "tests/sim/faults/metadata_damage.h"
+#include "tests/sim/faults/store_scenario.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
@@ -464,6 +465,7 @@ static bool topic_converged(void *ctx, const struct image_topic *topic)
         bool alone = converged->only >= 0 && partition->replicas.count == 1;
         if (held && (alone || partition->leader < 0 ||
                      (partition->isr.count != partition->replicas.count &&
+                      !full_disks_explain_isr(converged->checker->u, topic, partition) &&
                       !lacks_only_conflicting_replicas(converged, topic, partition)))) {
             converged->ok = false;
             snprintf(converged->why, converged->size,

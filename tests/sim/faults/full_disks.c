@@ -1,11 +1,15 @@
 /* Fills the disks of all brokers with tiered records during an outage of the object store. Nobody
  * frees or enlarges a disk afterwards, so only uploads can make room for further writes. */
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/store_scenario.h"
 
-/* Other data takes all but the space of the backlog. That exceeds the 1/40 of the disk which a
- * follower needs to rejoin the ISR. */
-enum { CAPACITY_BYTES = 16 << 20, BACKLOG_BYTES = 1200 << 10, DRAINED_BYTES = 200 << 10 };
+/* Other data takes all but the space of the backlog. */
+enum { SMALL_DISK_BYTES = 16 << 20, BACKLOG_BYTES = 1200 << 10, DRAINED_BYTES = 200 << 10 };
+/* On the large disk, a follower needs REJOIN_BYTES beyond the 16 MiB of reserved space to rejoin
+ * the ISR. A small backlog frees less than that. */
+enum { SMALL_BACKLOG_MIN_BYTES = 100 << 10, REJOIN_BYTES = 400 << 10, REJOIN_DIVISOR = 40 };
+enum { LARGE_DISK_BYTES = REJOIN_DIVISOR * ((16 << 20) + REJOIN_BYTES) };
 enum { BEFORE_MAX_MS = 6000, FILL_MAX_MS = 40000, FULL_MAX_MS = 12000, AFTER_MAX_MS = 8000 };
 enum { POLL_MS = 100, LEFT_MAX_BYTES = 20000, RESTART_PERCENT = 40 };
 
@@ -23,23 +27,28 @@ static int64_t tiered_bytes(const struct server *server)
     return bytes;
 }
 
+static int64_t free_bytes(const struct server *server)
+{
+    return server->disk.capacity_bytes - sim_disk_used(server->node);
+}
+
 static bool is_full(const struct server *server)
 {
     return server->disk.capacity_bytes > 0 &&
-           CAPACITY_BYTES - sim_disk_used(server->node) <
-               log_reserved_bytes(CAPACITY_BYTES) + LARGE_VALUE_BYTES;
+           free_bytes(server) < log_reserved_bytes(server->disk.capacity_bytes) + LARGE_VALUE_BYTES;
 }
 
 /* Leaves each broker room for `backlog_bytes` of tiered records, including those that it has. */
-static void limit_disks(struct simulation *run, int64_t backlog_bytes, int64_t left_max_bytes)
+static void limit_disks(struct simulation *run, int64_t capacity_bytes, int64_t backlog_bytes,
+                        int64_t left_max_bytes)
 {
     FOR_EACH_MUTABLE(server, run->servers, run->broker_count) {
         int64_t room_bytes = MAX(backlog_bytes - tiered_bytes(server), 0);
         room_bytes += random_below(run, left_max_bytes);
-        server->disk.capacity_bytes = CAPACITY_BYTES;
+        server->disk.capacity_bytes = capacity_bytes;
         server->disk.was_full = true;
-        sim_disk_limit(server->node, CAPACITY_BYTES);
-        sim_disk_fill(server->node, log_reserved_bytes(CAPACITY_BYTES) + room_bytes);
+        sim_disk_limit(server->node, capacity_bytes);
+        sim_disk_fill(server->node, log_reserved_bytes(capacity_bytes) + room_bytes);
     }
 }
 
@@ -62,21 +71,31 @@ static void restart_all(void *ctx)
 
 void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run))
 {
+    int64_t capacity_bytes = random_chance(run, 50) ? SMALL_DISK_BYTES : LARGE_DISK_BYTES;
+    FOR_EACH(server, run->servers, run->broker_count) {
+        sim_disk_limit(server->node, capacity_bytes);
+    }
     store_scenario_begin_faults(run);
     if (sim_run_until(run->sim, check_invariants, run, random_below(run, BEFORE_MAX_MS), 0)) {
         return;
     }
-    /* A broker that has just measured plenty of space would write into the reserve for a second. */
-    limit_disks(run, 2 * BACKLOG_BYTES, 0);
+    int64_t backlog_bytes = random_chance(run, 50)
+                                ? BACKLOG_BYTES
+                                : SMALL_BACKLOG_MIN_BYTES + random_below(run, REJOIN_BYTES);
+    /* Otherwise the disks fill suddenly, when the brokers have just measured plenty of space. */
+    if (random_chance(run, 50)) {
+        limit_disks(run, capacity_bytes, 2 * backlog_bytes, 0);
+    }
     begin_outage(run);
     for (int ms = 0; ms < FILL_MAX_MS && !ARRAY_ANY(server, run->servers, run->broker_count,
-                                                    tiered_bytes(server) >= BACKLOG_BYTES);
+                                                    tiered_bytes(server) >= backlog_bytes);
          ms += POLL_MS) {
         if (sim_run_until(run->sim, check_invariants, run, POLL_MS, 0)) {
             return;
         }
     }
-    limit_disks(run, BACKLOG_BYTES * 3 / 4, random_chance(run, 50) ? 0 : LEFT_MAX_BYTES);
+    limit_disks(run, capacity_bytes, backlog_bytes * 3 / 4,
+                random_chance(run, 50) ? 0 : LEFT_MAX_BYTES);
     if (random_chance(run, RESTART_PERCENT)) {
         sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 1000000), restart_all, run);
     }
@@ -102,4 +121,20 @@ bool full_disks_are_drained(const struct simulation *run, struct err_text *why)
         }
     }
     return true;
+}
+
+bool full_disks_explain_isr(const struct simulation *run, const struct image_topic *topic,
+                            const struct image_partition *partition)
+{
+    bool is_explained = run->scenario != NULL && run->scenario->kind == SCENARIO_FULL_DISKS &&
+                        starts_with(topic->name, STORED_TOPIC_PREFIX) &&
+                        partition->isr.count >= run->config.min_insync;
+    for (int32_t i = 0; is_explained && i < partition->replicas.count; i++) {
+        const struct server *server = &run->servers[partition->replicas.ids[i] - 1];
+        is_explained =
+            ids_contain(partition->isr, server->id) ||
+            (!is_full(server) && tiered_bytes(server) <= STORED_PARTITIONS * STORED_SEGMENT_BYTES &&
+             free_bytes(server) < server->disk.capacity_bytes / REJOIN_DIVISOR);
+    }
+    return exempt(EXEMPT_NO_SPACE_TO_REJOIN, is_explained);
 }

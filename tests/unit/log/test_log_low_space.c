@@ -110,12 +110,49 @@ static void test_reserved_space(void **state)
     fixture_free(fx);
 }
 
+/* Another program takes the free space just after the broker has measured it. */
+static struct log_fixture *fill_suddenly(int64_t total_bytes, int64_t room_bytes)
+{
+    struct log_fixture *fx = fixture_new(6);
+    fx->config.segment_bytes = 4 << 20;
+    sim_disk_limit(fx->node, total_bytes);
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, 0);
+    dir_record_space(fx->dir, total_bytes - sim_disk_used(fx->node), total_bytes);
+    sim_disk_fill(fx->node, log_reserved_bytes(total_bytes) + room_bytes);
+    while (fixture_append(fx, 10, 1000, -1) == 0) {
+        assert_true(fixture_run(fx, 10));
+    }
+    return fx;
+}
+
+static void test_sudden_fill_leaves_most_of_the_reserve(void **state UNUSED)
+{
+    const int64_t total = 16 << 20;
+    struct log_fixture *fx = fill_suddenly(total, 0);
+    assert_in_range(total - sim_disk_used(fx->node), log_reserved_bytes(total) * 7 / 8, total);
+    fixture_free(fx);
+}
+
+static void test_full_truncation_frees_a_full_disk(void **state UNUSED)
+{
+    const int64_t total = 16 << 20;
+    struct log_fixture *fx = fill_suddenly(total, 300000);
+    sim_disk_fill(fx->node, log_reserved_bytes(total) - 50000);
+    log_truncate_fully(fx->log, log_assigned_end(fx->log) + 10);
+    assert_true(fixture_run(fx, 5000));
+    assert_false(log_dir_full(fx->dir));
+    fixture_free(fx);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_retention_after_index_enospc),
         cmocka_unit_test(test_gaps_outlast_a_stop),
         cmocka_unit_test(test_reserved_space),
+        cmocka_unit_test(test_sudden_fill_leaves_most_of_the_reserve),
+        cmocka_unit_test(test_full_truncation_frees_a_full_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
