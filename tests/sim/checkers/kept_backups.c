@@ -124,8 +124,8 @@ static void check_partition(struct simulation *run, struct kept_partition *parti
 {
     const struct backup_partition *stored = &partition->points.description;
     stored_points_free(&partition->points);
-    partition->points =
-        stored_points_read(run->sim, &run->scenario->backups->segments, partition->folder);
+    partition->points = stored_points_read(run, &run->scenario->backups->segments,
+                                           partition->folder, partition->index);
     if (partition->points.count > 0) {
         snprintf(partition->name, sizeof partition->name, "%.*s-%d", stored->topic.size,
                  stored->topic.data, partition->index);
