@@ -224,6 +224,30 @@ static void a_restarted_leader_with_a_full_disk_copies_its_tail_and_drains(void 
     three_brokers_free(t);
 }
 
+static void a_follower_skips_fetched_records_that_do_not_fit(void **state UNUSED)
+{
+    enum { RECORD_BYTES = 20000, DISK_BYTES = 16 << 20 };
+    struct three_brokers *t = tiered_brokers_new(1, THREE_BROKERS, (const char *[]){NULL});
+    tiered_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "internal.segment.bytes", "500000");
+    brokers_run(t, 6000);
+    brokers_stop(t, 2);
+    brokers_run(t, 1000);
+    tiered_set_outage(t, true);
+    for (int i = 0; i < 26; i++) {
+        assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", RECORD_BYTES),
+                         KAFKA_NONE);
+    }
+    sim_disk_limit(brokers_get(t, 2)->node, DISK_BYTES);
+    sim_disk_fill(brokers_get(t, 2)->node, log_reserved_bytes(DISK_BYTES) + 200000);
+    brokers_start(t, 2);
+    brokers_run(t, 6000);
+    assert_int_equal(brokers_partition(t, 1, "t")->isr.count, 2);
+    tiered_set_outage(t, false);
+    brokers_await_isr(t, 1, "t", 3);
+    three_brokers_free(t);
+}
+
 static void a_full_disk_drains_without_its_producer_snapshots(void **state UNUSED)
 {
     enum { RECORD_BYTES = 20000, DISK_BYTES = 16 << 20, RECORDS = 40 };
@@ -944,6 +968,7 @@ TEST_MAIN()
         cmocka_unit_test(a_broker_starts_with_a_failing_store_and_reports_it),
         cmocka_unit_test(disks_that_fill_during_an_outage_drain_after_it),
         cmocka_unit_test(a_restarted_leader_with_a_full_disk_copies_its_tail_and_drains),
+        cmocka_unit_test(a_follower_skips_fetched_records_that_do_not_fit),
         cmocka_unit_test(a_full_disk_drains_without_its_producer_snapshots),
         cmocka_unit_test(a_hung_store_is_reported_and_does_not_delay_shutdown),
         cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),

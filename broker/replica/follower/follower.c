@@ -770,6 +770,17 @@ static bool is_kept_out_of_isr(const struct replica *replica)
     return awaits_space_after_handoff(replica) || hung_disk_blocks_fetch(replica);
 }
 
+/* Fetched records that do not fit keep the directory full, and the follower from fetching. They may
+ * be in remote storage by now, so that another fetch would skip them. */
+static void drop_unwritten_records(struct replica *replica)
+{
+    struct log *log = replica->log;
+    if (replica->settings->log.tiered && replica->following->state == FETCH_PAUSED &&
+        log_full(log) && log_end(log) < log_assigned_end(log)) {
+        log_truncate(log, log_end(log));
+    }
+}
+
 static void on_log_start(struct rpc_call *call, const struct client_result *result)
 {
     struct probe *probe = CONTAINER_OF(call, struct probe, call);
@@ -790,6 +801,7 @@ static void on_log_start(struct rpc_call *call, const struct client_result *resu
     probe_free(&following->start_probe);
     if (following->conflict_offset < 0 && !log_failed(replica->log)) {
         following->leader_log_start = MAX(following->leader_log_start, offset);
+        drop_unwritten_records(replica);
         replica->manager->callbacks->advance(replica);
     }
 }

@@ -213,6 +213,8 @@
           "After a revert, a leader cannot tell whether it had records that have since expired.")  \
     LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "disks.md#limit-no-space-to-rejoin",                        \
           "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
+    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "disk-space.md#limit-full-without-backlog",               \
+          "Other data may keep a disk full that has freed all but its active segments.")           \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier recovery point may have reported records.")      \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \

@@ -1,5 +1,6 @@
 /* Fills the disks of all brokers with tiered records during an outage of the object store. Nobody
  * frees or enlarges a disk afterwards, so only uploads can make room for further writes. */
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/store_scenario.h"
@@ -25,6 +26,19 @@ static int64_t tiered_bytes(const struct server *server)
     int64_t bytes = 0;
     sim_disk_walk(server->node, "/data", add_segment, &bytes);
     return bytes;
+}
+
+static void count_segment(void *count, const char *path, UNUSED const uint8_t *data,
+                          UNUSED size_t size)
+{
+    *(int *)count += strstr(path, "/" STORED_TOPIC_PREFIX) != NULL && ends_with(path, ".log");
+}
+
+static bool has_only_active_segments(const struct server *server)
+{
+    int count = 0;
+    sim_disk_walk(server->node, "/data", count_segment, &count);
+    return count <= STORED_PARTITIONS;
 }
 
 static int64_t free_bytes(const struct server *server)
@@ -114,13 +128,25 @@ void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run))
 bool full_disks_are_drained(const struct simulation *run, struct err_text *why)
 {
     FOR_EACH(server, run->servers, run->broker_count) {
-        if (is_full(server) || tiered_bytes(server) > DRAINED_BYTES) {
+        if (tiered_bytes(server) > DRAINED_BYTES ||
+            (is_full(server) &&
+             !exempt(EXEMPT_FULL_WITHOUT_BACKLOG, has_only_active_segments(server)))) {
             return ERR_FAIL(why, false,
                             "the %sdisk of server %d still has %" PRId64 " bytes of tiered records",
                             is_full(server) ? "full " : "", server->id, tiered_bytes(server));
         }
     }
     return true;
+}
+
+static bool has_caught_up(const struct server *server, const struct image_topic *topic,
+                          const struct image_partition *partition)
+{
+    const struct replica *follower = server_find_replica(server, topic->name, partition->partition);
+    const struct replica *leader = server_find_replica(
+        &server->simulation->servers[partition->leader - 1], topic->name, partition->partition);
+    return follower != NULL && leader != NULL &&
+           replica_high_watermark(follower) == replica_high_watermark(leader);
 }
 
 bool full_disks_explain_isr(const struct simulation *run, const struct image_topic *topic,
@@ -133,7 +159,7 @@ bool full_disks_explain_isr(const struct simulation *run, const struct image_top
         const struct server *server = &run->servers[partition->replicas.ids[i] - 1];
         is_explained =
             ids_contain(partition->isr, server->id) ||
-            (!is_full(server) && tiered_bytes(server) <= STORED_PARTITIONS * STORED_SEGMENT_BYTES &&
+            (has_caught_up(server, topic, partition) && has_only_active_segments(server) &&
              free_bytes(server) < server->disk.capacity_bytes / REJOIN_DIVISOR);
     }
     return exempt(EXEMPT_NO_SPACE_TO_REJOIN, is_explained);

@@ -8,7 +8,6 @@
 #include "tests/sim/simulation.h"
 
 enum { STORED_TOPICS_MAX = 5, STORED_PARTITIONS = 2, LARGE_VALUE_BYTES = 12 << 10 };
-enum { STORED_SEGMENT_BYTES = 64 << 10 };
 #define STORED_TOPIC_PREFIX "stored"
 #define WEEK_HISTORY_MS     (7 * INT64_C(86400000))
 
@@ -66,7 +65,7 @@ void lost_history_free(struct lost_history *lost);
 void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run));
 /* Returns true if no broker has a full disk or a backlog of uploads. Otherwise sets `why`. */
 bool full_disks_are_drained(const struct simulation *run, struct err_text *why);
-/* Returns true if the ISR has its minimum size, and each missing follower has freed its backlog but
- * still lacks the space to rejoin. */
+/* Returns true if the ISR has its minimum size, and each missing follower has freed its backlog and
+ * caught up, but still lacks the space to rejoin. */
 bool full_disks_explain_isr(const struct simulation *run, const struct image_topic *topic,
                             const struct image_partition *partition);

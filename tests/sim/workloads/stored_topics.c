@@ -8,7 +8,7 @@
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 200, OUTAGE_THINK_MS = 40, IN_FLIGHT_MAX = 4 };
-enum { SMALL_VALUE_BYTES = 8 };
+enum { SMALL_VALUE_BYTES = 8, SEGMENT_BYTES = 64 << 10 };
 enum { CREATE_PERCENT = 2, DELETE_ONE_IN = 200 };
 
 struct stored_topics {
@@ -68,7 +68,7 @@ static void create_topic(struct stored_topics *self)
     topic->replication_factor = (int16_t)(fills_disks ? run->broker_count : run->replicas);
     tiering_add_config(arena, topic, "compression.type", "producer");
     tiering_add_config(arena, topic, "internal.segment.bytes",
-                       arena_printf(arena, "%d", STORED_SEGMENT_BYTES));
+                       arena_printf(arena, "%d", SEGMENT_BYTES));
     if (fills_disks || random_chance(run, 50)) {
         tiering_add_config(arena, topic, "remote.storage.enable", "true");
         tiering_add_config(arena, topic, "local.retention.bytes", "1");
