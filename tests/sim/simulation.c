@@ -7,7 +7,7 @@
 #include "tests/sim/checkers/disk_account.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
-#include "tests/sim/checkers/io_errors.h"
+#include "tests/sim/checkers/decisions.h"
 #include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
@@ -743,7 +743,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     simulation_init(run, options, disaster, stats);
     lost_records_begin(run);
     pipelining_observe(run);
-    io_errors_observe(run);
+    decisions_observe(run);
     struct disaster *next = run_phases(run, lost);
     bool has_ended_early = has_ended(run);
     healing_scenario_end(run);
@@ -770,7 +770,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     stats->acked += history_acked_count(run->history);
     stats->reads += history_read_count(run->history);
     pipelining_observe(NULL);
-    io_errors_observe(NULL);
+    decisions_observe(NULL);
     simulation_fini(run);
     mem_free(run);
     return next;

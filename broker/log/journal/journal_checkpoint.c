@@ -55,6 +55,7 @@ struct checkpoint_task {
     struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
     struct env_file *lock; /* the descriptor for syncfs; NULL to sync each file */
     struct commit_points points;
+    int64_t tail; /* Of the journal, when the checkpoint began. */
     bool removes_file;
     struct journal_header header;
 };
@@ -353,6 +354,7 @@ static void checkpoint_finished(struct task *task)
         err_wrap(&task->text, "cannot checkpoint the write-ahead journal");
         dir_fail(dir, task->error == ERR_NO_SPACE ? ERR_IO : task->error, &task->text);
     } else if (!dir->failed) {
+        ASSERT(journal->head - t->tail <= journal->ring_bytes); /* No entry was overwritten. */
         journal->tail = journal->checkpoint_head;
         journal->stats.checkpoints++;
         LIST_FOREACH(node, &journal->logs) {
@@ -414,6 +416,7 @@ static void start_checkpoint(struct log_dir *dir)
     }
     t->lock = dir_prefers_sync_all(dir, t->file_count) ? env_file_ref(dir->lock) : NULL;
     t->removes_file = journal->state == JOURNAL_RETIRING;
+    t->tail = journal->tail;
     t->header = (struct journal_header){journal->id, journal->next_sequence};
     journal->checkpoint_head = journal->head;
     journal->checkpoint_start_ms = env_now_ms(dir->env);

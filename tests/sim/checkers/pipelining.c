@@ -69,15 +69,16 @@ void __wrap_follower_stop(struct replica *replica)
     __real_follower_stop(replica);
 }
 
-/* Returns the bytes that a log directory's followers outside the ISR have yet to write. The count
- * is independent of the broker's own, and omits the records of earlier leader epochs. */
+/* Returns the bytes that a log directory's lagging or stalled followers have yet to write. The
+ * count is independent of the broker's own, and omits the records of earlier leader epochs. */
 static int64_t count_catch_up_bytes(const struct replica_manager *manager,
                                     const struct log_dir *dir)
 {
     int64_t bytes = 0;
     for (const struct replica *other = manager->first; other != NULL; other = other->next) {
         if (other->dir != dir || other->following == NULL || other->settings->log.frees_space ||
-            other->following->leader_high_watermark < 0 || !other->following->behind) {
+            other->following->leader_high_watermark < 0 ||
+            !(other->following->behind || other->following->write_overdue)) {
             continue;
         }
         LIST_FOREACH_ENTRY(pending, &other->log->activity->writer.batches,

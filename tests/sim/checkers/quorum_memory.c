@@ -58,6 +58,12 @@ void quorum_memory_check(struct quorum_memory *memory, const struct server *serv
         log_failed(quorum->log)) {
         return;
     }
+    if (memory->was_wiped && quorum->voting_enabled && quorum_self_is_voter(quorum) &&
+        quorum_has_remote_voters(quorum)) {
+        report_violation(&server->simulation->status,
+                         "server %d may vote straight after the loss of its disk", server->id);
+    }
+    memory->was_wiped = false;
     check_vote(memory, server, quorum);
     if (quorum->role == QUORUM_LEADER && quorum->election.epoch != memory->led_epoch) {
         memory->led_epoch = quorum->election.epoch;

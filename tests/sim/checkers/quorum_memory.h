@@ -9,6 +9,7 @@ struct quorum_memory {
     int32_t voted_id;
     int64_t committed_end; /* The server has fsynced the committed records below this offset. */
     int32_t led_epoch;     /* The last epoch whose votes were checked. */
+    bool was_wiped;        /* The server has not opened its metadata log since. */
 };
 
 /* Call after every event. Zero `memory` when the server's disk is wiped. */

@@ -316,7 +316,7 @@ void metadata_damage_on_wipe(const struct server *server)
         return;
     }
     exemption_count(EXEMPT_WIPED_QUORUM_STATE);
-    damage->memory[server->id - 1] = (struct quorum_memory){0};
+    damage->memory[server->id - 1] = (struct quorum_memory){.was_wiped = true};
     for (int i = damage->count - 1; i >= 0; i--) {
         if (damage->flips[i].server == server) {
             damage->flips[i] = damage->flips[--damage->count];

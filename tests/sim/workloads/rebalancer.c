@@ -241,8 +241,10 @@ static void commit_late(struct rebalancer *r)
     struct offset_commit_request *body = call->body;
     struct offset_commit_request_topic *topic = arena_alloc(&call->arena, sizeof *topic);
     struct offset_commit_request_partition *offset = arena_alloc(&call->arena, sizeof *offset);
+    uint32_t regained = r->process.revoked & r->process.assigned;
     const struct topic_plan *plan = simulation_topic_of(
-        r->actor.simulation, __builtin_ctz(r->process.revoked), &offset->partition_index);
+        r->actor.simulation, __builtin_ctz(regained != 0 ? regained : r->process.revoked),
+        &offset->partition_index);
     *topic = (struct offset_commit_request_topic){.name = wire_str(plan->name),
                                                   .partitions = {offset, 1}};
     body->group_id = wire_str(REBALANCER_GROUP);
@@ -300,6 +302,9 @@ static void step(struct actor *actor)
         misbehave(r);
     } else if (p->classic) {
         rebalancer_classic_step(r);
+    } else if (run->recovering && r->migrates && run->seed % 2 == 0) {
+        /* Once all are classic, the last expiry downgrades the group, and no join follows. */
+        rebalancer_restart(r);
     } else if (p->revoked != 0 && p->epoch > p->revoked_epoch &&
                random_chance(run, (p->revoked & p->assigned) != 0 ? 100 : 2)) {
         commit_late(r);

@@ -1,0 +1,76 @@
+/* The linker passes the calls through this file. */
+#include "tests/sim/checkers/decisions.h"
+
+#include "broker/coordinator/group/modern/modern_group.h"
+#include "broker/replica/partition/leader_recovery.h"
+#include "broker/replica/replica_internal.h"
+
+__typeof__(replica_classify_failure) __real_replica_classify_failure,
+    __wrap_replica_classify_failure;
+__typeof__(replica_begin_leading) __real_replica_begin_leading, __wrap_replica_begin_leading;
+__typeof__(modern_heartbeat_respond) __real_modern_heartbeat_respond,
+    __wrap_modern_heartbeat_respond;
+
+static struct simulation *observed;
+
+void decisions_observe(struct simulation *run)
+{
+    observed = run;
+}
+
+/* A replica that is taken for corrupt is reported as lost, and replaced. */
+enum replica_failure __wrap_replica_classify_failure(const struct replica *replica, enum err error)
+{
+    enum replica_failure failure = __real_replica_classify_failure(replica, error);
+    if (observed != NULL && error == ERR_IO && failure != FAILURE_DIRECTORY) {
+        report_violation(
+            &observed->status,
+            "broker %d gives up %s-%d after an I/O error, but keeps its directory online",
+            replica->manager->config.broker_id, replica->topic, replica->key.partition);
+    }
+    return failure;
+}
+
+/* A recovery that still exists has not heard from every replica. */
+void __wrap_replica_begin_leading(struct replica *replica)
+{
+    const struct leader_recovery *recovery = replica->recovery;
+    const struct replica_manager *manager = replica->manager;
+    bool gives_up = observed != NULL && recovery != NULL && replica->role == REPLICA_COMPARING;
+    for (int32_t i = 0; gives_up && i < recovery->peer_count; i++) {
+        const struct recovery_peer *peer = &recovery->peers[i];
+        int64_t waited_ms =
+            env_now_ms(manager->env) -
+            (peer->absent_since_ms >= 0 ? peer->absent_since_ms : recovery->started_ms);
+        if (peer->state == PEER_UNKNOWN && replicas_broker(manager, peer->id) != NULL &&
+            ids_contain(replica_metadata(replica)->replicas, peer->id) &&
+            waited_ms < manager->config.replication.leader_recovery_timeout_ms) {
+            report_violation(
+                &observed->status,
+                "broker %d leads %s-%d after waiting only %lld ms for the log of broker %d",
+                manager->config.broker_id, replica->topic, replica->key.partition,
+                (long long)waited_ms, peer->id);
+        }
+    }
+    __real_replica_begin_leading(replica);
+}
+
+void __wrap_modern_heartbeat_respond(const struct modern_heartbeat *h, enum kafka_error error)
+{
+    if (observed == NULL || error != KAFKA_NONE || h->shard == NULL || h->member_epoch < 0) {
+        __real_modern_heartbeat_respond(h, error);
+        return;
+    }
+    if (h->member->current.revoking.count > 0 && h->member->rebalance.shard == NULL) {
+        report_violation(&observed->status, "a group member has no deadline for its revocation");
+    }
+    const struct coordinator_shard *shard = &h->shard->base;
+    bool is_uncommitted = replica_check(shard->replica, -1, true) == KAFKA_NONE &&
+                          shard->replica->high_watermark < log_assigned_end(shard->replica->log);
+    __real_modern_heartbeat_respond(h, error);
+    if (is_uncommitted && list_empty(&shard->waits)) {
+        report_violation(
+            &observed->status,
+            "a group member gets a heartbeat response before the group's records are committed");
+    }
+}
