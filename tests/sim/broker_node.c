@@ -169,6 +169,9 @@ static void set_fetchers(struct server *server)
                (int64_t[]){16, 16, 16, 2, 16, 32, 1}[choice % 7]);
     set_number(server, "num.replica.fetchers", (int64_t[]){1, 1, 3}[choice / 7 % 3]);
     int64_t window_bytes = (int64_t[]){10 << 20, 1 << 10, 10 << 20, 10 << 20, 16 << 10}[choice % 5];
+    /* A run has so few partitions that only a window of about one batch lets them fill the receive
+     * budget. */
+    window_bytes = choice % 15 == 1 ? 128 : window_bytes;
     set_number(server, "replica.fetch.response.max.bytes", window_bytes);
     /* A partition moves to the catch-up fetcher only after a response of half this size. */
     set_number(server, "replica.fetch.max.bytes", MIN(window_bytes, 1 << 20));
