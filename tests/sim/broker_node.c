@@ -2,19 +2,21 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/config/memory_plan.h"
 #include "broker/metrics/counters.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/checkers/pipelining.h"
+#include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/faults/store_scenario.h"
+#include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
-#include "tests/sim/checkers/pipelining.h"
-#include "tests/sim/checkers/store_recovery.h"
-#include "tests/sim/workloads/disaster.h"
 #include "tests/support/broker_settings.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
@@ -161,6 +163,24 @@ static void set_snapshots(struct server *server)
     }
 }
 
+enum { ONE_BATCH_WINDOW_BYTES = 128, SMALL_WINDOW_BYTES = 1 << 10 };
+
+void server_widen_fetch_window(struct server *server)
+{
+    if (settings_int(server->settings->values, "replica.fetch.max.bytes") !=
+        ONE_BATCH_WINDOW_BYTES) {
+        return;
+    }
+    set_number(server, "replica.fetch.response.max.bytes", SMALL_WINDOW_BYTES);
+    set_number(server, "replica.fetch.max.bytes", SMALL_WINDOW_BYTES);
+    memory_plan_refresh(server->settings);
+    if (server->broker != NULL && server->broker->replicas != NULL) {
+        struct replication_settings *running = &server->broker->replicas->config.replication;
+        running->fetch_response_max_bytes = SMALL_WINDOW_BYTES;
+        running->fetch_max_bytes = SMALL_WINDOW_BYTES;
+    }
+}
+
 /* A follower with one request in flight behaves as Apache Kafka does. */
 static void set_fetchers(struct server *server)
 {
@@ -168,10 +188,11 @@ static void set_fetchers(struct server *server)
     set_number(server, "replica.fetch.max.in.flight",
                (int64_t[]){16, 16, 16, 2, 16, 32, 1}[choice % 7]);
     set_number(server, "num.replica.fetchers", (int64_t[]){1, 1, 3}[choice / 7 % 3]);
-    int64_t window_bytes = (int64_t[]){10 << 20, 1 << 10, 10 << 20, 10 << 20, 16 << 10}[choice % 5];
+    int64_t window_bytes =
+        (int64_t[]){10 << 20, SMALL_WINDOW_BYTES, 10 << 20, 10 << 20, 16 << 10}[choice % 5];
     /* A run has so few partitions that only a window of about one batch lets them fill the receive
      * budget. */
-    window_bytes = choice % 15 == 1 ? 128 : window_bytes;
+    window_bytes = choice % 15 == 1 ? ONE_BATCH_WINDOW_BYTES : window_bytes;
     set_number(server, "replica.fetch.response.max.bytes", window_bytes);
     /* A partition moves to the catch-up fetcher only after a response of half this size. */
     set_number(server, "replica.fetch.max.bytes", MIN(window_bytes, 1 << 20));

@@ -695,6 +695,9 @@ static void run_recovery_phase(struct simulation *run)
 {
     run->recovering = true;
     faults_end(run);
+    FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
+        server_widen_fetch_window(server);
+    }
     if (run->healing != NULL) {
         wait_for_healing(run);
     }

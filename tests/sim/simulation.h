@@ -109,6 +109,8 @@ void server_init(struct server *server, struct simulation *run, int32_t id, bool
 /* Call after all servers are initialized. `voters` is the value of controller.quorum.voters, or of
  * controller.quorum.bootstrap.servers for a dynamic quorum. */
 void server_configure(struct server *server, const char *voters);
+/* Ends a fetch window of one batch, with which a correct copy can outlast the liveness deadline. */
+void server_widen_fetch_window(struct server *server);
 /* Sets a scrubber rate at which a pass ends within the recovery phase. */
 void server_speed_up_scrubber(struct server *server);
 void server_start(struct server *server);
