@@ -83,6 +83,23 @@ static enum err read_snapshot(struct load *load, struct env_fs *fs, int64_t offs
     return segment_remove_file(fs, load->task.path, offset, ".snapshot", &load->task.text);
 }
 
+/* The replay accepts a batch whose only flaw is its leader epoch, and takes the lost segments after
+ * it for a gap. They may hold the abort marker of any earlier record. */
+static void mark_hidden_segments(struct load *load)
+{
+    const struct producers_damage replayed = load->producers.damage;
+    FOR_EACH(range, load->plan.ranges, load->plan.count) {
+        const struct invalid_bytes *invalid = range->invalid;
+        bool was_seen = replayed.found && (replayed.first_offset == range->first_offset ||
+                                           replayed.last_offset == range->first_offset);
+        if (range->action == ACTION_REPAIR && invalid != NULL && invalid->may_hide_segments &&
+            invalid->range.header_only && invalid->range.next_offset != INT64_MAX && !was_seen) {
+            producers_mark_damage(&load->producers, range->first_offset, false);
+            producers_limit_stable_offset(&load->producers, 0);
+        }
+    }
+}
+
 enum err load_derived_producers(struct load *load, struct env_fs *fs)
 {
     const struct log_files *files = &load->facts.files;
@@ -120,6 +137,7 @@ enum err load_derived_producers(struct load *load, struct env_fs *fs)
                               load->opened.start_offset, load->local_start_offset, end_offset,
                               &load->rebuilt, &load->task.text);
         mem_free(bases);
+        mark_hidden_segments(load);
     }
     return e;
 }

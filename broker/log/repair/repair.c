@@ -339,7 +339,8 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
         return ERR_BUSY;
     }
     /* The replay also restores a .txnindex that was removed with its segment. */
-    t->removes_snapshots = (may_revive || t->entry.unlinked) && t->patch.transactional;
+    bool was_missing = t->entry.unlinked || (t->entry.header_only && t->placement.shift_bytes > 0);
+    t->removes_snapshots = (may_revive || was_missing) && t->patch.transactional;
     if (t->removes_snapshots) {
         producers_mark_damage(log_edit_producers(log), t->entry.range.first_offset, false);
     }

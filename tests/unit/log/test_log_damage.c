@@ -1220,6 +1220,55 @@ static void test_segment_is_removed_with_its_transaction_index(void **state)
     }
 }
 
+/* The replay of producers ignores leader epochs, so it sees only a gap. The lost segment has the
+ * abort marker, and the aborted record is either there too or before it. */
+static void test_wrong_epoch_hides_a_lost_abort_marker(void **state)
+{
+    (void)state;
+    enum { EPOCH_LAST_BYTE = 15 };
+    static const enum txn_kind kinds[] = {TXN_DATA,  TXN_COMMIT, TXN_DATA,  TXN_DATA,
+                                          TXN_ABORT, TXN_DATA,   TXN_COMMIT};
+    for (int64_t lost_from = 2; lost_from <= 4; lost_from += 2) {
+        struct log_fixture *fx = fixture_new(1);
+        LOCAL_BYTES(content);
+        LOCAL_BYTES(lost);
+        fx->repairs_damage = true;
+        assert_true(fixture_open(fx));
+        for (int64_t i = 0; i < (int64_t)ARRAY_LENGTH(kinds); i++) {
+            if (i == lost_from || i == 5) {
+                log_roll(fx->log);
+            }
+            assert_int_equal(txn_append(fx->log, 7, kinds[i], env_wall_ms(fx->env)), ERR_NONE);
+        }
+        assert_true(fixture_run(fx, 1000));
+        stop(fx, CRASH);
+        assert_true(sim_disk_get(fx->node, file_of(0, ".log").text, &content));
+        assert_true(sim_disk_get(fx->node, file_of(lost_from, ".log").text, &lost));
+        size_t at = 0;
+        for (int64_t i = 0; i < lost_from - 1; i++) {
+            struct batch batch;
+            assert_int_equal(batch_parse(content.data + at, content.size - at, &batch, NULL),
+                             ERR_NONE);
+            at += batch.size;
+        }
+        assert_true(sim_disk_flip_bit(fx->node, file_of(0, ".log").text,
+                                      (int64_t)at + EPOCH_LAST_BYTE, 0x80, true));
+        sim_disk_remove(fx->node, file_of(0, ".index").text);
+        sim_disk_remove(fx->node, file_of(lost_from, ".log").text);
+        start(fx, CRASH);
+        assert_true(fixture_run(fx, 2000));
+        assert_in_range(log_last_stable_offset(fx->log, 7), 0, 2);
+
+        bytes_append(&content, lost.data, lost.size);
+        log_repair(fx->log, lost_from - 1, content.data + at, content.size - at, on_repaired, fx);
+        assert_int_equal(await_repair(fx), ERR_NONE);
+        assert_true(fixture_run(fx, 2000));
+        assert_int_equal(log_last_stable_offset(fx->log, 7), 7);
+        assert_int_equal(log_each_aborted_txn(fx->log, 2, 4, NULL, NULL), 1);
+        fixture_free(fx);
+    }
+}
+
 /* Acknowledged offsets are never used again, whether the commit or the flush of the rolled segment
  * finishes first. */
 static void test_cut_during_commit_and_power_loss(void **state)
@@ -1562,6 +1611,7 @@ TEST_MAIN()
         cmocka_unit_test(test_epoch_of_damaged_tail_below_high_watermark),
         cmocka_unit_test(test_batch_inside_a_record),
         cmocka_unit_test(test_damaged_abort_marker),
+        cmocka_unit_test(test_wrong_epoch_hides_a_lost_abort_marker),
         cmocka_unit_test(test_repair_from_less_compacted_replica),
         cmocka_unit_test(test_damaged_abort_marker_and_index),
         cmocka_unit_test(test_damaged_commit_marker),
