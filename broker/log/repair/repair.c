@@ -308,6 +308,12 @@ static bool completes_indexes(const struct repair_task *t)
     return t->entry.unindexed && t->placement.rest_count == 0 && !only_confirms_gap;
 }
 
+/* A range with only a wrong header grows if the segments after it were lost. */
+static bool restores_lost_file(const struct repair_task *t)
+{
+    return t->entry.unlinked || (t->entry.header_only && t->placement.shift_bytes > 0);
+}
+
 /* Decides how to write the patch. Returns ERR_BUSY if the repair has to wait. */
 static enum err plan_write(struct log *log, struct repair_task *t, struct segment *segment)
 {
@@ -339,8 +345,7 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
         return ERR_BUSY;
     }
     /* The replay also restores a .txnindex that was removed with its segment. */
-    bool was_missing = t->entry.unlinked || (t->entry.header_only && t->placement.shift_bytes > 0);
-    t->removes_snapshots = (may_revive || was_missing) && t->patch.transactional;
+    t->removes_snapshots = (may_revive || restores_lost_file(t)) && t->patch.transactional;
     if (t->removes_snapshots) {
         producers_mark_damage(log_edit_producers(log), t->entry.range.first_offset, false);
     }
