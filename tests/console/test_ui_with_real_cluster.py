@@ -424,6 +424,9 @@ class ThreeBrokers(unittest.TestCase):
     @pytest.mark.slow
     def test_running_actions_from_the_command_line(self):
         name = 'clerks'
+        # An earlier test may have left the second replica leading, which would leave nothing to elect below.
+        self.servers.command('partition', 'elect', TOPIC + ':0')
+        self.expect_from_kcat(self.leader_from_kcat, self.row()['preferred_leader'])
         self.servers.kcat('-P', '-t', TOPIC, data=b'x\n' * 20)
         self.servers.kcat('-G', name, '-X', 'auto.offset.reset=earliest', '-X', 'enable.partition.eof=true', '-e', '-c', '10', TOPIC)
         committed = self.servers.until('a commit', lambda: self.committed(name))
