@@ -7,7 +7,8 @@
  * A batch that a network thread has summarized needs only a comparison with the topic's config.
  * Others are validated on the event loop up to a small budget per request, and on a worker after
  * that. The connection delivers no further request until all batches are appended, which keeps each
- * producer's records in order. Transactional batches first wait for partition verification.
+ * producer's records in order. Transactional batches first wait for partition verification. In the
+ * same way, a batch waits while its leader is paused for a handover.
  *
  * Failure modes: an error affects only its partition. At the timeout, appends that are not yet
  * replicated fail with REQUEST_TIMED_OUT, and their records stay in the log. With acks=0 an error
@@ -67,6 +68,7 @@ struct produce {
     int64_t expansion_bytes; /* Bytes added to the batches by recompression. */
     struct validation_job *job;
     struct txn_verification verification;
+    struct replica_watch pause_end;
     struct env_timer timeout;
 };
 
@@ -236,6 +238,7 @@ static void on_cancel(struct request *request)
     struct produce *produce = request->state;
     env_timer_cancel(request->api->env, &produce->timeout);
     txn_verification_cancel(&produce->verification);
+    replica_watch_cancel(&produce->pause_end);
     if (produce->job != NULL) {
         validation_job_cancel(produce->job);
     }
@@ -437,8 +440,20 @@ static void on_validated(struct request *request, const struct validation_result
     struct produce *produce = request->state;
     produce->job = NULL;
     for (size_t i = 0; i < count; i++) {
+        struct replica *replica = find_leader(&produce->parts[produce->next_part]);
+        if (replica != NULL && replica_is_paused(replica)) {
+            break; /* The remaining batches are validated again after the pause. */
+        }
         complete_next_part(produce, &results[i]);
     }
+    request->api->hold_connection(request->api->ctx, request, false);
+    process_parts(produce, 0);
+}
+
+static void on_pause_end(struct replica_watch *watch)
+{
+    struct produce *produce = CONTAINER_OF(watch, struct produce, pause_end);
+    struct request *request = produce->request;
     request->api->hold_connection(request->api->ctx, request, false);
     process_parts(produce, 0);
 }
@@ -499,6 +514,10 @@ static void process_parts(struct produce *produce, size_t budget)
         struct validation_result result;
         if (replica == NULL) {
             complete_next_part(produce, NULL);
+        } else if (replica_is_paused(replica)) {
+            replica_hold(replica, &produce->pause_end, false);
+            request->api->hold_connection(request->api->ctx, request, true);
+            return;
         } else if (validate_part(part, log_configuration(replica_log(replica)), budget, &result)) {
             budget -= result.cost;
             complete_next_part(produce, &result);
@@ -694,6 +713,8 @@ void api_produce(struct request *request)
     produce->request = request;
     produce->response = api_response(request);
     produce->timeout.fire = on_timeout;
+    produce->pause_end.fire = on_pause_end;
+    list_init(&produce->pause_end.node);
     request->state = produce;
     request->cancel = on_cancel;
     create_parts(produce);

@@ -15,8 +15,10 @@
  *
  * A leader whose disk is full hands over leadership by proposing an ISR without itself; the first
  * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
- * cannot reach lets the controller choose (reachability.c). */
+ * cannot reach lets the controller choose (reachability.c). A private tag carries the
+ * outcome of a planned handover (handover.c). */
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/handover.h"
 #include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_partition.h"
@@ -134,7 +136,8 @@ static enum kafka_error check_member(struct isr_update *isr_update,
         return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
                                 "a proposed ISR member is not registered");
     }
-    if (broker->in_controlled_shutdown || broker->fenced ||
+    bool is_handing_over = id == current->leader && current->handover == HANDOVER_SHUTDOWN;
+    if ((broker->in_controlled_shutdown && !is_handing_over) || broker->fenced ||
         failover_is_pending(isr_update->controller, id, FAILOVER_DIRECTORIES)) {
         return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
                                 "a proposed ISR member is fenced or in controlled shutdown");
@@ -196,6 +199,25 @@ static enum kafka_error check_proposal(struct isr_update *isr_update,
     return error;
 }
 
+static void end_handover(struct partition_change *change,
+                         const struct alter_partition_request_partition *requested)
+{
+    struct controller *controller = change->controller;
+    const struct image_partition *current = change->partition;
+    if (requested->handover_outcome <= HANDOVER_UNDECIDED || current->handover == HANDOVER_NONE) {
+        return;
+    }
+    handover_apply_outcome(change, (enum handover_outcome)requested->handover_outcome,
+                           requested->slow_follower);
+    if (current->handover == HANDOVER_SHUTDOWN) {
+        partition_change_exclude(change, current->leader);
+        struct session *session = session_of(controller, current->leader);
+        ASSERT(session != NULL);
+        session->controlled_shutdown_offset =
+            controller->writer.next_offset(controller->writer.ctx);
+    }
+}
+
 static enum kafka_error alter_isr(struct isr_update *isr_update,
                                   const struct alter_partition_request_partition *requested,
                                   struct alter_partition_response_partition *out)
@@ -233,8 +255,13 @@ static enum kafka_error alter_isr(struct isr_update *isr_update,
         isr_update->moved_from_unreachable++;
         isr_update->controller->failovers.must_repeat = true;
     }
+    end_handover(&change, requested);
     struct image_partition after;
-    if (partition_change_add(&change, isr_update->records, &after) && isr_update->changed++ == 0) {
+    bool is_changed = partition_change_add(&change, isr_update->records, &after);
+    if (change.outcome != HANDOVER_UNDECIDED && after.leader != current->leader) {
+        return KAFKA_NEW_LEADER_ELECTED;
+    }
+    if (is_changed && !ids_equal(current->isr, after.isr) && isr_update->changed++ == 0) {
         err_set(&isr_update->first, ": %s-%" PRId32 " from %s to %s", topic->name, id,
                 ids_text(current->isr).text, ids_text(after.isr).text);
     }
@@ -315,11 +342,12 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
                  "for its inter-broker listener",
                  QUANTITY(isr_update->moved_from_unreachable), request->broker_id);
     }
-    env_info(controller->env,
-             "controller: broker %" PRId32 " changed the ISR of %" PRId32
-             " partition(s)%s%s; %" PRId32 " rejected%s%s",
-             request->broker_id, isr_update->changed, isr_update->first.text,
-             isr_update->changed > 1 ? " and others" : "", isr_update->rejected,
-             isr_update->rejected > 0 ? ": " : "",
-             isr_update->rejected > 0 ? isr_update->reason : "");
+    env_log(controller->env,
+            isr_update->changed + isr_update->rejected > 0 ? LOGGER_INFO : LOGGER_DEBUG,
+            "controller: broker %" PRId32 " changed the ISR of %" PRId32
+            " partition(s)%s%s; %" PRId32 " rejected%s%s",
+            request->broker_id, isr_update->changed, isr_update->first.text,
+            isr_update->changed > 1 ? " and others" : "", isr_update->rejected,
+            isr_update->rejected > 0 ? ": " : "",
+            isr_update->rejected > 0 ? isr_update->reason : "");
 }

@@ -17,6 +17,7 @@
  * remains. The next controller finds the expired session, or gets the request again. */
 #include "broker/controller/broker_failover.h"
 
+#include "broker/controller/handover.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/base/quantity.h"
 
@@ -60,6 +61,10 @@ static bool is_affected(const struct failover *failover, const struct image_part
     }
     if ((partition->leader == id) != (failover->pass == PASS_LEADERS)) {
         return false;
+    }
+    if (request->kind == FAILOVER_SHUTDOWN && partition->leader == id &&
+        partition->handover == HANDOVER_SHUTDOWN) {
+        return !handover_delays_shutdown(failover->controller, partition);
     }
     if (request->kind == FAILOVER_UNHEALTHY) {
         return (session_replica_faults(failover->controller, partition, id, NO_BROKER) &
@@ -105,7 +110,10 @@ static void update_partition(struct failover *failover, const struct image_topic
     change.returning = kind == FAILOVER_ELECT ? id : NO_BROKER;
     bool has_kept_records = is_intact(&failover->request, topic, partition);
     change.unclean = kind == FAILOVER_RETIRE_UNCLEAN && !has_kept_records ? id : NO_BROKER;
-    if (kind != FAILOVER_UNHEALTHY) {
+    if (kind == FAILOVER_SHUTDOWN && partition->leader == id &&
+        handover_delays_shutdown(failover->controller, partition)) {
+        change.handover = HANDOVER_SHUTDOWN;
+    } else if (kind != FAILOVER_UNHEALTHY) {
         partition_change_exclude(&change, kind == FAILOVER_ELECT ? NO_BROKER : id);
     }
     struct image_partition after;

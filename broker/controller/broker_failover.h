@@ -7,7 +7,7 @@
 enum failover_kind {
     FAILOVER_ELECT,     /* Elects leaders for the leaderless partitions. */
     FAILOVER_UNHEALTHY, /* Removes hung or unresponsive replicas where enough others remain. */
-    FAILOVER_SHUTDOWN,  /* Removes a broker in controlled shutdown from every ISR. */
+    FAILOVER_SHUTDOWN,  /* Removes a broker in controlled shutdown, or asks it to hand over. */
     /* The remaining kinds are removals, which must be complete before another record follows. */
     FAILOVER_DIRECTORIES,   /* Removes the replicas in failed log directories from their ISRs. */
     FAILOVER_FENCE,         /* Removes a broker from every ISR. */

@@ -19,6 +19,7 @@
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/hash.h"
+#include "common/base/logger_limit.h"
 
 enum {
     /* The maximum number of metadata records per batch when a large change is split into several
@@ -52,6 +53,7 @@ struct session {
     struct evidence evidence;
     int64_t metadata_offset; /* the metadata log offset reported in the broker's latest heartbeat */
     int64_t controlled_shutdown_offset; /* the offset at which its leaders have moved, or -1 */
+    int64_t shutdown_since_ms; /* when this controller learned of the controlled shutdown */
     /* Another process that is trying to register with this broker's id; see session_outlives(). */
     struct {
         struct uuid incarnation_id;
@@ -144,6 +146,8 @@ struct controller {
         struct list waits;
         struct env_timer timer;
     } final_uploads;
+    struct list handover_waits; /* See handover.h. */
+    struct logger_limit handover_warning;
     struct image_cursor balance_cursor;
     struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */
@@ -314,6 +318,8 @@ struct partition_change {
      * it as fenced */
     int32_t returning;
     int32_t successor; /* the broker to which the current leader wants to hand over leadership */
+    enum handover_cause handover;  /* the handover to ask of the leader, if it stays */
+    enum handover_outcome outcome; /* the leader's answer, if that causes this change */
     /* Any change begins a new leader epoch. In the same epoch, a leader keeps waiting for a removed
      * follower that was recently caught up, for up to replica.lag.time.max.ms. */
     bool needs_new_epoch;
@@ -435,8 +441,9 @@ void unclean_recovery_drop_positions(struct session *session, const struct image
 
 bool is_reassigning(const struct image_partition *partition);
 /* Completes the partition's reassignment as part of `change`, if the required replicas are in the
- * new ISR. */
-void reassign_complete(struct partition_change *change);
+ * new ISR. If that would remove `leader`, which may be NO_BROKER, it asks for a handover instead.
+ */
+void reassign_complete(struct partition_change *change, int32_t leader);
 /* Updates `change` to start a reassignment to `target`, or to redirect the one in progress. */
 void reassign_to(struct partition_change *change, struct image_ids target);
 /* Updates `change` to restore the replicas from before the reassignment. Returns false if none of
@@ -459,7 +466,8 @@ void delegation_tokens_stop(struct controller *controller);
 
 /* Starts the periodic preferred leader election. */
 void leader_rebalance_start(struct controller *controller);
-/* Adds a record that elects the preferred replica. Returns false if it leads already, or cannot. */
+/* Adds a record that moves the leadership to the preferred replica. Returns false if it leads
+ * already, is about to, or cannot. */
 bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,
                             const struct image_partition *partition, struct record_list *records);
 

@@ -6,8 +6,10 @@ enum { ELECTION_RETRY_MS = 500 };
 
 bool election_may_lead(const struct partition_change *change, int32_t id)
 {
+    bool is_handing_over = id == change->partition->leader && change->handover == HANDOVER_SHUTDOWN;
     return id != NO_BROKER && id != change->leaving &&
-           (id == change->returning || broker_active(change->controller->image, id));
+           (id == change->returning || is_handing_over ||
+            broker_active(change->controller->image, id));
 }
 
 bool election_has_directory(const struct partition_change *change, int32_t id)

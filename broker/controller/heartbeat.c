@@ -264,6 +264,7 @@ static struct session *session_start(struct controller *controller, int32_t brok
     session->evidence = (struct evidence){.last_heartbeat_ms = env_now_ms(controller->env)};
     session->metadata_offset = -1;
     session->controlled_shutdown_offset = -1;
+    session->shutdown_since_ms = env_now_ms(controller->env);
     session->contender.incarnation_id = (struct uuid){0};
     unclean_recovery_drop_positions(session, NULL);
     ensure_expiry_scheduled(controller);
@@ -348,6 +349,7 @@ static void enter_state(struct controller *controller, const struct image_broker
         add_fencing(records, broker, UNFENCE);
         healing_on_unfence(controller, broker->id, records);
     } else if (state == CONTROLLED_SHUTDOWN) {
+        session_of(controller, broker->id)->shutdown_since_ms = env_now_ms(controller->env);
         request.kind = FAILOVER_SHUTDOWN;
         request.event = "began controlled shutdown";
         struct broker_registration_change_record record = registration_change(broker);
@@ -481,16 +483,18 @@ static void update_state(struct controller *controller, const struct image_broke
          * leader. */
         next = FENCED;
     }
+    bool still_leads =
+        next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id);
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
         enter_state(controller, broker, next, records);
-    } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
-        /* A previous controller did not finish moving leadership off this broker. */
+    } else if (still_leads) {
+        /* The time for its handovers may be over, or a previous controller did not finish. */
         struct failover_request rest = {.kind = FAILOVER_SHUTDOWN,
                                         .broker_id = broker->id,
                                         .event = "is in controlled shutdown"};
         (void)failover_start(controller, rest, records);
     }
-    if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
+    if (next == CONTROLLED_SHUTDOWN && records->count > 0) {
         session->controlled_shutdown_offset =
             controller->writer.next_offset(controller->writer.ctx);
     }

@@ -1,10 +1,10 @@
-/* Automatic preferred leader election (auto.leader.rebalance.enable). Leader changes interrupt
+/* Automatic preferred leader election (auto.leader.rebalance.enable). Leader changes pause
  * producers, so it runs periodically and moves a limited number of partitions at a time.
  *
  * A preferred replica that is inactive, out of sync, unresponsive, on a hung disk or unreachable
  * for a follower is skipped until the next check. As in Kafka's KRaft controller, there is no
  * minimum imbalance threshold. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/handover.h"
 #include "broker/metadata/partitions_by_broker.h"
 
 enum { SLICES_PER_BATCH = 2, NEXT_BATCH_DELAY_MS = 10 };
@@ -23,7 +23,7 @@ bool leader_rebalance_elect(struct controller *controller, const struct image_to
     int32_t preferred = partition->replicas.ids[0];
     struct partition_change change = partition_change_of(
         controller, topic, partition, &arena, "automatic election of the preferred leader");
-    change.election = ELECT_PREFERRED;
+    (void)handover_to_preferred(&change);
     struct image_partition after;
     return partition_change_may_elect(&change, preferred) &&
            !reachability_is_disputed(controller, partition, preferred) &&

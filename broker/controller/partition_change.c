@@ -59,6 +59,7 @@ struct partition_change partition_change_of(struct controller *controller,
         .leaving = NO_BROKER,
         .returning = NO_BROKER,
         .successor = NO_BROKER,
+        .handover = partition->handover,
         .isr = partition->isr,
         .recovery = partition->recovery,
         .replicas = partition->replicas,
@@ -245,6 +246,28 @@ static void elect(struct partition_change *change, struct image_partition *after
     ASSERT(after->leader == NO_BROKER || ids_contain(after->isr, after->leader));
 }
 
+static bool may_lead_after_reassignment(const struct partition_change *change, int32_t id)
+{
+    return may_lead_clean(change, id) && !ids_contain(change->removing, id);
+}
+
+/* Completes a reassignment that is ready, unless the leader has to hand over first. */
+static void complete_before_election(struct partition_change *change)
+{
+    int32_t leader = change->partition->leader;
+    bool is_ready = change->outcome == HANDOVER_READY;
+    bool accepts_writes =
+        !is_ready && ids_contain(change->isr, leader) && may_lead_with_directory(change, leader);
+    if (change->handover == HANDOVER_REASSIGNMENT && !ids_contain(change->removing, leader)) {
+        change->handover = HANDOVER_NONE; /* It was cancelled or redirected. */
+    }
+    reassign_complete(change, accepts_writes ? leader : NO_BROKER);
+    /* The handover may have removed a slow new replica from the ISR, and would do so each time. */
+    if (is_ready && change->partition->handover == HANDOVER_REASSIGNMENT) {
+        change->successor = find_replica(change, may_lead_after_reassignment);
+    }
+}
+
 /* Completes a reassignment if the leader election has just put its last adding replica into the
  * ISR. Normally an AlterPartition request completes a reassignment, but the leader sends none while
  * the other replicas stay offline. */
@@ -254,7 +277,7 @@ static void complete_when_elected(struct partition_change *change, struct image_
         return;
     }
     change->isr = after->isr;
-    reassign_complete(change);
+    reassign_complete(change, after->leader);
     if (change->adding.count == 0 && change->removing.count == 0) {
         after->elr = ids_without(change->arena, after->elr, after->removing);
         after->isr = change->isr;
@@ -313,6 +336,7 @@ static void put_record(const struct partition_change *change, const struct image
     PUT_IDS(record.removing_replicas, after->removing, before->removing)
     /* Without this field, the record would look like an operator's unclean election. */
     record.elects_last_known_leader = before->elr.count > 0 && change->elects_last_known;
+    record.handover = (int8_t)after->handover;
     if (after->recovery != before->recovery) {
         record.leader_recovery_state = (int8_t)after->recovery;
     }
@@ -387,10 +411,10 @@ static void log_change(const struct partition_change *change, const struct image
 
 static bool same_state(const struct image_partition *a, const struct image_partition *b)
 {
-    return a->leader == b->leader && a->recovery == b->recovery && ids_equal(a->isr, b->isr) &&
-           ids_equal(a->replicas, b->replicas) && ids_equal(a->adding, b->adding) &&
-           ids_equal(a->removing, b->removing) && ids_equal(a->elr, b->elr) &&
-           ids_equal(a->last_known_elr, b->last_known_elr);
+    return a->leader == b->leader && a->recovery == b->recovery && a->handover == b->handover &&
+           ids_equal(a->isr, b->isr) && ids_equal(a->replicas, b->replicas) &&
+           ids_equal(a->adding, b->adding) && ids_equal(a->removing, b->removing) &&
+           ids_equal(a->elr, b->elr) && ids_equal(a->last_known_elr, b->last_known_elr);
 }
 
 bool partition_change_add(struct partition_change *change, struct record_list *records,
@@ -399,7 +423,7 @@ bool partition_change_add(struct partition_change *change, struct record_list *r
     const struct image_partition *before = change->partition;
     ASSERT(before->replicas.count > 0);
     ASSERT(change->leaving == NO_BROKER || change->leaving != change->returning);
-    reassign_complete(change);
+    complete_before_election(change);
     *after = *before;
     after->directories = NULL;
     after->recovery = change->recovery;
@@ -412,9 +436,13 @@ bool partition_change_add(struct partition_change *change, struct record_list *r
     }
     elr_before_election(change, after);
     elect(change, after);
+    if (after->leader != before->leader) {
+        change->handover = HANDOVER_NONE;
+    }
     complete_when_elected(change, after);
+    after->handover = change->handover;
     elr_after_election(change, after);
-    if (same_state(before, after)) {
+    if (same_state(before, after) && change->outcome == HANDOVER_UNDECIDED) {
         return false;
     }
     bool dropped = !ids_contain_all(after->replicas, before->replicas);

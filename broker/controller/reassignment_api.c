@@ -142,7 +142,7 @@ static enum kafka_error cancel_reassignment(struct reassign_context *context,
     }
     struct image_partition after;
     bool changed = partition_change_add(&change, context->records, &after);
-    ASSERT(changed && !is_reassigning(&after));
+    ASSERT(changed && after.adding.count == 0);
     audit_about_topic(&context->controller->audit, context->topic->name);
     controller_audit(context->controller, context->call,
                      "cancelled the reassignment of %s-%" PRId32, context->topic->name,

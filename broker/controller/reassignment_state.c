@@ -4,7 +4,7 @@
  * Happy path: the assignment becomes the target replicas followed by the replicas to remove. The
  * new replicas catch up. The record that adds the last of them to the ISR also drops the old
  * replicas from the assignment and the ISR. A reassignment that adds no replicas completes
- * immediately if the remaining ones are in sync.
+ * immediately if the remaining ones are in sync. A leader that is to be removed first hands over.
  *
  * No acknowledged record is lost, because the final ISR is a subset of an ISR. To keep it from
  * being too small, a reassignment that lowers the replication factor waits until all remaining
@@ -14,7 +14,7 @@
  * still catch up. The others are removed immediately unless their data may be needed. Kafka treats
  * both as original replicas, so it may complete before they catch up, and keeps them on
  * cancellation. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/handover.h"
 
 bool is_reassigning(const struct image_partition *partition)
 {
@@ -38,7 +38,7 @@ static bool awaits_leader(const struct partition_change *change)
     return session != NULL && !session->never_confirms_logs;
 }
 
-void reassign_complete(struct partition_change *change)
+void reassign_complete(struct partition_change *change, int32_t leader)
 {
     if (change->adding.count == 0 && change->removing.count == 0) {
         return;
@@ -49,6 +49,10 @@ void reassign_complete(struct partition_change *change)
         return;
     }
     if (change->adding.count < change->removing.count && !ids_contain_all(isr, replicas)) {
+        return;
+    }
+    if (ids_contain(change->removing, leader) && handover_is_supported(change->controller)) {
+        change->handover = MAX(change->handover, HANDOVER_REASSIGNMENT);
         return;
     }
     /* The checks above guarantee that the new ISR contains the adding replicas or all remaining
@@ -80,7 +84,8 @@ void reassign_to(struct partition_change *change, struct image_ids target)
     ASSERT(target.count > 0);
     struct image_ids original = ids_without(change->arena, current->replicas, current->adding);
     struct image_ids unwanted = ids_without(change->arena, current->adding, target);
-    if (!can_remove_now(current, original, unwanted)) {
+    if (!can_remove_now(current, original, unwanted) ||
+        (ids_contain(unwanted, current->leader) && handover_is_supported(change->controller))) {
         /* This request replaces a reassignment that is in progress. The replicas which that one
          * added may hold needed data, so keep them until the new reassignment completes. */
         unwanted.count = 0;
@@ -103,6 +108,12 @@ bool reassign_revert(struct partition_change *change)
     const struct image_partition *current = change->partition;
     ASSERT(is_reassigning(current));
     change->replicas = ids_without(change->arena, current->replicas, current->adding);
+    if (ids_contain(current->adding, current->leader) && change->replicas.count > 0 &&
+        ids_contain_all(current->isr, change->replicas) &&
+        handover_is_supported(change->controller)) {
+        reassign_to(change, change->replicas); /* Only the leader's handover remains. */
+        return true;
+    }
     change->isr = ids_without(change->arena, current->isr, current->adding);
     change->adding.count = 0;
     change->removing.count = 0;

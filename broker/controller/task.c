@@ -424,6 +424,7 @@ void tasks_init(struct controller *controller)
     list_init(&controller->client_tasks);
     list_init(&controller->deferred_tasks);
     list_init(&controller->suspended_tasks);
+    list_init(&controller->handover_waits);
     env_post_init(&controller->resume, on_resume);
 }
 

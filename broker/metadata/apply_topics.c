@@ -104,6 +104,12 @@ static enum err put_partition(struct apply_ctx *ctx, const struct uuid *topic_id
     return ERR_NONE;
 }
 
+/* The controller of a later release gives up on a cause that this broker does not know. */
+static enum handover_cause handover_of(int8_t value)
+{
+    return value > 0 && value < HANDOVER_CAUSES ? (enum handover_cause)value : HANDOVER_NONE;
+}
+
 enum err apply_partition(struct apply_ctx *ctx, const void *msg)
 {
     const struct partition_record *record = msg;
@@ -121,6 +127,7 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
         .clean_since_epoch =
             record->clean_since_epoch >= 0 ? record->clean_since_epoch : record->leader_epoch,
         .recovery = record->leader_recovery_state == 1 ? IMAGE_RECOVERING : IMAGE_RECOVERED,
+        .handover = handover_of(record->handover),
         .replicas = IDS_OF(record->replicas),
         .isr = IDS_OF(record->isr),
         .elr = IDS_OF(record->eligible_leader_replicas),
@@ -202,6 +209,7 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
         partition.recovery =
             record->leader_recovery_state == 1 ? IMAGE_RECOVERING : IMAGE_RECOVERED;
     }
+    partition.handover = handover_of(record->handover);
 #define CHANGE(field, array)                                                                       \
     if (record->array.count >= 0) {                                                                \
         partition.field = IDS_OF(record->array);                                                   \

@@ -18,6 +18,7 @@
 
 #include "broker/metadata/copy_on_write_map.h"
 #include "common/base/uuid.h"
+#include "common/wire/handover.h"
 #include "common/wire/wire.h"
 
 struct image;
@@ -55,7 +56,8 @@ struct image_partition {
      * the last unclean election, or the current one in a snapshot that Apache Kafka wrote. */
     int32_t clean_since_epoch;
     enum image_recovery recovery;
-    struct image_ids replicas; /* The first replica is the preferred leader. */
+    enum handover_cause handover; /* The controller has asked the leader to hand over. */
+    struct image_ids replicas;    /* The first replica is the preferred leader. */
     struct image_ids isr;
     struct image_ids elr; /* eligible leader replicas (KIP-966) */
     struct image_ids last_known_elr;

@@ -130,6 +130,7 @@ static enum err put_partition(struct writer *w, const struct uuid *topic_id,
     PUT_IDS(record.adding_replicas, partition->adding);
     record.leader = partition->leader;
     record.leader_recovery_state = (int8_t)partition->recovery;
+    record.handover = (int8_t)partition->handover;
     record.leader_epoch = partition->leader_epoch;
     record.partition_epoch = partition->partition_epoch;
     if (partition->clean_since_epoch != partition->leader_epoch) {

@@ -7,7 +7,8 @@
 enum {
     BARNABAS_LEVEL_0_10 = 1,
     BARNABAS_LEVEL_0_11 = 2,
-    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_11
+    BARNABAS_LEVEL_0_12 = 3,
+    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_12
 };
 
 #define RELEASE_UPGRADE_REMEDY "upgrade it to release 0.11.0 first, by one release at a time"

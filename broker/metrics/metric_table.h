@@ -257,6 +257,12 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "Times that the ISR of a led partition shrank.")                                             \
     X(METRIC_ISR_EXPANDS, "kafka_server_replicamanager_isrexpands_total", "counter", "",           \
       "Times that the ISR of a led partition grew.")                                               \
+    X(METRIC_HANDOVERS, "barnabas_handovers_total", "counter", "",                                 \
+      "Leaderships that this broker has handed over without losing or duplicating a record.")      \
+    X(METRIC_HANDOVER_ABORTS, "barnabas_handover_aborts_total", "counter", "",                     \
+      "Handovers that this broker has aborted.")                                                   \
+    X(METRIC_HANDOVER_ELECTIONS, "barnabas_handover_elections_total", "counter", "",               \
+      "Handovers that an ordinary election has overtaken, or that were committed too late.")       \
     X(METRIC_LINK_DOWN, "barnabas_replication_link_down", "gauge", "peer, direction",              \
       "1 if the peer does not respond to this broker (outbound), or if its requests no longer "    \
       "arrive (inbound).")                                                                         \

@@ -447,6 +447,15 @@ void replica_watch(struct replica *replica, struct replica_watch *watch);
 /* Cancels a watch. If it was never registered, `node` must have been set up with list_init. */
 void replica_watch_cancel(struct replica_watch *watch);
 
+/* Returns true while a leader is paused for a handover (leader/handover.c), which lasts at most a
+ * few seconds. replica_append must not be called then. */
+bool replica_is_paused(const struct replica *replica);
+/* Fires `watch` when the pause ends, whether or not this broker still leads. The watches fire in
+ * the order of the calls, except for one that `goes_first`, before anything else can append. */
+void replica_hold(struct replica *replica, struct replica_watch *watch, bool goes_first);
+/* Returns true if a handover may still hold writes. */
+bool replicas_are_handing_over(const struct replica_manager *manager);
+
 struct replica_backup {
     bool is_enabled;   /* The topic is tiered, or has a target. */
     int64_t target_ms; /* -1 without one. */

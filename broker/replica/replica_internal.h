@@ -4,6 +4,7 @@
 #include "broker/replica/leader/disk_full_handoff.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/leader/full_follower_detection.h"
+#include "broker/replica/leader/handover.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/manager/set_aside_review.h"
 #include "broker/replica/partition/peer_contact.h"
@@ -137,7 +138,9 @@ struct replica {
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;
-    uint8_t store_recovery; /* enum store_recovery_state */
+    uint8_t store_recovery;             /* enum store_recovery_state */
+    enum handover_cause handover_cause; /* From the metadata. */
+    struct handover *handover;          /* NULL unless the role is REPLICA_LEADER. */
     /* Until this time, a resigned leader expects the metadata update and does not disconnect
      * clients or report that the partition has no leader. */
     int64_t redirect_after_ms;
@@ -212,6 +215,7 @@ struct replica_manager {
     struct isr_sender isr_sender;
     struct leader_recoveries recoveries;
     struct handoff handoff;
+    struct handovers handovers;
     struct full_followers full_followers;
     struct peer_contacts contacts;
     struct dir_moves moves;

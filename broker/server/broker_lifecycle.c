@@ -299,7 +299,9 @@ static void on_heartbeat(void *ctx, const void *body)
     struct registration *self = &broker->registration;
     const struct broker_heartbeat_response *response = body;
     enum kafka_error error = response->error_code;
-    bool should_shut_down = response->should_shut_down;
+    /* A request that a handover holds may also have records that were appended. */
+    bool should_shut_down =
+        response->should_shut_down && !replicas_are_handing_over(broker->replicas);
     bool fenced = response->is_fenced;
     if (error == KAFKA_NONE) {
         hung_disks_on_response(broker, self->request.call.request, response);

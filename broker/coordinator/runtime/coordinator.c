@@ -155,6 +155,7 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
         coordinator->machine->unloading(shard);
     }
     shard_load_free(shard);
+    shard_drop_held(shard);
     shard_fail_waits(shard, error);
     shard_interrupt_scans(shard);
     scheduler_cancel_turn(&shard->timer_turn);
@@ -190,6 +191,7 @@ void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
     shard->partition = replica_partition(replica);
     shard->epoch = replica_leader_epoch(replica);
     shard->replica = replica;
+    shard->reload = coordinator_lead;
     shard->state = SHARD_LOADING;
     list_init(&shard->waits);
     list_init(&shard->timers);

@@ -94,6 +94,8 @@ struct coordinator_shard {
     struct turn timer_turn;
     struct list scans;
     struct shard_load *load;
+    struct held_batches *held; /* NULL unless a handover holds records. */
+    void (*reload)(struct coordinator *coordinator, struct replica *replica);
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
     int32_t replay_epoch; /* That batch's leader epoch while loading, and then INT32_MAX. */
     struct coordinator_shard *next_unloading;

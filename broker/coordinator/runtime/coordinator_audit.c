@@ -25,12 +25,6 @@ static void on_committed(struct coordinator_wait *base, enum kafka_error error)
     mem_free(wait);
 }
 
-int64_t coordinator_end_offset(const struct coordinator_shard *shard)
-{
-    const struct log *log = replica_log(shard->replica);
-    return log != NULL ? log_assigned_end(log) : -1;
-}
-
 void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
                        int64_t start_offset, enum kafka_error error)
 {

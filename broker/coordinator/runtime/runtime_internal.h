@@ -14,3 +14,5 @@ int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data,
                            int64_t first_offset);
 void shard_interrupt_scans(struct coordinator_shard *shard);
 void shard_fail_waits(struct coordinator_shard *shard, enum kafka_error error);
+/* Discards the records that a handover holds. */
+void shard_drop_held(struct coordinator_shard *shard);

@@ -1,9 +1,26 @@
-/* Appends a state machine's records with acks=all, and waits for their commit. */
+/* Appends a state machine's records with acks=all, and waits for their commit.
+ *
+ * While the leader is paused for a handover, records are replayed at the offsets that they will
+ * get, and held. If the leader resumes, they are appended before anything else. Otherwise the shard
+ * is unloaded, and they are discarded with its state. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/runtime/runtime_internal.h"
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"
 
 enum { FULL_BATCH_BYTES = 256 << 10, INITIAL_BUFFER_BYTES = 1 << 10 };
+enum { HELD_BYTES_MAX = 1 << 20 /* For each shard; one more batch may exceed it. */ };
+
+struct held_batches {
+    struct coordinator_shard *shard;
+    struct replica_watch pause_end;
+    struct buf **items;
+    size_t count;
+    size_t capacity;
+    size_t bytes;
+    int64_t start_offset;
+    int64_t end_offset;
+};
 
 struct coordinator_batch coordinator_batch_of(struct coordinator_shard *shard)
 {
@@ -114,6 +131,88 @@ static void on_committed(struct replica_append *append)
                   coordinator_error(append->error));
 }
 
+int64_t coordinator_end_offset(const struct coordinator_shard *shard)
+{
+    if (shard->held != NULL) {
+        return shard->held->end_offset;
+    }
+    const struct log *log = replica_log(shard->replica);
+    return log != NULL ? log_assigned_end(log) : -1;
+}
+
+static enum kafka_error append_batch(struct coordinator_shard *shard, struct buf *buf)
+{
+    struct replica_append append = {.done = on_committed, .from_coordinator = true};
+    (void)replica_append(shard->replica, buf, 0, buf->size, -1, &append);
+    replica_append_cancel(&append); /* Callers wait with coordinator_await. */
+    return append.error;
+}
+
+void shard_drop_held(struct coordinator_shard *shard)
+{
+    if (shard->held != NULL) {
+        replica_watch_cancel(&shard->held->pause_end);
+        FOR_EACH_ITEM(buf, *shard->held) {
+            buf_unref(*buf);
+        }
+        mem_free((void *)shard->held->items);
+        MEM_FREE_AND_NULL(shard->held);
+    }
+}
+
+static void append_held(struct replica_watch *watch)
+{
+    struct held_batches *held = CONTAINER_OF(watch, struct held_batches, pause_end);
+    struct coordinator_shard *shard = held->shard;
+    ASSERT(log_assigned_end(replica_log(shard->replica)) == held->start_offset);
+    enum kafka_error error = KAFKA_NONE;
+    for (size_t i = 0; i < held->count && error == KAFKA_NONE; i++) {
+        error = append_batch(shard, held->items[i]);
+    }
+    shard_drop_held(shard);
+    if (error != KAFKA_NONE) {
+        env_info(shard->coordinator->env,
+                 "loading %s-%d again: the records that a handover held were rejected with %s",
+                 shard->coordinator->machine->topic, shard->partition, kafka_error_name(error));
+        shard->reload(shard->coordinator, shard->replica);
+        return;
+    }
+    LIST_FOREACH_ENTRY(wait, &shard->waits, struct coordinator_wait, node) {
+        replica_append_cancel(&wait->append);
+        bool is_final = replica_await_replication(shard->replica, &wait->append);
+        ASSERT(!is_final); /* The high watermark is below the new records. */
+    }
+}
+
+/* The errors that a client can cause are found now, because a later one reloads the shard. */
+static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct buf *buf)
+{
+    struct coordinator_shard *shard = batch->shard;
+    const struct log *log = replica_log(shard->replica);
+    if (buf->size > coordinator_max_batch_bytes(shard)) {
+        return KAFKA_MESSAGE_TOO_LARGE;
+    }
+    if (batch->builder.producer_id >= 0 &&
+        batch->builder.producer_epoch < log_find_producer(log, batch->builder.producer_id).epoch) {
+        return KAFKA_INVALID_PRODUCER_EPOCH;
+    }
+    if (shard->held == NULL) {
+        shard->held =
+            MEM_NEW(struct held_batches, .shard = shard, .pause_end.fire = append_held,
+                    .start_offset = log_assigned_end(log), .end_offset = log_assigned_end(log));
+        replica_hold(shard->replica, &shard->held->pause_end, true);
+    }
+    struct held_batches *held = shard->held;
+    if (held->bytes >= HELD_BYTES_MAX) {
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    }
+    batch_set_base_offset(buf->data, held->end_offset);
+    held->end_offset += batch->builder.count;
+    held->bytes += buf->size;
+    *MEM_PUSH(held->items, held->count, held->capacity) = buf_ref(buf);
+    return KAFKA_NONE;
+}
+
 static enum kafka_error append_and_replay(struct coordinator_batch *batch)
 {
     struct coordinator_shard *shard = batch->shard;
@@ -126,10 +225,9 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         return KAFKA_MESSAGE_TOO_LARGE;
     }
     struct buf *buf = buf_copy(bytes->data, bytes->size);
-    struct replica_append append = {.done = on_committed, .from_coordinator = true};
-    (void)replica_append(shard->replica, buf, 0, buf->size, -1, &append);
-    replica_append_cancel(&append); /* Callers wait with coordinator_await. */
-    if (append.error == KAFKA_NONE && !batch->already_applied) {
+    enum kafka_error error =
+        replica_is_paused(shard->replica) ? hold_batch(batch, buf) : append_batch(shard, buf);
+    if (error == KAFKA_NONE && !batch->already_applied) {
         /* The records may delete the state that holds the caller's reference. */
         struct memory_account *outer = shard->replay_account;
         shard->replay_account = memory_account_ref(batch->account);
@@ -138,7 +236,7 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         shard->replay_account = outer;
     }
     buf_unref(buf);
-    return coordinator_error(append.error);
+    return coordinator_error(error);
 }
 
 enum kafka_error coordinator_append(struct coordinator_batch *batch)
@@ -161,7 +259,7 @@ void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait 
     wait->timeout.fire = on_timeout;
     if (shard->state != SHARD_ACTIVE) {
         wait->done(wait, KAFKA_NOT_COORDINATOR);
-    } else if (replica_await_replication(shard->replica, &wait->append)) {
+    } else if (shard->held == NULL && replica_await_replication(shard->replica, &wait->append)) {
         on_committed(&wait->append);
     } else {
         wait->shard = shard;

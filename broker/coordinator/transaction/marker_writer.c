@@ -20,8 +20,11 @@ struct marker_writes {
 
 struct marker_write {
     struct replica_append append;
-    struct list node;
-    enum kafka_error *error;
+    struct replica_watch pause_end;
+    struct list node; /* Entry in marker_writes.pending. */
+    const struct write_txn_markers_request_marker *marker;
+    const struct write_txn_markers_request_topic *topic;
+    struct write_txn_markers_response_partition *out;
     struct audit_batch audit;
 };
 
@@ -31,8 +34,9 @@ static void cancel_writes(struct coordinator_call *call)
     env_timer_cancel(writes->service->env, &writes->timeout);
     LIST_FOREACH_ENTRY(write, &writes->pending, struct marker_write, node) {
         replica_append_cancel(&write->append);
+        replica_watch_cancel(&write->pause_end);
         audit_write(writes->service->env, &write->audit, false);
-        *write->error = KAFKA_REQUEST_TIMED_OUT;
+        write->out->error_code = KAFKA_REQUEST_TIMED_OUT;
     }
 }
 
@@ -52,7 +56,7 @@ static void on_appended(struct replica_append *append)
     struct marker_write *write = CONTAINER_OF(append, struct marker_write, append);
     struct marker_writes *writes = append->ctx;
     ASSERT(!list_empty(&writes->pending));
-    *write->error = append->error;
+    write->out->error_code = append->error;
     audit_write(writes->service->env, &write->audit, append->error == KAFKA_NONE);
     list_remove(&write->node);
     if (list_empty(&writes->pending)) {
@@ -92,13 +96,13 @@ static struct buf *build_marker(const struct write_txn_markers_request_marker *m
     return buf_copy(bytes.data, bytes.size);
 }
 
-/* Returns the error of a rejected marker. The result of an accepted one is stored in `out` later.
- */
-static enum kafka_error append_marker(struct marker_writes *writes,
-                                      const struct write_txn_markers_request_marker *marker,
-                                      const struct write_txn_markers_request_topic *in,
-                                      struct write_txn_markers_response_partition *out)
+/* Returns the error of a rejected marker. One that is appended or held becomes pending. */
+static enum kafka_error append_marker(struct marker_write *write)
 {
+    struct marker_writes *writes = write->append.ctx;
+    const struct write_txn_markers_request_marker *marker = write->marker;
+    const struct write_txn_markers_request_topic *in = write->topic;
+    const struct write_txn_markers_response_partition *out = write->out;
     struct transactions *service = writes->service;
     struct coordinator *groups = service->config.group_coordinator;
     const struct image_topic *topic =
@@ -110,6 +114,11 @@ static enum kafka_error append_marker(struct marker_writes *writes,
     enum kafka_error error =
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     RETURN_IF_ERROR(error);
+    if (replica_is_paused(replica)) {
+        replica_hold(replica, &write->pause_end, false);
+        list_push(&writes->pending, &write->node);
+        return KAFKA_NONE;
+    }
     RETURN_IF_ERROR(check_epochs(replica_log(replica), marker));
     if (writes->requester != NULL && audit_is_backlogged(true)) {
         return KAFKA_POLICY_VIOLATION;
@@ -122,9 +131,6 @@ static enum kafka_error append_marker(struct marker_writes *writes,
                                                   */
         }
     }
-    struct marker_write *write = arena_alloc(writes->call->arena, sizeof *write);
-    write->append = (struct replica_append){.done = on_appended, .ctx = writes};
-    write->error = &out->error_code;
     struct buf *buf = build_marker(marker, env_timestamp_ms(service->env));
     if (writes->requester != NULL) {
         audit_add(&write->audit, writes->requester,
@@ -147,6 +153,17 @@ static enum kafka_error append_marker(struct marker_writes *writes,
     return write->append.error;
 }
 
+static void on_pause_end(struct replica_watch *watch)
+{
+    struct marker_write *write = CONTAINER_OF(watch, struct marker_write, pause_end);
+    struct marker_writes *writes = write->append.ctx;
+    list_remove(&write->node);
+    write->out->error_code = append_marker(write);
+    if (list_empty(&writes->pending)) {
+        finish(writes);
+    }
+}
+
 void txn_write_markers(struct transactions *service, struct coordinator_call *call)
 {
     const struct write_txn_markers_request *request = call->request;
@@ -157,6 +174,7 @@ void txn_write_markers(struct transactions *service, struct coordinator_call *ca
     list_init(&writes->pending);
     call->state = writes;
     call->cancel = cancel_writes;
+    struct marker_write *spare = NULL; /* Rejected markers take no memory. */
     ALLOC_ITEMS(call->arena, response->markers, request->markers.count);
     for (int32_t m = 0; m < request->markers.count; m++) {
         const struct write_txn_markers_request_marker *marker = &request->markers.items[m];
@@ -169,9 +187,17 @@ void txn_write_markers(struct transactions *service, struct coordinator_call *ca
             out->name = in->name;
             ALLOC_ITEMS(call->arena, out->partitions, in->partition_indexes.count);
             for (int32_t j = 0; j < out->partitions.count; j++) {
-                out->partitions.items[j].partition_index = in->partition_indexes.items[j];
-                out->partitions.items[j].error_code =
-                    append_marker(writes, marker, in, &out->partitions.items[j]);
+                struct marker_write *write =
+                    spare != NULL ? spare : arena_alloc(call->arena, sizeof *write);
+                *write = (struct marker_write){.append = {.done = on_appended, .ctx = writes},
+                                               .pause_end.fire = on_pause_end,
+                                               .marker = marker,
+                                               .topic = in,
+                                               .out = &out->partitions.items[j]};
+                list_init(&write->pause_end.node);
+                write->out->partition_index = in->partition_indexes.items[j];
+                write->out->error_code = append_marker(write);
+                spare = write->out->error_code != KAFKA_NONE ? write : NULL;
             }
         }
     }

@@ -191,7 +191,8 @@ int64_t followers_min_end(const struct replica *replica)
          * never join the ISR. */
         bool counts =
             isr_maximal_has(replica, follower->id) ||
-            (follower_caught_up(replica, follower) && follower_is_eligible(replica, follower));
+            (follower_caught_up(replica, follower) && follower_is_eligible(replica, follower) &&
+             !handover_is_running(replica->handover));
         if (counts && follower->end < end) {
             end = follower->end;
         }

@@ -77,6 +77,9 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
         follower->end < replica->epoch_start || !follower_is_eligible(replica, follower)) {
         return;
     }
+    if (handover_is_running(replica->handover)) {
+        return; /* The handover may have removed this follower. */
+    }
     if (compaction_allows_copy(replica, follower)) {
         return; /* The follower is about to discard its log. */
     }
@@ -109,12 +112,12 @@ void isr_propose_handoff(struct replica *replica, int32_t successor)
     propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
-void isr_propose_leader_move(struct replica *replica)
+void isr_propose_unchanged(struct replica *replica, enum isr_change change)
 {
     const struct isr *isr = &replica->isr;
     int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
     memcpy(ids, isr->ids, (size_t)isr->count * sizeof *ids);
-    propose_change(replica, ISR_MOVING_LEADER, ids, isr->count);
+    propose_change(replica, change, ids, isr->count);
 }
 
 void isr_maybe_confirm(struct replica *replica)
@@ -136,11 +139,11 @@ void isr_maybe_confirm(struct replica *replica)
     bool ends_recovery = partition->recovery == IMAGE_RECOVERING && replica->replica_count == 1 &&
                          replica->backup != NULL;
     if (ends_move || ends_recovery) {
-        propose_change(replica, ISR_CONFIRMING, mem_dup(isr->ids, sizeof *isr->ids), 1);
+        isr_propose_unchanged(replica, ISR_CONFIRMING);
     }
 }
 
-static void propose_removal(struct replica *replica, int32_t id)
+void isr_propose_removal(struct replica *replica, int32_t id)
 {
     const struct isr *isr = &replica->isr;
     int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
@@ -164,7 +167,7 @@ void isr_maybe_remove_for_copy(struct replica *replica)
             replica_log_line(replica, LOGGER_WARN,
                              "%s-%d: shrinking the ISR: broker %d must copy its damaged log again",
                              replica->topic, replica->key.partition, follower->id);
-            propose_removal(replica, follower->id);
+            isr_propose_removal(replica, follower->id);
         }
     }
 }
@@ -264,6 +267,14 @@ static void handle_success(struct replica *replica,
         drop_change(&replica->isr); /* The leader and the ISR are unchanged. */
         return;
     }
+    if (replica->isr.change == ISR_ENDING_HANDOVER) {
+        /* A controller of other software has ignored the outcome, so no metadata will follow. */
+        replica->isr.awaits_metadata = part->partition_epoch > replica->partition_epoch;
+        if (!replica->isr.awaits_metadata) {
+            drop_change(&replica->isr);
+        }
+        return;
+    }
     if (part->leader_epoch != replica->leader_epoch ||
         !ids_contain((struct image_ids){part->isr.items, part->isr.count},
                      replica->manager->config.broker_id) ||
@@ -278,6 +289,22 @@ static void handle_success(struct replica *replica,
     env_post(replica->manager->env, &replica->advance_post);
 }
 
+static void handle_new_leader(struct replica *replica, bool is_handoff)
+{
+    enum { METADATA_DELAY_MS = 2000 };
+    struct replica_manager *manager = replica->manager;
+    if (replica->handover != NULL && replica->handover->state == HANDOVER_COMMITTING) {
+        /* The held writes wait for the metadata, which names the new leader (KIP-951). */
+        replica->handover->is_committed = true;
+        replica->isr.awaits_metadata = true;
+        return;
+    }
+    /* After a reassignment, the metadata update follows promptly. After a handoff, the full disk
+     * may keep this broker from receiving it. */
+    replica->redirect_after_ms = is_handoff ? 0 : env_now_ms(manager->env) + METADATA_DELAY_MS;
+    manager->callbacks->change_role(replica, ROLE_RESIGN);
+}
+
 /* Handles one partition of an AlterPartition response. Returns true if its ISR change must be
  * retried. */
 static bool handle_partition(struct replica_manager *manager, const struct uuid *topic_id,
@@ -289,7 +316,6 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
     }
     replica->isr.round = 0;
     list_remove(&replica->isr.queue);
-    enum { METADATA_DELAY_MS = 2000 };
     bool is_handoff =
         !ids_contain((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
                      manager->config.broker_id);
@@ -316,10 +342,7 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
         replica->isr.awaits_metadata = true;
         return false;
     case KAFKA_NEW_LEADER_ELECTED: /* The change succeeded and moved leadership. */
-        /* After a reassignment, the metadata update follows promptly. After a handoff, the full
-         * disk may keep this broker from receiving it. */
-        replica->redirect_after_ms = is_handoff ? 0 : env_now_ms(manager->env) + METADATA_DELAY_MS;
-        manager->callbacks->change_role(replica, ROLE_RESIGN);
+        handle_new_leader(replica, is_handoff);
         return false;
     default:
         requeue_change(replica);
@@ -378,6 +401,10 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     part->partition_epoch = replica->partition_epoch;
     part->is_leader_unreachable = isr->change == ISR_MOVING_LEADER;
     part->discarding_replica = compaction_discarding_follower(replica);
+    if (isr->change == ISR_ENDING_HANDOVER && replica->handover != NULL) {
+        part->handover_outcome = (int8_t)replica->handover->outcome;
+        part->slow_follower = replica->handover->follower_id;
+    }
     ITEMS_NEW_EXACT(arena, part->new_isr_with_epochs, isr->proposed_count);
     for (int32_t i = 0; i < isr->proposed_count; i++) {
         const struct follower *follower = followers_find(replica, isr->proposed[i]);

@@ -7,7 +7,16 @@
 
 struct follower;
 
-enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING, ISR_MOVING_LEADER, ISR_CONFIRMING };
+enum isr_change {
+    ISR_STEADY,
+    ISR_EXPANDING,
+    ISR_SHRINKING,
+    /* The remaining requests repeat the ISR. */
+    ISR_MOVING_LEADER,  /* Asks for a leader that the followers can reach. */
+    ISR_CONFIRMING,     /* See isr_maybe_confirm(). */
+    ISR_ENDING_HANDOVER /* Carries the outcome of the handover, as it is when the request is sent.
+                         */
+};
 
 struct isr {
     const int32_t *ids; /* The ISR that the controller has committed. */
@@ -52,9 +61,11 @@ void isr_maybe_shrink(struct replica *replica, int *logged);
 /* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
  * other ISR change may be pending. */
 void isr_propose_handoff(struct replica *replica, int32_t successor);
-/* Asks the controller for a leader that the followers can reach. The request repeats the ISR, so a
- * controller that does not know its tag changes nothing. No other ISR change may be pending. */
-void isr_propose_leader_move(struct replica *replica);
+/* Queues a request that repeats the ISR, so that a controller which does not know its tags changes
+ * nothing. No other ISR change may be pending. */
+void isr_propose_unchanged(struct replica *replica, enum isr_change change);
+/* Proposes an ISR without the follower `id`. No other ISR change may be pending. */
+void isr_propose_removal(struct replica *replica, int32_t id);
 /* Lets a reassignment remove the other replicas if this leader is the only ISR member and has no
  * damage. The request repeats the ISR (broker/controller/reassignment_state.c). It also ends the
  * recovery of a sole replica that has a backup (KIP-704). */

@@ -461,6 +461,9 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
 static void apply_role(struct replica *replica, const struct image_partition *partition)
 {
     bool new_epoch = partition->leader_epoch != replica->leader_epoch;
+    if (replica->manager->config.rpc != NULL) {
+        replica->handover_cause = partition->handover;
+    }
     if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
         return; /* This partition epoch was already applied from an AlterPartition response. */
     }
@@ -515,6 +518,9 @@ void replicas_apply_partition(struct replica_manager *manager, const struct imag
 {
     struct replica *replica = replicas_find(manager, &topic->id, partition->partition);
     int32_t index = local_replica_index(manager, partition);
+    if (replica != NULL) {
+        handover_report(replica, partition);
+    }
     if (index < 0) {
         if (replica != NULL) {
             replica_drop(replica, ROLE_REASSIGNED);
@@ -554,6 +560,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     isr_sender_init(manager);
     leader_recoveries_init(manager);
     handoff_init(manager);
+    list_init(&manager->handovers.queue);
     full_followers_init(manager);
     list_init(&manager->repairs.waiting);
     dir_moves_init(manager);

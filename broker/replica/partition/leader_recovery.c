@@ -322,7 +322,7 @@ static void check_leading(struct leader_recovery *recovery, int64_t now)
 {
     struct replica *replica = recovery->replica;
     struct recovery_peer *source = has_appended(replica) ? NULL : choose_source(recovery);
-    if (source != NULL && replica->isr.change == ISR_STEADY) {
+    if (source != NULL && replica->isr.change == ISR_STEADY && !replica_is_paused(replica)) {
         recovery->started_ms = now;
         recovery->deadline_ms = now + timeout_ms(replica);
         ASSERT(log_assigned_end(replica->log) == replica->epoch_start);

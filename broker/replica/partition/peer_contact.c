@@ -316,7 +316,7 @@ static void review_partition(struct replica *replica)
     isr_maybe_shrink(replica, &contacts->shrinks_logged);
     if (contacts->may_move && replica->isr.change == ISR_STEADY && needs_another_leader(replica) &&
         replica->acks_one_exposure == 0) {
-        isr_propose_leader_move(replica);
+        isr_propose_unchanged(replica, ISR_MOVING_LEADER);
         contacts->moving_until_ms = env_now_ms(replica->manager->env) + MOVE_WAIT_MS;
     }
 }

@@ -52,6 +52,9 @@ void replica_advance(struct replica *replica)
     }
     compaction_advance(replica);
     replica_complete_appends(replica);
+    if (replica->handover != NULL || replica->handover_cause != HANDOVER_NONE) {
+        handover_advance(replica);
+    }
     replica_fire_watches(replica);
 }
 
@@ -139,6 +142,12 @@ void replica_change_role(struct replica *replica, enum role_event event)
     enum replica_role old_role = replica->role;
     const struct role_transition *transition = role_find_transition(old_role, event);
     ASSERT(transition != NULL);
+    if (event == ROLE_RESIGN) {
+        handover_report(replica, NULL);
+    }
+    struct list held;
+    list_init(&held);
+    handover_end(replica, event != ROLE_FREED ? &held : NULL);
     replica->role = transition->to;
     if (replica->log != NULL) {
         log_set_blocks_uploads(replica->log, replica->role == REPLICA_COMPARING ||
@@ -158,6 +167,7 @@ void replica_change_role(struct replica *replica, enum role_event event)
     if (old_role == REPLICA_LEADER && event != ROLE_FREED && config->lost_leadership != NULL) {
         config->lost_leadership(config->ctx, replica->topic, replica->key.partition);
     }
+    handover_release(&held);
 }
 
 void replica_begin_leading(struct replica *replica)

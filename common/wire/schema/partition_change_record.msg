@@ -12,3 +12,5 @@ metadata partition_change_record versions 0-2 flexible 0- key 5
   last_known_elr []int32 2- null 2- tag 7 2- default null
   # The leader was elected automatically as the last known leader, as this record empties the ELR.
   elects_last_known_leader bool 0- tag 10020 0-
+  # An enum handover_cause. Unlike other fields, it is cleared by a record that omits it.
+  handover int8 0- tag 10021 0-

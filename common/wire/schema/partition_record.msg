@@ -14,3 +14,4 @@ metadata partition_record versions 0-2 flexible 0- key 3
   last_known_elr []int32 2- null 2- tag 2 2- default null
   # See image_partition.clean_since_epoch. The default stands for the value of leader_epoch.
   clean_since_epoch int32 0- tag 10020 0- default -1
+  handover int8 0- tag 10021 0-  # an enum handover_cause
