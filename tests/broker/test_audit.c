@@ -310,7 +310,7 @@ static void test_administrative_changes(void **state)
         {set_quota, "set the quota producer_byte_rate=1024 of user 'bob'"},
         {set_credential, "set the SCRAM-SHA-256 credential of user 'bob'"},
         {reassign, "reassigned t-0 to brokers 2,1 (was 1,2)"},
-        {elect_preferred, "elected broker 2 as the leader of t-0 in a preferred election"},
+        {elect_preferred, "requested broker 2 as the leader of t-0 in a preferred election"},
         {move_to_dir, "assigned t-0 to the log directory /data/b"},
         {remove_voter, "removed voter 3"},
         {add_voter, "added voter 3"},
