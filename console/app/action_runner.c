@@ -54,8 +54,8 @@ static void set_poll_scope(struct runner *p)
         action_poll_scope(p->action, &scope);
     }
     scope.connect = (scope.parts >> MODEL_CONNECT & 1) != 0 ? p->options->target.settings : NULL;
-    scope.standard_apis =
-        (scope.history == NULL && scope.survey_id == 0) || p->options->target.standard_apis;
+    scope.standard_apis = (scope.standard_apis && scope.history == NULL && scope.survey_id == 0) ||
+                          p->options->target.standard_apis;
     scope.broken_links &= !p->options->target.standard_apis;
     poll_set_scope(p->session.poll, &scope);
 }

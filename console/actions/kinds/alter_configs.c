@@ -7,6 +7,7 @@
 #include "console/actions/kinds/alter_configs.h"
 
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/node_conditions.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
@@ -17,9 +18,11 @@
 #include "console/model/text/command.h"
 #include "console/base/clock.h"
 #include "console/base/config_value.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/healing.h"
 
-#define HIDDEN "(hidden)"
+#define HIDDEN         "(hidden)"
+#define CONFIRMED_TIME "clock.confirmed.time.ms"
 
 struct config_spec {
     struct config_list changes;
@@ -120,6 +123,12 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
         poll_scope_add_settings(scope, spec->topic, spec->broker);
     }
     config_list_poll_scope(&c->changes, scope);
+    if (ARRAY_ANY(change, c->changes.items, c->changes.count,
+                  str_equal(change->key, CONFIRMED_TIME))) {
+        /* The conditions of brokers and controllers arrive with the statistics of these parts. */
+        scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM;
+        scope->standard_apis = false;
+    }
     if (c->directory != NULL) {
         scope->parts |= 1u << MODEL_LOG_DIRS;
         scope->dir_contents[scope->dir_contents_count++] = spec->broker;
@@ -478,15 +487,17 @@ static void warn_dead_letter_topic(const struct planner *pl)
 }
 
 /* The value is not refused, because the console's own clock may be the wrong one. */
-static void warn_confirmed_time(struct action_plan *plan)
+static void plan_confirmed_time(struct action_plan *plan)
 {
     enum { TOLERANCE_MS = 60000 };
-    const struct action_row *row = ARRAY_FIND(one, plan->rows, plan->row_count,
-                                              str_equal(one->topic, "clock.confirmed.time.ms"));
+    const struct action_row *row =
+        ARRAY_FIND(one, plan->rows, plan->row_count, str_equal(one->topic, CONFIRMED_TIME));
     int64_t time_ms = row != NULL ? config_value_number(row->to_text) : -1;
     if (time_ms <= 0) {
         return;
     }
+    plan->needs_verification = true;
+    plan->irreversible = "a node keeps a time that it has accepted";
     int64_t ahead_ms = time_ms - clock_ms();
     if (llabs(ahead_ms) > TOLERANCE_MS) {
         PLAN_NOTE(plan,
@@ -509,7 +520,7 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (pl->barnabasd_config != NULL) {
         PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
                   pl->barnabasd_config);
-        warn_confirmed_time(plan);
+        plan_confirmed_time(plan);
     }
     if (pl->removes_unlisted) {
         text_format(plan->confirm_name, "%s", name);
@@ -670,6 +681,46 @@ static bool verify_config(const struct action *a, const struct model *m, char no
     return matching == a->plan.row_count;
 }
 
+/* Returns a node that doubts its time, or MODEL_NO_BROKER. Considers only `target`, unless that is
+ * MODEL_NO_BROKER. */
+static int32_t find_unconfirmed_node(const struct model *m, int32_t target)
+{
+    FOR_EACH(report, m->reports, m->report_count) {
+        if ((target == MODEL_NO_BROKER || target == report->node) &&
+            (str_equal(report->key, node_condition_rules[NODE_CLOCK_LEAP].key) ||
+             str_equal(report->key, node_condition_rules[NODE_EXPIRY_DELAYED].key))) {
+            return report->node;
+        }
+    }
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct broker_status *status = broker_status_of(b);
+        FOR_EACH(id, status->doubted_clocks, b->alive ? status->doubted_clock_count : 0) {
+            if (target == MODEL_NO_BROKER || target == *id) {
+                return *id;
+            }
+        }
+    }
+    return MODEL_NO_BROKER;
+}
+
+/* Only a confirmed time needs verification, because the cluster also stores one that it ignores. */
+static enum batch_step await_confirmed_time(struct action *a, const struct model *m,
+                                            UNUSED char why[TEXT_MAX])
+{
+    enum { TIMEOUT_MS = 15000 }; /* A node updates its conditions every five seconds. */
+    int32_t node = find_unconfirmed_node(m, a->spec.broker);
+    batch_mark_rows(a, ACTION_ROW_DONE);
+    if (node != MODEL_NO_BROKER) {
+        if (m->taken_ms - a->response_ms < TIMEOUT_MS) {
+            return BATCH_STEP_WAIT;
+        }
+        action_leave_out(&a->plan, TEXT_FORMAT("node %d", (int)node), -1,
+                         "it has not accepted the time; compare its clock with this value, and run "
+                         "`barnabas cluster check` for the other nodes");
+    }
+    return BATCH_STEP_END;
+}
+
 /* `cordon` and `uncordon` are config changes whose value depends on the broker's directories. */
 static bool plan_config_or_cordon(struct action_plan *plan, const struct action_spec *spec,
                                   const struct model *m, struct err_text *text)
@@ -811,7 +862,8 @@ static void read_response(struct admin_request *r, const void *body)
     .lasting_effect = "the effects of the settings while they applied", .undo = action_replan,     \
     .checks_topic_ids = true
 
-static const struct action_ops alter_configs = {.name = "config", SHARED_OPERATIONS};
+static const struct action_ops alter_configs = {
+    .name = "config", .advance = await_confirmed_time, SHARED_OPERATIONS};
 ACTION_REGISTER(alter_configs);
 ACTION_KIND(action_log_levels) = {.name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
 /* The subscription's name is in spec->group, which the journal keeps. */
