@@ -249,8 +249,9 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
                                         .stamp = STAMP_OF(&last)};
             snprintf(lost->name, sizeof lost->name, "%.*s", name.size, name.data);
         }
-        /* A topic without a usable description stays unknown, and is therefore kept. */
-        e = backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
+        /* A topic without a usable description stays unknown, and is therefore kept. A deleted
+         * topic's description may outlast its key pair, which gives ERR_INVALID. */
+        e = e == ERR_INVALID || backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
     }
     object_listing_free(&folders);
     return e;

@@ -360,6 +360,27 @@ static void a_topic_that_the_cluster_has_not_described_is_reported(void **state 
     assert_false(backups_keep_deleted(image(), &deleted_id));
 }
 
+/* ERR_INVALID is also the result for a description whose key pair has been retired. */
+static void an_unreadable_left_over_description_does_not_stop_the_backup(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 3);
+    struct uuid id = create_topic("deleted", 3);
+    const char *folder = arena_printf(&arena, "/%s/", UUID_TEXT(&id));
+    struct files left_over = find_objects(folder);
+    brokers_set_topic_config(t, "deleted", "deleted.topic.retention.ms", "0");
+    brokers_delete_topic(t, "deleted");
+    brokers_run(t, 2 * RESUME_MS);
+    put_objects(left_over);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                         .key_part = folder,
+                                                         .error = ERR_INVALID});
+    restart(1);
+    brokers_run(t, RESUME_MS);
+    assert_no_failure();
+    assert_unchanged(left_over);
+}
+
 static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
 {
     struct files versions[20];
@@ -424,6 +445,8 @@ TEST_MAIN()
                                   end_cluster),
         cmocka_unit_test_teardown(an_undeleted_topic_outlasts_its_old_deletion, end_cluster),
         cmocka_unit_test_teardown(a_topic_that_the_cluster_has_not_described_is_reported,
+                                  end_cluster),
+        cmocka_unit_test_teardown(an_unreadable_left_over_description_does_not_stop_the_backup,
                                   end_cluster),
         cmocka_unit_test_teardown(a_failed_read_does_not_skip_the_watch, end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
