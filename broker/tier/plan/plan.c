@@ -31,7 +31,7 @@ static void plan_follower_upload(const struct tier_view *view, struct upload_pla
         return;
     }
     plan->rolls_log = segment->later_segments == 0;
-    /* Records that a leader has copied are stable, even if this follower has not learnt that. */
+    /* Records that a leader has copied are committed, even if this follower has not learnt that. */
     if (segment->is_closed &&
         segment->end_offset <= MAX(view->log.stable_offset, view->summary.end_offset)) {
         plan->kind = UPLOAD_LOCAL;

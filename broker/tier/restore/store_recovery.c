@@ -415,8 +415,9 @@ struct partition_restore *store_recovery_start(struct tier *tier, const char *to
     return r;
 }
 
-/* Only stable records are uploaded, so every transaction in them has had its marker, and no
- * coordinator will send it again. */
+/* An uploaded transaction has usually had its marker, which no coordinator will send again. A
+ * transaction that was uploaded while open (plan/plan.c) is aborted too, although its coordinator
+ * may still commit it. */
 void store_recovery_finish(struct partition_restore *restore)
 {
     struct store_recovery *recovery = restore->recovery;
