@@ -9,8 +9,8 @@
  * held            An expired tombstone or marker is held while it is kept for another replica.
  *                 Consumers do not see it (consumer_view.h).
  *
- * Both offsets are exclusive. broker/replica/follower/compaction_copy.c exchanges them between the
- * replicas. */
+ * Both offsets are exclusive. The replicas exchange them in fetches
+ * (broker/replica/leader/compaction_progress.c). */
 #pragma once
 
 #include "common/base/prelude.h"

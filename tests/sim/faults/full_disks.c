@@ -1,11 +1,11 @@
-/* Fills the disks of all brokers with tiered records during an outage of the object store. Nobody
- * frees or enlarges a disk afterwards, so only uploads can make room for further writes. */
+/* Fills the disks of all brokers with tiered records during an outage of the object store. The
+ * scenario never frees or enlarges a disk, so only uploads can free space for further writes. */
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/store_scenario.h"
 
-/* Other data takes all but the space of the backlog. */
+/* Unrelated files fill each disk, except for the space of the upload backlog. */
 enum { SMALL_DISK_BYTES = 16 << 20, BACKLOG_BYTES = 1200 << 10, DRAINED_BYTES = 200 << 10 };
 /* On the large disk, a follower needs REJOIN_BYTES beyond the 16 MiB of reserved space to rejoin
  * the ISR. A small backlog frees less than that. */
@@ -52,17 +52,17 @@ static bool is_full(const struct server *server)
            free_bytes(server) < log_reserved_bytes(server->disk.capacity_bytes) + LARGE_VALUE_BYTES;
 }
 
-/* Leaves each broker room for `backlog_bytes` of tiered records, including those that it has. */
+/* Leaves each broker space for `backlog_bytes` of tiered records, including those that it has. */
 static void limit_disks(struct simulation *run, int64_t capacity_bytes, int64_t backlog_bytes,
                         int64_t left_max_bytes)
 {
     FOR_EACH_MUTABLE(server, run->servers, run->broker_count) {
-        int64_t room_bytes = MAX(backlog_bytes - tiered_bytes(server), 0);
-        room_bytes += random_below(run, left_max_bytes);
+        int64_t usable_bytes = MAX(backlog_bytes - tiered_bytes(server), 0);
+        usable_bytes += random_below(run, left_max_bytes);
         server->disk.capacity_bytes = capacity_bytes;
         server->disk.was_full = true;
         sim_disk_limit(server->node, capacity_bytes);
-        sim_disk_fill(server->node, log_reserved_bytes(capacity_bytes) + room_bytes);
+        sim_disk_fill(server->node, log_reserved_bytes(capacity_bytes) + usable_bytes);
     }
 }
 

@@ -16,13 +16,14 @@ struct sent_record {
     int32_t partition;
     uint32_t hash;    /* See known_record_hash(). */
     int64_t offset;   /* -1 unless the record was acknowledged. */
-    bool is_final;    /* It was sent after the last fault. */
+    bool is_final;    /* The record was sent after the last fault. */
     bool is_reported; /* A leader has reported it as backed up. */
 };
 
-/* What the history that a revert discards has left. It outlives its simulation. */
+/* The bucket's contents just before the revert. The first run of a seed saves them for the second.
+ */
 struct lost_history {
-    int64_t end_us;         /* 0 until that history has run. */
+    int64_t end_us;         /* 0 until the first run has ended. */
     uint64_t snapshot_hash; /* sim_hash() at the time of the snapshots. */
     struct lost_object {
         const char *key;
@@ -37,7 +38,7 @@ struct store_scenario {
     enum store_scenario_kind kind;
     int64_t history_ms;  /* remote.backup.history.ms */
     int64_t interval_ms; /* remote.backup.interval.ms */
-    bool is_in_outage;   /* Other faults of the store wait meanwhile. */
+    bool is_in_outage;   /* No other store fault is injected during the outage. */
     bool is_idle;        /* The workload sends no records until the last fault. */
     struct {
         struct sent_record *items;
@@ -50,7 +51,7 @@ struct store_scenario {
 /* Sets run->scenario. Call this before the servers are configured. */
 void store_scenario_init(struct simulation *run, enum store_scenario_kind kind);
 void store_scenario_free(struct store_scenario *scenario); /* Accepts NULL. */
-/* Starts the ordinary faults, and those of the store. */
+/* Starts injecting the ordinary faults and the object store faults. */
 void store_scenario_begin_faults(struct simulation *run);
 
 struct actor *stored_topics_workload_new(struct simulation *run);
