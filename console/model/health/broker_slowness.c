@@ -8,7 +8,6 @@
 enum {
     /* A measurement is slow from these limits and SLOW_RESPONSE_MS on. From half of them, it
      * prolongs a warning. */
-    SLOW_FOLLOWER_MS = 1000,
     SLOW_SYNC_MS = 500,
     /* A lower limit applies to a disk that is SYNC_RATIO times slower than the other brokers'. */
     UNUSUAL_SYNC_MS = 100,

@@ -4,6 +4,8 @@
 
 #include "console/model/snapshot/broker_status.h"
 
+enum { SLOW_FOLLOWER_MS = 1000 }; /* The time lag from which a follower is slow. */
+
 /* These add a measurement taken at `now_ms`. `dir` must be owned by the snapshot. */
 void broker_add_response_time(struct model *draft, struct model_broker *b, int64_t response_us,
                               int64_t now_ms);
