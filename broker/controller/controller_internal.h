@@ -20,6 +20,7 @@
 #include "broker/metadata/record_serde.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
+#include "common/placement/leader_rank.h"
 
 enum {
     /* The maximum number of metadata records per batch when a large change is split into several
@@ -382,6 +383,14 @@ bool unclean_allowed(const struct controller *controller, const struct image_top
 bool election_may_lead(const struct partition_change *change, int32_t id);
 /* Returns true if the replica's log directory is online or has not been assigned yet. */
 bool election_has_directory(const struct partition_change *change, int32_t id);
+/* Ranks broker `id` as the leader of `partition`, which is NULL for a new one. The links from
+ * `followers` count. The caller checks that the broker is eligible. */
+enum leader_rank election_rank(struct controller *controller,
+                               const struct image_partition *partition, struct image_ids followers,
+                               int32_t id);
+/* Returns the candidate of the best rank, the first of several, or NO_BROKER if there is none. */
+int32_t election_choose(struct controller *controller, const struct image_partition *partition,
+                        struct image_ids candidates);
 /* Schedules another attempt at the elections that wait for a broker, including requested ones. */
 void election_retry_later(struct controller *controller);
 /* Brings that attempt forward, if one is scheduled. */
@@ -453,9 +462,6 @@ bool reassign_revert(struct partition_change *change);
 /* Returns the replication factor that the partition will have after its reassignment. */
 int32_t reassign_target_count(const struct image_partition *partition);
 
-/* Returns true if an ISR member reports that it cannot reach broker `leader`. */
-bool reachability_is_disputed(struct controller *controller,
-                              const struct image_partition *partition, int32_t leader);
 /* Sets the successor and the ISR of `change`, and returns true, if too few ISR members can reach
  * the leader and enough can reach another member. */
 bool reachability_choose_leader(struct partition_change *change);

@@ -49,7 +49,7 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
 }
 
 /* Adds the PartitionRecord for a new partition. The replicas on active brokers form the ISR, and
- * the first of them is the leader. Returns false if no replica is on an active broker. */
+ * the best of them is the leader. Returns false if no replica is on an active broker. */
 static bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
                                  int32_t partition, const int32_t *replicas, int32_t count,
                                  int32_t leader_epoch, struct arena *arena,
@@ -76,7 +76,7 @@ static bool add_partition_record(struct controller *controller, const struct uui
     record.replicas.count = count;
     record.isr.items = isr;
     record.isr.count = isr_count;
-    record.leader = isr[0];
+    record.leader = election_choose(controller, NULL, (struct image_ids){isr, isr_count});
     record.leader_epoch = leader_epoch;
     record.partition_epoch = 0;
     int16_t version = image_partition_record_version(controller->image);

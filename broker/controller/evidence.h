@@ -21,6 +21,8 @@ struct fault_report {
     int32_t leader;        /* the subject of FAULT_BROKEN_LINK */
 };
 
+enum { EVIDENCE_SLOW_FOLLOWERS_MAX = 16 };
+
 /* The evidence about one broker in one broker epoch. Times are from env_now_ms(). */
 struct evidence {
     bool is_heard;             /* This controller has received a heartbeat. */
@@ -32,6 +34,9 @@ struct evidence {
     struct fault_report *reports; /* at most one heartbeat's, and one from the controller */
     size_t report_count;
     size_t report_capacity;
+    /* The ISR members that lag behind this broker. That is no fault, and only lowers their rank. */
+    int32_t slow_followers[EVIDENCE_SLOW_FOLLOWERS_MAX];
+    int32_t slow_follower_count;
 };
 
 /* The controller that judges. */

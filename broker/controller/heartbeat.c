@@ -44,6 +44,10 @@ static void store_reports(struct evidence *evidence, const struct image_broker *
         report.leader = request->unreachable_brokers.items[i];
         evidence_add(evidence, report);
     }
+    evidence->slow_follower_count = MIN(request->slow_followers.count, EVIDENCE_SLOW_FOLLOWERS_MAX);
+    for (int32_t i = 0; i < evidence->slow_follower_count; i++) {
+        evidence->slow_followers[i] = request->slow_followers.items[i];
+    }
 }
 
 /* The value arrives with the reports that may shrink an ISR, so it is never missing for them. */

@@ -2,7 +2,8 @@
  * producers, so it runs periodically and moves a limited number of partitions at a time.
  *
  * A preferred replica that is inactive, out of sync, unresponsive, on a hung disk or unreachable
- * for a follower is skipped until the next check. As in Kafka's KRaft controller, there is no
+ * for a follower is skipped until the next check. So is one that ranks below the current leader,
+ * because it is in maintenance or a slow follower. As in Kafka's KRaft controller, there is no
  * minimum imbalance threshold. */
 #include "broker/controller/handover.h"
 #include "broker/metadata/partitions_by_broker.h"
@@ -16,6 +17,15 @@ struct balance {
     int32_t waiting; /* partitions whose preferred replica cannot lead yet */
 };
 
+static bool is_preferred_fit(struct controller *controller, const struct image_partition *partition)
+{
+    struct image_ids isr = partition->isr;
+    enum leader_rank rank = election_rank(controller, partition, isr, partition->replicas.ids[0]);
+    return rank < LEADER_BROKEN_LINK &&
+           (partition->leader == NO_BROKER ||
+            rank <= election_rank(controller, partition, isr, partition->leader));
+}
+
 bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,
                             const struct image_partition *partition, struct record_list *records)
 {
@@ -26,7 +36,7 @@ bool leader_rebalance_elect(struct controller *controller, const struct image_to
     (void)handover_to_preferred(&change);
     struct image_partition after;
     return partition_change_may_elect(&change, preferred) &&
-           !reachability_is_disputed(controller, partition, preferred) &&
+           is_preferred_fit(controller, partition) &&
            partition_change_add(&change, records, &after);
 }
 

@@ -5,7 +5,7 @@
  * completed, a leader is elected, and one PartitionChangeRecord holds the fields that differ. No
  * record is written if nothing changed.
  *
- * The leader is the first available of these, with ties broken by assignment order:
+ * The leader is the first available of these, with ties broken by election_choose():
  * 1. The designated successor, or the preferred replica in a preferred election.
  * 2. The current leader.
  * 3. An ISR member or, if the ISR is empty, an ELR member (see eligible_leaders.c).
@@ -171,8 +171,14 @@ static bool may_lead_as_last_known(const struct partition_change *change, int32_
 static int32_t find_replica(const struct partition_change *change,
                             bool (*predicate)(const struct partition_change *change, int32_t id))
 {
-    int at = FIND_INDEX(i, change->replicas.count, predicate(change, change->replicas.ids[i]));
-    return at >= 0 ? change->replicas.ids[at] : NO_BROKER;
+    int32_t *ids = arena_array(change->arena, (size_t)change->replicas.count, sizeof *ids);
+    int32_t count = 0;
+    FOR_EACH(id, change->replicas.ids, change->replicas.count) {
+        if (predicate(change, *id)) {
+            ids[count++] = *id;
+        }
+    }
+    return election_choose(change->controller, change->partition, (struct image_ids){ids, count});
 }
 
 bool partition_change_leader_is_empty(const struct partition_change *change,

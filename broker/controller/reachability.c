@@ -11,14 +11,6 @@
  * no member would do better. */
 #include "broker/controller/controller_internal.h"
 
-bool reachability_is_disputed(struct controller *controller,
-                              const struct image_partition *partition, int32_t leader)
-{
-    return ARRAY_ANY(
-        id, partition->isr.ids, partition->isr.count,
-        (session_replica_faults(controller, partition, *id, leader) & FAULT_BROKEN_LINK) != 0);
-}
-
 bool reachability_choose_leader(struct partition_change *change)
 {
     const struct image_partition *partition = change->partition;
@@ -28,6 +20,7 @@ bool reachability_choose_leader(struct partition_change *change)
         return false;
     }
     int32_t best_count = 0;
+    enum leader_rank best_rank = LEADER_INELIGIBLE;
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         int32_t id = partition->replicas.ids[i];
         if (id == partition->leader || !partition_change_may_elect(change, id)) {
@@ -35,7 +28,11 @@ bool reachability_choose_leader(struct partition_change *change)
         }
         struct image_ids members = partition_change_healthy_isr(change, id);
         struct image_ids others = ids_without(change->arena, members, old_leader);
-        if (partition_change_isr_suffices(change, members) && others.count > best_count) {
+        /* Followers with a broken link leave the ISR here, so their number only breaks ties. */
+        enum leader_rank rank = election_rank(change->controller, partition, members, id);
+        if (partition_change_isr_suffices(change, members) &&
+            (rank != best_rank ? rank < best_rank : others.count > best_count)) {
+            best_rank = rank;
             best_count = others.count;
             change->successor = id;
             /* The old leader's link may be broken in both directions. It stays only if the ISR

@@ -2,9 +2,10 @@
  * 1. A rack gets a second replica only when every rack has one.
  * 2. Active brokers come before fenced ones, and the leader is always active.
  * 3. Brokers with spare disk space come before others. Only a restore is refused without it.
- * 4. Leaders and replicas are spread evenly within the topic.
- * 5. They are also spread evenly over all topics created since this controller became active.
- * 6. Remaining ties are broken randomly.
+ * 4. The leader has the best rank, so it is not in maintenance if another broker can lead.
+ * 5. Leaders and replicas are spread evenly within the topic.
+ * 6. They are also spread evenly over all topics created since this controller became active.
+ * 7. Remaining ties are broken randomly.
  *
  * The second replica rotates for each leader, so a failed broker's leadership is spread over all
  * the other brokers. */
@@ -31,6 +32,7 @@ struct broker_load {
 struct candidate {
     int32_t id;
     int32_t rack; /* a numeric rack id: the index of the first candidate broker in the same rack */
+    enum leader_rank rank;
     bool active;
     bool taken; /* true if the broker already has a replica of the partition being placed */
     /* The numbers of leaders and replicas that this broker has for the topic being placed. */
@@ -118,6 +120,7 @@ static void add_candidate(struct placer *placer, const struct image_broker *brok
         .id = broker->id, .rack = rack, .active = active, .load = active ? load : NULL};
     placer->active_count += active;
     struct candidate *added = &placer->candidates[index];
+    added->rank = election_rank(placer->controller, NULL, (struct image_ids){0}, broker->id);
     added->spare_bytes = disk_usage_spare_bytes(
         disk_usage_of(&placer->controller->disk_usage, broker),
         placer->demand != NULL ? DISK_WORK_RESTORE : DISK_WORK_MOVE, &added->largest_bytes);
@@ -165,6 +168,7 @@ static int compare_leaders(const struct placer *placer, const struct candidate *
                            const struct candidate *b)
 {
     int order = COMPARE(has_space(placer, b), has_space(placer, a));
+    order = order != 0 ? order : COMPARE(a->rank, b->rank);
     order = order != 0 ? order : COMPARE(a->leader_count, b->leader_count);
     order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
     order = order != 0 ? order : COMPARE(a->load->leader_count, b->load->leader_count);

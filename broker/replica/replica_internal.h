@@ -13,6 +13,7 @@
 #include "broker/replica/state/move_throttle.h"
 #include "broker/replica/state/role.h"
 #include "broker/replica/state/scan.h"
+#include "broker/replica/state/slow_followers.h"
 #include "broker/replica/statistics.h"
 #include "common/base/hash.h"
 #include "common/base/intern.h"
@@ -218,6 +219,7 @@ struct replica_manager {
     struct handovers handovers;
     struct full_followers full_followers;
     struct peer_contacts contacts;
+    struct slow_followers slow_followers;
     struct dir_moves moves;
     struct repairs repairs;
     struct set_aside_review set_aside;

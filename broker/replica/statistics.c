@@ -79,3 +79,11 @@ int64_t replica_lag(const struct replica *replica)
     int64_t local_end = replica_local_end(replica);
     return high_watermark > local_end ? high_watermark - local_end : 0;
 }
+
+int32_t *replicas_list_slow_followers(const struct replica_manager *manager, struct arena *arena,
+                                      int32_t *count)
+{
+    int32_t *ids = arena_array(arena, SLOW_FOLLOWERS_MAX, sizeof *ids);
+    *count = slow_followers_list(&manager->slow_followers, env_now_ms(manager->env), ids);
+    return ids;
+}

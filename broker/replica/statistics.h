@@ -34,6 +34,10 @@ int64_t replicas_count(const struct replica_manager *manager);
 struct follower_statistics replica_follower_statistics(const struct replica *replica,
                                                        int32_t index);
 
+/* Returns the ids of the brokers that lag behind this one (state/slow_followers.h), in `arena`. */
+int32_t *replicas_list_slow_followers(const struct replica_manager *manager, struct arena *arena,
+                                      int32_t *count);
+
 /* What producers have written to a replica, and consumers have read from it, since its creation. */
 struct replica_traffic {
     int64_t bytes_in;

@@ -20,6 +20,7 @@
  * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
 #include "broker/config/cordoned_dirs.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/replica/statistics.h"
 #include "broker/server/final_upload_report.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/metadata_compatibility.h"
@@ -439,6 +440,8 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
         controller_request_begin(&self->request, WIRE_BROKER_HEARTBEAT, resend, broker);
     fill_offline_dirs(broker, request);
     fill_unreachable_brokers(broker, request);
+    request->slow_followers.items = replicas_list_slow_followers(
+        broker->replicas, &self->request.arena, &request->slow_followers.count);
     if (image_feature_level(broker->image, "metadata.version") >= METADATA_VERSION_WITH_CORDONS) {
         fill_cordoned_dirs(broker, request);
     }

@@ -25,6 +25,7 @@ program(sim
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
+  -Wl,--wrap=partition_change_add
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response
   -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond)
 

@@ -1,6 +1,7 @@
 /* DescribeSelfHealing, a private API (common/wire/schema/describe_self_healing.msg). The response
  * waits for a commit, so it holds copies of everything. */
 #include "broker/controller/healing/healing_internal.h"
+#include "broker/controller/mixed_cluster.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_self_healing.h"
 
@@ -131,6 +132,9 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     }
     healing_observe(healing);
     response->now_ms = env_timestamp_ms(controller->env);
+    response->older_node_id = mixed_cluster_find_node(
+        controller->image, &controller->writer, controller->config.node_id, BARNABAS_LEVEL_0_12);
+    response->has_handovers = response->older_node_id < 0;
     response->state = (int8_t)healing->state;
     if (healing->state != HEALING_ACTIVE) {
         response->state_reason =

@@ -66,12 +66,22 @@ void replica_detach_session(struct replica *replica, const struct session_clock 
     }
 }
 
+static void note_if_slow(const struct replica *replica, const struct follower *follower)
+{
+    int64_t now_ms = env_now_ms(replica->manager->env);
+    int64_t lag_ms = follower->behind_since_ms >= 0 ? now_ms - follower->behind_since_ms : 0;
+    if (lag_ms >= SLOW_FOLLOWER_LAG_MS && isr_has(replica, follower->id)) {
+        slow_followers_note(&replica->manager->slow_followers, follower->id, lag_ms, now_ms);
+    }
+}
+
 bool followers_on_log_growth(struct replica *replica)
 {
     bool is_any_behind = false;
     FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
         if (follower->end < log_end(replica->log)) {
             detach_clock(follower);
+            note_if_slow(replica, follower);
             is_any_behind = true;
             if (follower->behind_since_ms < 0) {
                 follower->behind_since_ms = env_now_ms(replica->manager->env);
@@ -231,6 +241,7 @@ void follower_record_fetch(struct replica *replica, struct follower *follower,
 {
     int64_t now = env_now_ms(replica->manager->env);
     int64_t leader_end = log_end(replica->log);
+    note_if_slow(replica, follower);
     attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->clock : NULL);
     if (fetch->fetch_offset >= leader_end) {
         follower->last_caught_up_ms = now;

@@ -7,6 +7,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   offline_log_dirs []uuid 1- tag 0 1-
   cordoned_log_dirs []uuid 2- null 2- tag 1 2- default null
   unreachable_brokers []int32 0- tag 10020 0- ignorable  # the sender cannot fetch from these
+  slow_followers []int32 0- tag 10022 0- ignorable  # ISR members that lag behind the sender
   hung_log_dirs []uuid 0- tag 10100 0- ignorable  # directories whose disk does not complete writes
   is_metadata_hung bool 0- tag 10101 0- ignorable  # the broker cannot store, and so cannot apply, new metadata
   min_insync_replicas int32 0- tag 10021 0- ignorable  # the broker's default for topics, if that is above 1

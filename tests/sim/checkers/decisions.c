@@ -1,7 +1,9 @@
 /* The linker passes the calls through this file. */
 #include "tests/sim/checkers/decisions.h"
 
+#include "broker/controller/controller_internal.h"
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/replica_internal.h"
 
@@ -10,6 +12,7 @@ __typeof__(replica_classify_failure) __real_replica_classify_failure,
 __typeof__(replica_begin_leading) __real_replica_begin_leading, __wrap_replica_begin_leading;
 __typeof__(modern_heartbeat_respond) __real_modern_heartbeat_respond,
     __wrap_modern_heartbeat_respond;
+__typeof__(partition_change_add) __real_partition_change_add, __wrap_partition_change_add;
 
 static struct simulation *observed;
 
@@ -29,6 +32,46 @@ enum replica_failure __wrap_replica_classify_failure(const struct replica *repli
             replica->manager->config.broker_id, replica->topic, replica->key.partition);
     }
     return failure;
+}
+
+static bool is_marked(const struct partition_change *change, int32_t id)
+{
+    return stored_table_has(change->controller->image, STORED_MAINTENANCE,
+                            stored_key_of_broker(id).text);
+}
+
+/* Returns true if the controller knows of nothing that keeps an ISR member from taking over. */
+static bool could_take_over(const struct partition_change *change, int32_t id)
+{
+    const struct image_partition *before = change->partition;
+    return id != before->leader && ids_contain(before->isr, id) &&
+           !ids_contain(before->removing, id) && !is_marked(change, id) &&
+           election_has_directory(change, id) &&
+           session_replica_faults(change->controller, before, id, NO_BROKER) == 0 &&
+           !ARRAY_ANY(from, before->replicas.ids, before->replicas.count,
+                      (session_replica_faults(change->controller, before, *from, id) &
+                       FAULT_BROKEN_LINK) != 0);
+}
+
+/* Only a preferred election, which an operator can request, names its winner. */
+bool __wrap_partition_change_add(struct partition_change *change, struct record_list *records,
+                                 struct image_partition *after)
+{
+    bool is_changed = __real_partition_change_add(change, records, after);
+    if (observed == NULL || after->leader == NO_BROKER ||
+        after->leader == change->partition->leader || !is_marked(change, after->leader) ||
+        (change->election == ELECT_PREFERRED && after->leader == after->replicas.ids[0])) {
+        return is_changed;
+    }
+    FOR_EACH(id, after->isr.ids, after->isr.count) {
+        if (could_take_over(change, *id)) {
+            report_violation(
+                &observed->status,
+                "broker %d is in maintenance, but is elected for %s-%d instead of broker %d",
+                after->leader, change->topic->name, after->partition, *id);
+        }
+    }
+    return is_changed;
 }
 
 /* A recovery that still exists has not heard from every replica. */

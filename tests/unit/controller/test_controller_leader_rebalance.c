@@ -1,5 +1,7 @@
-/* Tests automatic preferred leader election (auto.leader.rebalance.enable). */
+/* Tests automatic preferred leader election (auto.leader.rebalance.enable), and the controller's
+ * ranking of candidates. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/wire/messages/alter_partition.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/broker_heartbeat.h"
@@ -209,9 +211,116 @@ static void large_rebalance_is_split_into_batches(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+static void set_maintenance(struct cluster *cluster, const char *id, bool is_set)
+{
+    struct controller *controller = cluster->fixture.controller;
+    struct record_list records = {0};
+    if (is_set) {
+        stored_table_put_number(&records, controller->image, STORED_MAINTENANCE, id, 1);
+    } else {
+        stored_table_delete(&records, STORED_MAINTENANCE, id);
+    }
+    assert_int_equal(controller_append(controller, &records, false), ERR_NONE);
+    record_list_free(&records);
+    fixture_commit(&cluster->fixture);
+}
+
+static void report_slow(struct cluster *cluster, int32_t reporter, int32_t id, bool wants_fence)
+{
+    struct broker_heartbeat_request request;
+    wire_defaults(&wire_broker_heartbeat_request, &request);
+    request.broker_id = reporter;
+    request.broker_epoch = request.current_metadata_offset = cluster->epochs[reporter];
+    request.slow_followers.items = &id;
+    request.slow_followers.count = 1;
+    request.want_fence = wants_fence;
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, WIRE_BROKER_HEARTBEAT, 1, &request);
+    assert_int_equal(call.response.heartbeat.error_code, 0);
+    fixture_call_free(&call);
+}
+
+static void evacuated_broker_leads_only_where_no_other_can(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    set_maintenance(&cluster, "2", true);
+    assert_int_equal(fixture_create_topic(&cluster.fixture, "placed", 3, 3), 0);
+    assert_int_equal(fixture_grow(&cluster.fixture, "placed", 6), 0);
+    for (int32_t i = 0; i < 6; i++) {
+        assert_int_not_equal(fixture_partition(&cluster.fixture, "placed", i)->replicas.ids[0], 2);
+    }
+    fixture_create_topic_on(&cluster.fixture, "a", 1, (int32_t[]){2, 1, 3}, 3);
+    fixture_create_topic_on(&cluster.fixture, "pair", 1, (int32_t[]){1, 2}, 2);
+    assert_int_equal(leader(&cluster, "a", 0), 1);
+    fence(&cluster, 1, true);
+    assert_int_equal(leader(&cluster, "a", 0), 3);
+    assert_int_equal(leader(&cluster, "pair", 0), 2);
+    advance_time(&cluster, INTERVAL_MS + 1);
+    assert_int_equal(leader(&cluster, "a", 0), 3);
+    set_maintenance(&cluster, "2", false);
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 0), 2);
+    fixture_stop(&cluster.fixture);
+}
+
+static void slow_follower_stays_in_isr_but_is_elected_last(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    fixture_create_topic_on(&cluster.fixture, "a", 1, (int32_t[]){1, 2, 3}, 3);
+    fixture_create_topic_on(&cluster.fixture, "pair", 1, (int32_t[]){1, 2}, 2);
+    report_slow(&cluster, 1, 2, true);
+    assert_int_equal(leader(&cluster, "a", 0), 3);
+    assert_int_equal(fixture_partition(&cluster.fixture, "a", 0)->isr.count, 2);
+    assert_int_equal(leader(&cluster, "pair", 0), 2);
+    fence(&cluster, 1, false);
+    expand_isr(&cluster, 0);
+    report_slow(&cluster, 3, 1, false);
+    advance_time(&cluster, INTERVAL_MS + 1);
+    assert_int_equal(leader(&cluster, "a", 0), 3);
+    fence(&cluster, 3, false); /* Withdraws the report. */
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 0), 1);
+    fixture_stop(&cluster.fixture);
+}
+
+static void slow_follower_is_not_passed_over_for_silent_one(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    fixture_create_topic_on(&cluster.fixture, "a", 1, (int32_t[]){1, 2, 3}, 3);
+    session_of(cluster.fixture.controller, 3)->evidence.connected = false;
+    report_slow(&cluster, 1, 2, true);
+    assert_int_equal(leader(&cluster, "a", 0), 2);
+    fixture_stop(&cluster.fixture);
+}
+
+static void other_reports_count_only_if_leader_was_never_heard(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    struct controller *controller = cluster.fixture.controller;
+    fixture_create_topic_on(&cluster.fixture, "a", 1, (int32_t[]){1, 2, 3}, 3);
+    report_slow(&cluster, 3, 2, false);
+    const struct image_partition *partition = fixture_partition(&cluster.fixture, "a", 0);
+    assert_int_equal(election_rank(controller, partition, partition->isr, 2), LEADER_HEALTHY);
+    session_of(controller, 1)->evidence.is_heard = false;
+    assert_int_equal(election_rank(controller, partition, partition->isr, 2), LEADER_LAGGING);
+    fixture_stop(&cluster.fixture);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(other_reports_count_only_if_leader_was_never_heard),
+        cmocka_unit_test(evacuated_broker_leads_only_where_no_other_can),
+        cmocka_unit_test(slow_follower_stays_in_isr_but_is_elected_last),
+        cmocka_unit_test(slow_follower_is_not_passed_over_for_silent_one),
         cmocka_unit_test(preferred_replica_leads_again_once_in_sync),
         cmocka_unit_test(replica_on_hung_disk_is_not_elected),
         cmocka_unit_test(disabled_rebalance_moves_no_leaders),
