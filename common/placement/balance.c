@@ -353,7 +353,9 @@ static bool may_lead(const struct planner *p, const struct item *it, int broker)
 {
     const struct node *n = &p->nodes[broker];
     bool restores = p->goal.kind == PLACEMENT_LEADERS && p->goal.broker_count > 0;
-    return n->usable && !n->broker->slow && !n->broker->evacuated &&
+    bool has_drawback = ARRAY_ANY(r, it->partition->replicas, it->partition->replica_count,
+                                  r->broker == n->broker->id && r->rank != LEADER_HEALTHY);
+    return n->usable && !n->broker->slow && !n->broker->evacuated && !has_drawback &&
            planner_will_be_in_sync(it, broker) &&
            (!restores || n->named || n->broker->id == it->partition->leader);
 }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "common/base/disk_account.h"
+#include "common/placement/leader_rank.h"
 
 enum {
     /* A disk is relieved to this far below the threshold, and balancing fills none further. */
@@ -42,6 +43,7 @@ struct placement_replica {
     bool adding;   /* A reassignment in progress adds or removes the replica. */
     bool removing;
     bool lost; /* Its log directory has failed, and PLACEMENT_VACATE is to replace it. */
+    enum leader_rank rank; /* Only a LEADER_HEALTHY replica becomes the preferred leader. */
 };
 
 struct placement_partition {

@@ -8,7 +8,7 @@ void prompt_options_run_action(struct ui *ui, const struct command_call *call)
     struct options o;
     struct err_text why;
     if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
-        action_dialog_run_command(ui, o.command, o.words, o.word_count);
+        action_dialog_run_command(ui, o.command, o.words, o.word_count, o.copy.skips_handover);
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }

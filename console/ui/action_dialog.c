@@ -100,7 +100,7 @@ static void start_named(struct ui *ui, const char *name, const char *const words
     }
 }
 
-void action_dialog_elect(struct ui *ui, const struct object *o)
+static void start_election(struct ui *ui, const struct object *o, bool is_forced)
 {
     LOCAL_ARENA(arena);
     struct action_spec spec;
@@ -121,7 +121,13 @@ void action_dialog_elect(struct ui *ui, const struct object *o)
     } else if (o->kind == OBJECT_BROKER) {
         spec.broker = (int32_t)o->number;
     }
+    spec.copy.skips_handover = is_forced;
     open_action(ui, &spec);
+}
+
+void action_dialog_elect(struct ui *ui, const struct object *o)
+{
+    start_election(ui, o, false);
 }
 
 /* Returns the change that a command names, or else the selected one, or else "last". */
@@ -169,7 +175,7 @@ static bool takes_marks(const struct ui *ui, const struct command *c, const char
 
 /* A command that omits its partition, broker or group applies to the selected one. */
 static void start_command(struct ui *ui, const struct command *c, const char *const words[],
-                          int count)
+                          int count, bool is_forced)
 {
     const char *named[COMMANDS_MAX_WORDS + 1];
     LOCAL_ARENA(arena);
@@ -198,6 +204,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     if (!parse(ui, &spec, c, words, count)) {
         return;
     }
+    spec.copy.skips_handover = is_forced;
     if (takes_marks(ui, c, words) && spec.topic[0] == '\0') {
         add_marks(ui, &spec);
     }
@@ -205,7 +212,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
 }
 
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
-                               int count)
+                               int count, bool is_forced)
 {
     if (strcmp(c->name, "change continue") == 0 && action_is_running(&ui->action) &&
         (count == 0 || strcmp(words[0], ui->action.entry_id) == 0)) {
@@ -214,9 +221,9 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
         UI_INFORM(ui, "the cluster has not responded yet");
     } else if (takes(c, "[TOPIC[-PARTITION]]") && count == 0 && marked_count(ui) > 0) {
         struct object marked = object_selected(ui_view(ui), OBJECT_OF_ROW);
-        action_dialog_elect(ui, &marked);
+        start_election(ui, &marked, is_forced);
     } else {
-        start_command(ui, c, words, count);
+        start_command(ui, c, words, count, is_forced);
     }
 }
 

@@ -36,7 +36,9 @@ static void add_consequences(struct lines *l, const struct action_plan *plan)
 {
     enum style style = plan->confirm_name[0] != '\0' ? STYLE_WARNING : STYLE_NORMAL;
     FOR_EACH(line, plan->consequences, plan->consequence_count) {
-        text_add(add_line(l, line->label, style), "%s%s", line->text,
+        bool warns = str_equal(line->label, "warning") ||
+                     (plan->skips_handover && str_equal(line->label, "method"));
+        text_add(add_line(l, line->label, warns ? STYLE_WARNING : style), "%s%s", line->text,
                  plan->survey != NULL && line == plan->consequences ? " (counting...)" : "");
     }
 }
@@ -166,7 +168,7 @@ static void add_journal_commands(struct lines *l, const struct action *a)
         return;
     }
     if (action_resumable(a)) {
-        text_add(add_line(l, "to continue", STYLE_NORMAL), "barnabas change continue %s",
+        text_add(add_line(l, "to finish", STYLE_NORMAL), "barnabas change continue %s",
                  a->entry_id);
     }
     if (changed && action_reversible(a)) {

@@ -307,6 +307,9 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top)
         p.bars--;
         height = panel_height(a, p, available);
     }
+    while (rows - height - 1 < 1 && available > 1) {
+        height = panel_height(a, p, --available);
+    }
     /* The user must not confirm a preview that is not fully visible. */
     if (rows - height - 1 < 1) {
         screen_put(s, rows - 2, 0, STYLE_WARNING, "The preview does not fit in this window.");

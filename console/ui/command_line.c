@@ -134,7 +134,7 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
             return true;
         }
     }
-    action_dialog_run_command(ui, c, call->words, call->count);
+    action_dialog_run_command(ui, c, call->words, call->count, false);
     return true;
 }
 

@@ -1,5 +1,6 @@
 /* The picker for a partition's new leader. A choice opens the preview of `partition lead`. */
 
+#include "console/model/prediction/leader_choice.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/replicas.h"
@@ -32,10 +33,12 @@ void leader_picker_open(struct ui *ui, const char *topic, int32_t partition)
         (struct leader_picker){.open = true, .partition = partition, .broker = MODEL_NO_BROKER};
     snprintf(ui->picker.topic, sizeof ui->picker.topic, "%s", topic);
     const struct model_partition *p = leader_picker_partition(ui);
-    if (p != NULL) {
-        move_cursor(ui, p, 1);
-    }
-    if (ui->picker.broker == MODEL_NO_BROKER) {
+    const struct model *m = ui_displayed_model(ui);
+    const struct model_replica *best =
+        p != NULL ? leader_choice_find_best(m, p, p->leader, NULL) : NULL;
+    if (best != NULL && replica_can_lead(m, p, best)) {
+        ui->picker.broker = best->broker;
+    } else {
         ui->picker.open = false;
         UI_WARN(ui, "%s-%d has no in-sync follower that could lead it", topic, (int)partition);
     }
@@ -46,7 +49,7 @@ static void choose(struct ui *ui, int32_t broker)
     const char *words[] = {TEXT_FORMAT("%s-%d", ui->picker.topic, (int)ui->picker.partition),
                            TEXT_NUMBER(broker)};
     ui->picker.open = false;
-    action_dialog_run_command(ui, command_named(ui->grammar, "partition lead"), words, 2);
+    action_dialog_run_command(ui, command_named(ui->grammar, "partition lead"), words, 2, false);
 }
 
 void leader_picker_handle_key(struct ui *ui, int key)

@@ -193,7 +193,7 @@ class Maintenance(unittest.TestCase):
         self.expect(self.leaders, {2: 90, 3: 90})
         terminal.keys('Enter')
         terminal.keys('2')
-        terminal.expect(r'^ *1 +(\S+ +)?evacuated +none +0 ')
+        terminal.expect(r'^ *1 +(\S+ +)?%s +none +0 ' % ('evacuated' if SOFTWARE is KAFKA else 'maintenance'))
         terminal.keys('g', 'a', 'return', 'Enter')
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         self.confirm(terminal, '^y: apply')

@@ -181,7 +181,7 @@ def follower_lagging(t):
 def broker_evacuated(t):
     t.change('broker', 'evacuate', '2')
     yield
-    t.expect_on_screen('2', ' 2 .* evacuated')
+    t.expect_on_screen('2', ' 2 .* maintenance')
     t.change('broker', 'return-leaders', '2')
 
 

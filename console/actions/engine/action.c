@@ -17,6 +17,7 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/leader_moves.h"
 #include "console/actions/engine/replica_loss.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
@@ -101,22 +102,6 @@ static void await_first_poll(struct action_plan *plan, const struct model *m)
     }
 }
 
-/* This only warns, because clients may reach a broker that the console does not. */
-static void warn_of_unresponsive_leader(struct action_plan *plan, const struct model *m)
-{
-    FOR_EACH(row, plan->rows, plan->row_count) {
-        const struct model_broker *b = action_row_needs(plan, row, ACTION_PHASE_LEADERS)
-                                           ? model_find_broker(m, (int32_t)row->after)
-                                           : NULL;
-        if (b != NULL && b->unresponsive_since_ms != 0) {
-            PLAN_NOTE(plan,
-                      "Broker %d does not respond to this console, so clients may not reach it.",
-                      (int)b->id);
-            return;
-        }
-    }
-}
-
 /* Skips the elections of brokers that an in-sync follower cannot reach, because writes would stall.
  * A plan that copies data, or that the controller runs, only gets a note. */
 static void review_new_leaders(struct action_plan *plan, const struct model *m, bool is_undo)
@@ -155,7 +140,6 @@ static void review_new_leaders(struct action_plan *plan, const struct model *m, 
         PLAN_NOTE(plan, "%s: %s.", may_skip ? "Some leaders stay" : "Writes may stall",
                   links_text(found, TEXT_BUFFER));
     }
-    warn_of_unresponsive_leader(plan, m);
 }
 
 static void await_query(const struct action *a, struct action_plan *plan, const struct model *m)
@@ -558,6 +542,7 @@ void action_on_response(struct action *a, const struct action_response *response
     a->unreadable_since_ms = 0;
     if (response->error == ERR_NONE) {
         handle_error_code(a, response);
+        leader_moves_advise(a);
     } else if (!response->not_sent) {
         finish_unknown(a, response->why, 0);
     } else if (!is_first_request(a)) {

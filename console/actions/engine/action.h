@@ -65,12 +65,14 @@ struct action_mark {
     int32_t number;
 };
 
-/* The options of a command that moves replicas. Rates are in bytes per second; 0 changes none. */
+/* The options of a command that moves replicas or leaders. Rates are in bytes per second; 0 changes
+ * none. */
 struct action_copy_options {
     int64_t rate;
     int64_t dir_rate; /* For moves between the log directories of a broker. */
     bool no_wait;     /* Submit all the work at once, and leave it to the cluster. */
     bool is_exact; /* The plan is saved to a file, so the controller must not choose other moves. */
+    bool skips_handover;  /* Elect at once, without waiting for the current leader. */
     bool keeps_factor;    /* Refuse to change a replication factor. */
     bool keeps_throttles; /* Do not remove the throttles after a verification or cancellation. */
 };
@@ -284,6 +286,9 @@ struct action_plan {
     bool needs_verification;
     bool exact_replicas; /* The operator chose the replicas, so in-sync ones may be removed. */
     bool unclean;        /* The election type is UNCLEAN. */
+    bool skips_handover; /* leader_moves_review() sets this and the next two. */
+    bool may_hand_over;
+    bool may_shrink_isr; /* A handover is expected to remove a slow follower from the ISR. */
     bool copies_data;    /* The plan adds replicas, whose data can take a long time to copy. */
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
     struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */

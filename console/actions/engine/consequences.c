@@ -1,6 +1,7 @@
 #include "console/actions/engine/consequences.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/leader_moves.h"
 #include "console/actions/engine/record_loss.h"
 #include "console/model/snapshot/clients.h"
 #include "console/base/config_value.h"
@@ -609,6 +610,30 @@ static void describe_undo(struct action_plan *plan, const struct action_ops *ops
     }
 }
 
+/* A shell command reads no lag or disks at first. Its plan is built again after the survey. */
+static void review_leader_moves(struct action_plan *plan, const struct action *a,
+                                const struct model *m)
+{
+    struct leader_moves_text text = leader_moves_review(plan, &a->spec, m);
+    if (text.method[0] == '\0') {
+        return;
+    }
+    text_add(consequences_add_line(plan, "method"), "%s", text.method);
+    if (text.warning[0] != '\0') {
+        text_add(consequences_add_line(plan, "warning"), "%s", text.warning);
+    }
+    if (plan->copies_data || plan->survey != NULL || m->survey_id == a->survey_id ||
+        m->parts[MODEL_OFFSETS].read_ms != 0) {
+        return;
+    }
+    struct survey_needs needs = {.parts = 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS};
+    needs.topics = arena_array(&plan->arena, (size_t)plan->row_count, sizeof *needs.topics);
+    for (int i = 0; i < plan->row_count; i += action_rows_of_topic(plan, i)) {
+        needs.topics[needs.topic_count++].name = plan->rows[i].topic;
+    }
+    plan->survey = arena_dup(&plan->arena, &needs, sizeof needs);
+}
+
 void consequences_review(struct action_plan *plan, const struct action *a, const struct model *m)
 {
     ASSERT(plan->possible);
@@ -616,6 +641,7 @@ void consequences_review(struct action_plan *plan, const struct action *a, const
         review_effects(plan, a, m);
         describe_rows(plan, m);
     }
+    review_leader_moves(plan, a, m);
     describe_undo(plan, a->spec.ops);
 }
 

@@ -10,6 +10,8 @@
 
 enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
 enum { PREFERRED = 0, UNCLEAN = 1 };
+/* The controller gives up on a silent leader 8 s after the last other handover has ended. */
+enum { HANDOVER_EXTRA_MS = 10000 };
 
 static void read_reassignments(struct admin_request *r, const void *body)
 {
@@ -79,7 +81,9 @@ static void send_elections(struct admin_request *r)
     r->read_response = read_elections;
     ADMIN_BODY(r, elect_leaders_request, body);
     body->election_type = r->plan->unclean ? UNCLEAN : PREFERRED;
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->skips_handover = r->plan->skips_handover;
+    int32_t extra_ms = r->plan->may_hand_over ? HANDOVER_EXTRA_MS : 0;
+    body->timeout_ms = ADMIN_TIMEOUT_MS + extra_ms;
     ITEMS_RESERVE(&r->arena, body->topic_partitions, r->batch.to - r->batch.from);
     for (int i = r->batch.from; i < r->batch.to; i++) {
         if (action_row_needs(r->plan, &r->plan->rows[i], r->batch.phase)) {
@@ -88,6 +92,7 @@ static void send_elections(struct admin_request *r)
         }
     }
     struct client_request request = admin_request_prepare(r, WIRE_ELECT_LEADERS, body);
+    request.timeout_ms += extra_ms;
     request.min_version = r->plan->unclean ? 1 : 0; /* Version 0 has only preferred elections. */
     admin_client_send(r->client, cluster_any(), &request);
 }

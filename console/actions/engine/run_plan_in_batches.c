@@ -78,7 +78,8 @@ static enum model_health known_severity(const struct model *m)
 void batch_begin(struct action *a, const struct model *m)
 {
     a->health = model_count(m);
-    a->health_status = known_severity(m);
+    a->health_status =
+        MAX(known_severity(m), a->plan.may_shrink_isr ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK);
     a->batch = (struct action_batch){0};
     a->throttle.change_requested =
         a->plan.copies_data && !a->plan.is_intent && a->spec.copy.rate > 0;

@@ -57,8 +57,10 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
         [HEALING_CANCEL] = "running moves are cancelled, and completed moves stay",
         [HEALING_PAUSE] = "running moves finish, and no move starts, not even for a lost broker",
         [HEALING_RESUME] = "requested and automatic moves start again",
-        [HEALING_BEGIN_MAINTENANCE] = "the broker is not rebuilt, and no replica is moved to it",
-        [HEALING_END_MAINTENANCE] = "the broker can be rebuilt, and can receive replicas"};
+        [HEALING_BEGIN_MAINTENANCE] =
+            "the broker is not rebuilt, no replica is moved to it, and it is elected last",
+        [HEALING_END_MAINTENANCE] =
+            "the broker can be rebuilt, and can receive replicas and leaders"};
     struct action_healing request = request_of(spec);
     const struct model_goal *g = model_find_goal(m, request.trigger, request.broker);
     intent_request_text(&request, plan->title);

@@ -2,12 +2,13 @@
  *
  * Each partition's replicas are reordered so that another in-sync replica comes first, and that
  * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
- * leadership back. The new leader is the candidate that leads the fewest partitions. */
+ * leadership back. Of the candidates with the best rank, the new leader is the one that leads the
+ * fewest partitions. */
 
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
-#include "console/model/snapshot/links.h"
+#include "console/model/prediction/leader_choice.h"
 
 struct leader_counts {
     const struct model *m;
@@ -18,51 +19,40 @@ struct leader_counts {
 static int64_t *leaders_of(struct leader_counts *s, int32_t broker)
 {
     const struct model_broker *b = model_find_broker(s->m, broker);
-    ASSERT(b != NULL); /* can_lead() checked that the broker exists. */
+    ASSERT(b != NULL); /* The broker of an eligible replica exists. */
     return &s->leaders[b - s->m->brokers];
 }
 
-static bool can_lead(const struct model *m, const struct model_replica *r)
+/* Returns the replica that the preview chose for the plan's next row, or NULL. */
+static const struct model_replica *find_previewed(const struct action_plan *plan,
+                                                  const struct model_partition *p)
 {
-    return r->in_sync && !r->adding && !r->removing && !r->offline &&
-           model_broker_is_alive(m, r->broker);
-}
-
-/* Returns true if the replica's broker does not respond to the console or to a follower. A hung
- * broker stays in the ISR until it is fenced, but must not be chosen as leader. */
-static bool is_unresponsive(const struct model *m, const struct model_partition *p,
-                            const struct model_replica *r)
-{
-    return model_find_broker(m, r->broker)->unresponsive_since_ms != 0 ||
-           links_find_cut_follower(m, p, r->broker) != NULL;
-}
-
-/* Returns true if `a` is a better leader than `b`. */
-static bool is_better(struct leader_counts *s, const struct model_partition *p,
-                      const struct model_replica *a, const struct model_replica *b)
-{
-    bool silent = is_unresponsive(s->m, p, a);
-    return silent != is_unresponsive(s->m, p, b)
-               ? !silent
-               : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
+    if (plan->previewed == NULL || plan->row_count >= plan->previewed->row_count) {
+        return NULL;
+    }
+    const struct action_row *row = &plan->previewed->rows[plan->row_count];
+    return row->before != row->after && row->partition == p->partition &&
+                   str_equal(row->topic, p->topic->name)
+               ? model_find_replica(p, (int32_t)row->after)
+               : NULL;
 }
 
 /* Chooses the replica that should lead `p` instead of broker `away_from`, or returns NULL if none
  * is eligible. If another broker already leads the partition, it remains the leader. */
-static const struct model_replica *choose_leader(struct leader_counts *s,
+static const struct model_replica *choose_leader(const struct action_plan *plan,
+                                                 struct leader_counts *s,
                                                  const struct model_partition *p, int32_t away_from)
 {
-    const struct model_replica *best = NULL;
-    FOR_EACH(r, p->replicas, p->replica_count) {
-        if (r->broker == away_from || !can_lead(s->m, r)) {
-            continue;
-        }
-        if (r->broker == p->leader) {
-            return r;
-        }
-        best = best == NULL || is_better(s, p, r, best) ? r : best;
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    if (leader != NULL && p->leader != away_from &&
+        leader_choice_rank(s->m, p, leader) != LEADER_INELIGIBLE) {
+        return leader;
     }
-    return best;
+    /* Lag varies from poll to poll, and a plan that followed it could never be confirmed. */
+    const struct model_replica *previewed = find_previewed(plan, p);
+    return previewed != NULL && leader_choice_rank(s->m, p, previewed) <= LEADER_LAGGING
+               ? previewed
+               : leader_choice_find_best(s->m, p, away_from, s->leaders);
 }
 
 static bool is_selected(const struct model_partition *p, int32_t broker)
@@ -73,7 +63,7 @@ static bool is_selected(const struct model_partition *p, int32_t broker)
 static void add_row(struct action_plan *plan, struct leader_counts *s,
                     const struct model_partition *p, int32_t broker)
 {
-    const struct model_replica *to = choose_leader(s, p, broker);
+    const struct model_replica *to = choose_leader(plan, s, p, broker);
     struct action_row *row = action_add_partition(plan, p);
     row->replicas = action_replicas_of(plan, p);
     row->to_replicas = row->replicas;

@@ -4,6 +4,8 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
+#include "console/model/prediction/leader_choice.h"
+#include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/links.h"
 
 static void validate(struct action_plan *plan, const struct model *m,
@@ -82,7 +84,12 @@ static void add_row(struct action_plan *plan, const struct model *m,
     const struct model_replica *r = &p->replicas[0];
     const struct model_broker *b = model_find_broker(m, r->broker);
     struct action_row *row = action_add_partition(plan, p);
-    if (b != NULL && b->alive && r->in_sync) {
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    if (leader_choice_rank(m, p, r) == LEADER_EVACUATED && leader != NULL &&
+        leader_choice_rank(m, p, leader) < LEADER_EVACUATED) {
+        row->skip_reason =
+            arena_printf(&plan->arena, "broker %d is in maintenance", (int)r->broker);
+    } else if (b != NULL && b->alive && r->in_sync) {
         row->after = r->broker;
         plan->change_count++;
     } else {
@@ -169,7 +176,8 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
     if (plan->row_count == 0) {
         PLAN_NOTHING_TO_DO(plan, "every partition is on its preferred leader.");
     } else if (plan->change_count == 0) {
-        text_add(plan->notice, "Cannot elect: wait for the preferred leaders to rejoin the ISR.");
+        text_add(plan->notice, "Cannot elect: wait for the preferred leaders to rejoin the ISR%s.",
+                 model_healing_of(m)->mark_count > 0 ? ", or end their maintenance" : "");
     }
     plan->possible = plan->change_count > 0;
     return true;

@@ -2,6 +2,7 @@
  * broker is first moved to the front of the replica list. */
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
+#include "console/model/prediction/leader_choice.h"
 
 static void validate(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m, const struct model_partition *p)
@@ -12,12 +13,16 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
     if (r == NULL) {
         text_add(notice, "Cannot change the leader: broker %d has no replica of this partition.",
                  id);
-    } else if (!model_broker_is_alive(m, spec->broker)) {
-        text_add(notice, "Cannot change the leader: broker %d is down or fenced.", id);
-    } else if (!r->in_sync) {
-        text_add(notice, "Cannot change the leader: broker %d is not in the ISR.", id);
-    } else if (model_is_reassigning(p)) {
-        text_add(notice, "Cannot change the leader during a reassignment. Wait for it to finish.");
+    } else if (leader_choice_rank(m, p, r) == LEADER_INELIGIBLE) {
+        text_add(notice, "Cannot change the leader: broker %d %s.", id,
+                 !model_broker_is_alive(m, spec->broker) ? "is down or fenced"
+                 : !r->in_sync                           ? "is not in the ISR"
+                                                         : "has an offline log directory");
+    } else if (model_is_reassigning(p) && r != p->replicas) {
+        text_add(notice,
+                 "Cannot change the leader during a reassignment, except to its first replica, "
+                 "broker %d.",
+                 (int)p->replicas[0].broker);
     } else if (p->leader == spec->broker && p->replicas[0].broker == spec->broker) {
         PLAN_NOTHING_TO_DO(plan, "the broker is already the current and preferred leader.");
     } else {
@@ -38,7 +43,8 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
     if (p == NULL) {
         return false;
     }
-    plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
+    plan->phases =
+        (model_is_reassigning(p) ? 0 : 1u << ACTION_PHASE_REPLICAS) | 1u << ACTION_PHASE_LEADERS;
     plan->needs_verification = true;
     validate(plan, spec, m, p);
     struct action_row *row = action_add_single_row(plan, p, spec->broker);

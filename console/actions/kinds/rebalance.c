@@ -3,6 +3,7 @@
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/held_topics.h"
+#include "console/model/prediction/leader_choice.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/prediction/planning.h"
 
@@ -56,6 +57,29 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
     if (row->skip_reason == NULL) {
         row->after = change != NULL ? change->leader : p->leader;
         plan->change_count += action_row_changes(plan, row);
+    }
+}
+
+/* Gives the planner the rank of each replica. The goal's own broker is about to lose its mark. */
+static void rank_replicas(struct action_plan *plan, const struct model *m,
+                          struct rebalance_goal goal, struct placement_partition *to,
+                          struct arena *arena)
+{
+    bool explains = goal.kind == PLACEMENT_LEADERS;
+    FOR_EACH_PARTITION(p, m) {
+        struct placement_replica *replicas =
+            arena_dup(arena, to->replicas, (size_t)p->replica_count * sizeof *replicas);
+        for (int i = 0; i < p->replica_count; i++) {
+            struct leader_candidate facts = leader_choice_facts(m, p, &p->replicas[i]);
+            facts.is_evacuated &= replicas[i].broker != goal.broker;
+            replicas[i].rank = leader_rank_of(facts);
+            if (explains && facts.is_eligible && replicas[i].rank != LEADER_HEALTHY) {
+                PLAN_DETAIL(plan, "avoided", "broker %d %s", (int)replicas[i].broker,
+                            leader_rank_text(replicas[i].rank));
+                explains = false;
+            }
+        }
+        (to++)->replicas = replicas;
     }
 }
 
@@ -118,6 +142,7 @@ static struct plan_limits add_rows(struct action_plan *plan, const struct model 
         limits = (struct plan_limits){goal.delegated->preview->lacks_space,
                                       goal.delegated->preview->fewer_racks_count};
     } else {
+        rank_replicas(plan, m, goal, input.partitions, &scratch);
         struct placement placement = plan_locally(plan, m, goal, input);
         outcomes = planning_outcomes(&input, &placement, &scratch);
         limits = (struct plan_limits){ARRAY_ANY(b, placement.blocked, placement.blocked_count,
@@ -255,6 +280,7 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m)
     plan->arena = own;
     plan->details[0] = cluster;
     /* The consequence step runs again. */
+    plan->survey = NULL;
     plan->consequence_count = plan->figure_count = 0;
     memset(plan->consequences, 0, sizeof plan->consequences);
     plan->rows =

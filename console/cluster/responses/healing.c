@@ -102,6 +102,8 @@ void apply_healing(struct model *draft, const struct describe_self_healing_respo
                                 .state =
                                     (enum healing_state)MIN((uint8_t)r->state, HEALING_UNSUPPORTED),
                                 .state_reason = wire_str_dup(arena, r->state_reason),
+                                .has_handovers = r->has_handovers,
+                                .older_node = MAX(r->older_node_id, MODEL_NO_BROKER),
                                 .rebuild_delay_ms = measure(r->rebuild_delay_ms),
                                 .disk_threshold_percent = measure(r->disk_threshold_percent),
                                 .max_bytes_per_s = measure(r->max_bytes_per_second),

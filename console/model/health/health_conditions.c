@@ -1111,7 +1111,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_NOT_PREFERRED] = {
         .key = "leader_not_preferred", .severity = MODEL_HEALTH_OK,
         .what = "leaders not preferred",
-        .cause = "leadership moved while a broker was down",
+        .cause = "a leader was replaced, or the replicas were reordered",
         .advice = "run: barnabas partition elect",
         .view = "partitions", .name = "moved",
         .of_partition = has_moved_leader,

@@ -23,3 +23,50 @@ struct leader_candidate leader_choice_facts(const struct model *m, const struct 
         .is_lagging = lags && r->broker != p->leader,
         .is_slow = broker_is_slow(b, SLOW_RESPONSES) || broker_is_slow(b, SLOW_DISK)};
 }
+
+enum leader_rank leader_choice_rank(const struct model *m, const struct model_partition *p,
+                                    const struct model_replica *r)
+{
+    return leader_rank_of(leader_choice_facts(m, p, r));
+}
+
+int64_t leader_choice_missing_records(const struct model_partition *p,
+                                      const struct model_replica *r)
+{
+    struct model_lag lag = model_lag_of(p, r);
+    return model_known(lag.noise) ? lag.records - lag.noise : 0;
+}
+
+/* One poll of Apache Kafka shows that a follower is behind, but not for how long. */
+static bool may_be_lagging(const struct model_partition *p, const struct model_replica *r)
+{
+    return !model_known(model_replica_progress_of(r)->lag_ms) &&
+           leader_choice_missing_records(p, r) > 0;
+}
+
+static bool is_better(const struct model *m, const struct model_partition *p,
+                      const struct model_replica *a, const struct model_replica *b,
+                      const int64_t *loads)
+{
+    int order = (int)leader_choice_rank(m, p, a) - (int)leader_choice_rank(m, p, b);
+    order = order != 0 ? order : may_be_lagging(p, a) - may_be_lagging(p, b);
+    if (order != 0 || loads == NULL) {
+        return order < 0;
+    }
+    return loads[model_find_broker(m, a->broker) - m->brokers] <
+           loads[model_find_broker(m, b->broker) - m->brokers];
+}
+
+const struct model_replica *leader_choice_find_best(const struct model *m,
+                                                    const struct model_partition *p,
+                                                    int32_t excluded, const int64_t *loads)
+{
+    const struct model_replica *best = NULL;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if (r->broker != excluded && leader_choice_rank(m, p, r) != LEADER_INELIGIBLE &&
+            (best == NULL || is_better(m, p, r, best, loads))) {
+            best = r;
+        }
+    }
+    return best;
+}

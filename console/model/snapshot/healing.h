@@ -75,6 +75,8 @@ struct model_healing {
     int mark_count;
     struct model_decision *decisions; /* Newest first. */
     int decision_count;
+    bool has_handovers; /* Planned changes of leader are handovers. Not recorded, like the next. */
+    int32_t older_node; /* A node that prevents them, or MODEL_NO_BROKER if none is known. */
 };
 
 /* Returns the snapshot's report, or else an empty one in the state HEALING_UNSUPPORTED. */

@@ -7,6 +7,7 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/text/causes.h"
 
@@ -119,6 +120,7 @@ static struct field_table latency_fields = TABLE(
 #define OWNER struct model_broker
 GETTER(get_port, it->host != NULL ? it->port : MODEL_UNKNOWN)
 GETTER(get_state, model_broker_state(it))
+GETTER(get_in_maintenance, m->healing != NULL ? model_is_in_maintenance(m, it->id) : MODEL_UNKNOWN)
 GETTER(get_safe_to_restart, is_safe(outage_judge_broker(m, it)))
 GETTER(get_restart_reason, arena_strdup(at->arena, outage_judge_broker(m, it).why))
 GETTER(get_stop_under_min_isr, it->stop.unknown == 0 ? it->stop.unwritable : MODEL_UNKNOWN)
@@ -152,6 +154,8 @@ struct field_table broker_fields = TABLE(
         "Replicas outside the ISR, excluding those that a reassignment is adding")},
     {MEMBER(idle), JSON("idle", FLAG,
         "True if the broker is up, but has no replicas or leads no replicated partition")},
+    {DERIVED(get_in_maintenance), JSON("in_maintenance", FLAG,
+        "True if an evacuation or `broker begin-maintenance` has marked the broker")},
     {DERIVED(get_safe_to_restart),
         JSON("safe_to_restart", FLAG, "Whether the broker can stop now")},
     {DERIVED(get_restart_reason), JSON("restart_reason", TEXT, "Why it can or cannot")},

@@ -2,6 +2,7 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/prediction/outage.h"
+#include "console/model/snapshot/healing.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
@@ -21,8 +22,17 @@ static void state_value(const struct row *row, struct cell *c)
     const struct model *m = row->owner;
     /* If no broker responds, a last known state of "up" cannot be trusted. */
     const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : broker_state_label(b);
-    cell_text(c, !b->idle ? state : b->replicas > 0 ? "evacuated" : "empty");
-    c->style = b->idle || (model_broker_responds(m, b->id) && broker_is_slow(b, SLOW_RESPONSES))
+    bool is_marked = model_is_in_maintenance(m, b->id);
+    if (is_marked) {
+        cell_text(c,
+                  str_equal(state, "up") ? "maintenance" : TEXT_FORMAT("%s, maintenance", state));
+    } else {
+        /* Where an evacuation leaves no mark, the lack of leaders is its only sign. */
+        const char *idle = model_stores_intents(m) ? "idle" : "evacuated";
+        cell_text(c, !b->idle ? state : b->replicas > 0 ? idle : "empty");
+    }
+    c->style = b->idle || (model_broker_responds(m, b->id) &&
+                           (is_marked || broker_is_slow(b, SLOW_RESPONSES)))
                    ? STYLE_WARNING
                : model_broker_responds(m, b->id) ? STYLE_GOOD
                                                  : STYLE_CRITICAL;

@@ -1,5 +1,6 @@
 #include "console/ui/views/replicas.h"
 
+#include "console/model/prediction/leader_choice.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/shared_topics.h"
@@ -31,7 +32,7 @@ static const char *failure_of(const struct model *m, const struct model_replica 
 bool replica_can_lead(const struct model *m, const struct model_partition *p,
                       const struct model_replica *r)
 {
-    return r->broker != p->leader && r->in_sync && failure_of(m, r) == NULL;
+    return r->broker != p->leader && leader_choice_rank(m, p, r) < LEADER_UNRESPONSIVE;
 }
 
 int replica_picker_key(const struct model_partition *p, const struct model_replica *r)

@@ -15,6 +15,10 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/replica_logs.h"
 #include "console/app/command_table.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/healing.h"
 #include "console/ui/ui.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
@@ -553,9 +557,76 @@ static void test_quit_warns_about_running_action(void **state)
     ui_free(&ui);
 }
 
+static struct model *draft_with_slow_follower(int32_t broker)
+{
+    const struct model *base = bulk_snapshot(&cluster);
+    struct model *m = model_copy(base);
+    model_unref(base);
+    broker_status_set(m, model_find_broker(m, broker))->slowness[SLOW_FOLLOWER].is_reported = true;
+    return m;
+}
+
+static void preview_draft(struct model *m, struct action_spec spec)
+{
+    struct err_text why;
+    model_freeze(m);
+    action_free(&action);
+    assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
+    model_unref(m);
+}
+
+static void test_slow_follower_is_avoided_and_may_leave_the_isr(UNUSED void **state)
+{
+    bulk_init(&cluster, 180);
+    preview_draft(draft_with_slow_follower(2), spec_of(&action_evacuate, "1"));
+    assert_true(panel_contains(&action, "broker 3 gets 60 leaders"));
+    /* The next poll sees no lag, which does not change the confirmed plan. */
+    action_confirm(&action, cluster.read_ms);
+    bulk_deliver_snapshot(&cluster, &action, cluster.read_ms + 1);
+    assert_int_equal(action.state, ACTION_READY);
+    cluster.p[0].out_of_sync = 2;
+    bulk_run(&cluster, &action);
+    assert_int_equal(action.result, ACTION_DONE);
+}
+
+static void test_balance_gives_a_slow_follower_no_leaders(UNUSED void **state)
+{
+    for (int i = 1; i < cluster.count; i++) {
+        cluster.p[i] = cluster.p[0];
+    }
+    struct action_spec spec;
+    action_spec_init(&spec, &action_balance_leaders);
+    preview_draft(draft_with_slow_follower(2), spec);
+    assert_true(action.plan.possible && panel_contains(&action, "broker 2 is a slow follower"));
+    assert_true(ARRAY_ALL(row, action.plan.rows, action.plan.row_count, row->after == 3));
+}
+
+static void test_preview_names_the_method(UNUSED void **state)
+{
+    static const struct {
+        struct model_healing report;
+        const char *method;
+    } cases[] = {
+        {{.has_handovers = true, .older_node = -1}, "handover: "},
+        {{.older_node = 4}, "ordinary election (node 4 runs Apache Kafka or Barnabas 0.11.0)"},
+        {{.older_node = -1}, "ordinary election (the active controller runs Barnabas 0.11.0)"},
+    };
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct model *m = draft_with_slow_follower(4);
+        m->healing = arena_dup(&m->arena, &c->report, sizeof c->report);
+        preview_draft(m, spec_of(&action_evacuate, "1"));
+        assert_true(starts_with(action.plan.consequences[0].text, c->method));
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_slow_follower_is_avoided_and_may_leave_the_isr, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_balance_gives_a_slow_follower_no_leaders, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_preview_names_the_method, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview, setup, teardown),
         cmocka_unit_test_setup_teardown(test_leaders_are_spread, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unresponsive_broker_is_chosen_last, setup, teardown),

@@ -507,7 +507,7 @@ static void test_all_changes_are_shown_if_they_fit(void **state)
     keys("2gaevac\n");
     ui.panel.row_top = 1;
     assert_true(shows("orders-0 "));
-    assert_true(shows("offsets-0  leader 1 -> 2"));
+    assert_true(shows("  __consumer_off"));
 }
 
 static void test_oversized_preview_cannot_be_confirmed(void **state)

@@ -136,6 +136,8 @@ struct field_table healing_fields = TABLE(
         JSON("maintenance", LIST, "The brokers in maintenance")},
     {10, LIST(decisions, decision_count), .of = &decision_fields,
         JSON("decisions", LIST, "The active controller's last 50 decisions, newest first")},
+    {0, AT(has_handovers), FIELD_FLAG},
+    {0, AT(older_node), FIELD_NUMBER, MODEL_NO_BROKER},
 );
 #undef OWNER
 /* clang-format on */
