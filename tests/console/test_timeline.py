@@ -176,3 +176,30 @@ def test_a_blocked_port_names_both_nodes():
     failure = wait_event(cluster, 'link_failed', cluster.broker(3).address)[0]
     assert failure['description'].endswith('(reported by node 2)')
     assert failure['incident_object'] == 'broker 3' and re.match('unreachable;.* no recovery recorded', failure['incident'])
+
+
+@pytest.mark.slow
+def test_a_bulk_move_and_a_shutdown_are_one_row_each():
+    cluster = Cluster(3, *KAFKA_TIMEOUTS, 'auto.leader.rebalance.enable=false', controllers=1).start()
+    for topic in 'abc':
+        cluster.command('topic', 'create', topic, '30', '3')
+        cluster.wait_in_sync(topic, 30)
+
+    def rows():
+        moves = [e for e in events(cluster) if re.search('as the leader|reassigned|maintenance|shutdown', e['description'])]
+        return {e['incident_ms']: e['incident'] for e in sorted(moves, key=lambda e: e['at_ms'])}.values()
+
+    def expect_rows(*patterns):
+        cluster.until('the rows %s' % (patterns,), lambda: re.fullmatch('\n'.join(patterns), '\n'.join(rows())))
+
+    away, back = '30 leaders moved off broker 2, by ANONYMOUS', '30 leaders moved to broker 2, by ANONYMOUS'
+    cluster.command('broker', 'evacuate', '2')
+    cluster.command('broker', 'return-leaders', '2')
+    expect_rows(away, back)
+    cluster.broker(2).stop()
+    cluster.broker(2).start()
+    for topic in 'abc':
+        cluster.wait_in_sync(topic, 30)
+    with cluster.broker(1).connect() as conn:
+        conn.call('ElectLeaders', 2, ElectionType=0, TopicPartitions=None, TimeoutMs=30000)
+    expect_rows(away, back, 'stopped; 30 leaders moved; in sync again at .*', back)

@@ -1,18 +1,22 @@
 /* Some events begin a fault, such as a fenced broker, and others end it. The end of a fault joins
  * the incident of its beginning, however late it comes. Any other event joins the latest incident
  * if it follows soon enough, except that a new problem after a full recovery begins a new incident.
- * A change or a client's problem joins only its own repetitions.
+ * A change or a client's problem joins only its own repetitions. One user's requests to move
+ * leaders form an incident of their own, together with the changes of leader that they account for.
  */
 #include "console/model/health/incidents.h"
 
 #include "console/base/time_format.h"
+#include "console/model/health/leader_requests.h"
 #include "console/model/snapshot/timeline.h"
 
 enum {
     OPEN_GAP_MS = 90000, /* The longest pause within an incident while one of its faults lasts. */
     GAP_MS = 15000,      /* The same at other times. */
-    MAX_FAULTS = 1024,   /* Beyond this, the oldest fault never ends. */
-    REPEAT_WINDOW = 64,  /* The number of recent incidents that a repetition can join. */
+    AUDIT_DELAY_MS =
+        2000,           /* An election is audited after its commit, so it can follow its result. */
+    MAX_FAULTS = 1024,  /* Beyond this, the oldest fault never ends. */
+    REPEAT_WINDOW = 64, /* The number of recent incidents that a repetition can join. */
     MAX_NAMED = 3
 };
 
@@ -62,6 +66,16 @@ static const struct rule {
     {HISTORY_KINDS, .role = ROLE_JOINS},
 };
 
+/* A planned move. `from` and `to` are MODEL_NO_BROKER unless all its partitions agree. */
+struct leader_move {
+    const char *user; /* NULL in any other incident. */
+    int64_t requested;
+    int64_t moved;
+    int32_t from;
+    int32_t to;
+    const char *object;
+};
+
 struct incident {
     struct model_event *summary;
     struct model_event *last;
@@ -69,6 +83,7 @@ struct incident {
     int open_faults;
     int64_t active_ms;
     const struct model_event *recovery; /* The last event that ended a fault, or NULL. */
+    struct leader_move move;
 };
 
 struct fault {
@@ -83,12 +98,14 @@ struct grouping {
     struct incident *latest; /* May be NULL. */
     struct fault faults[MAX_FAULTS];
     int fault_count;
+    int64_t fenced_ms; /* When a broker was last fenced, or 0. */
+    int next_election; /* An index into the events, before which the search need not look. */
 };
 
 static const struct rule *rule_of(const struct model_event *e)
 {
     const struct rule *rule = ARRAY_FIND(r, rules, ARRAY_LENGTH(rules),
-                      (int32_t)r->kind == e->kind || r->kind == HISTORY_KINDS);
+                                         (int32_t)r->kind == e->kind || r->kind == HISTORY_KINDS);
     ASSERT(rule != NULL);
     return rule;
 }
@@ -128,13 +145,94 @@ static struct incident *join_or_begin(struct grouping *g, const struct model_eve
     int count = e->activity == 0 ? 0 : MIN(g->timeline->incident_count, REPEAT_WINDOW);
     struct incident *recent = g->incidents + g->timeline->incident_count - count;
     FOR_EACH_MUTABLE(incident, recent, count) {
-        if (incident->summary->activity == e->activity &&
+        if (incident->move.user == NULL && incident->summary->activity == e->activity &&
             e->at_ms - incident->active_ms <= OPEN_GAP_MS &&
             str_equal(incident->summary->object, e->object)) {
             return incident;
         }
     }
     return begin_incident(g, e);
+}
+
+/* Returns the move that `request` continues, or else begins one with `e`. */
+static struct incident *join_or_begin_move(struct grouping *g, const struct model_event *e,
+                                           struct leader_request request)
+{
+    struct incident *to = NULL;
+    int count = MIN(g->timeline->incident_count, REPEAT_WINDOW);
+    FOR_EACH_MUTABLE(incident, g->incidents + g->timeline->incident_count - count, count) {
+        to = str_equal(incident->move.user, request.user) ? incident : to;
+    }
+    /* After a complete move, neither the leaders' return nor a move after an outage continues it.
+     */
+    bool is_over = to != NULL && to->move.moved == MAX(to->move.requested, 1) &&
+                   (to->move.from == request.broker || g->fenced_ms > to->active_ms);
+    if (to == NULL || is_over || e->at_ms - to->active_ms > GAP_MS ||
+        request.type == LEADER_REQUEST_EVACUATION) {
+        to = begin_incident(g, e);
+        to->move = (struct leader_move){arena_strdup(&g->timeline->arena, request.user),
+                                        .from = MODEL_NO_BROKER, .to = MODEL_NO_BROKER};
+    }
+    return to;
+}
+
+/* Returns the move whose elections account for the changes of leader in `e`, or NULL. */
+static struct incident *find_requester(struct grouping *g, const struct model_event *e)
+{
+    const struct timeline *t = g->timeline;
+    for (int i = t->incident_count - 1; i >= MAX(t->incident_count - REPEAT_WINDOW, 0); i--) {
+        struct incident *to = &g->incidents[i];
+        if (to->move.requested - to->move.moved >= MAX(e->count, 1) &&
+            e->at_ms - to->active_ms <= GAP_MS) {
+            return to;
+        }
+    }
+    for (g->next_election = MAX(g->next_election, (int)(e - t->events));
+         g->next_election < t->event_count &&
+         t->events[g->next_election].at_ms - e->at_ms <= AUDIT_DELAY_MS;
+         g->next_election++) {
+        struct leader_request request = leader_request_of(&t->events[g->next_election]);
+        if (request.type == LEADER_REQUEST_ELECTION) {
+            return join_or_begin_move(g, e, request);
+        }
+    }
+    return NULL;
+}
+
+/* Counts `e` in the planned move to which it belongs. Returns NULL if there is none. */
+static struct incident *add_to_move(struct grouping *g, const struct model_event *e)
+{
+    struct leader_request request = leader_request_of(e);
+    struct incident *to = request.type != LEADER_REQUEST_NONE ? join_or_begin_move(g, e, request)
+                          : e->kind == HISTORY_LEADERS_MOVED  ? find_requester(g, e)
+                                                              : NULL;
+    if (to == NULL) {
+        return NULL;
+    }
+    struct leader_move *move = &to->move;
+    if (request.type == LEADER_REQUEST_ELECTION) {
+        move->to =
+            move->requested == 0 || move->to == request.broker ? request.broker : MODEL_NO_BROKER;
+        move->requested += e->count;
+    } else if (e->kind == HISTORY_LEADERS_MOVED) {
+        move->from = move->moved == 0 || move->from == e->node ? e->node : MODEL_NO_BROKER;
+        move->object =
+            move->moved == 0 || str_equal(move->object, e->object) ? e->object : "partitions";
+        move->moved += e->count;
+    }
+    return to;
+}
+
+static struct incident *choose_incident(struct grouping *g, const struct model_event *e)
+{
+    /* A shutdown takes several metadata batches, between which other incidents can go on. */
+    const struct fault *outage =
+        ARRAY_FIND(f, g->faults, g->fault_count, f->type == FAULT_FENCED && f->node == e->node);
+    if (outage != NULL && rule_of(e)->role != ROLE_ALONE && can_join(outage->incident, e)) {
+        return outage->incident;
+    }
+    struct incident *move = add_to_move(g, e);
+    return move != NULL ? move : join_or_begin(g, e);
 }
 
 /* `e` ends the fault, or begins it again and so takes it over. */
@@ -156,7 +254,7 @@ static void place_event(struct grouping *g, struct model_event *e)
     int open = FIND_INDEX(i, g->fault_count,
                           g->faults[i].type == rule->fault && g->faults[i].node == node);
     struct incident *to =
-        open >= 0 && rule->role != ROLE_BEGINS ? g->faults[open].incident : join_or_begin(g, e);
+        open >= 0 && rule->role != ROLE_BEGINS ? g->faults[open].incident : choose_incident(g, e);
     if (open >= 0 && rule->role != ROLE_CONTINUES) {
         end_fault(g->faults[open].incident, e);
         ARRAY_REMOVE(g->faults, g->fault_count, open, 1);
@@ -168,6 +266,7 @@ static void place_event(struct grouping *g, struct model_event *e)
         g->faults[g->fault_count++] = (struct fault){rule->fault, node, to};
         to->open_faults++;
     }
+    g->fenced_ms = e->kind == HISTORY_BROKER_FENCED ? e->at_ms : g->fenced_ms;
     e->incident = to->summary;
     e->next = NULL;
     to->last->next = e;
@@ -176,7 +275,7 @@ static void place_event(struct grouping *g, struct model_event *e)
     to->summary->severity = MAX(to->summary->severity, e->severity);
     /* A warning that repeats all night must not join the night's incidents into one. */
     to->active_ms = is_log_line(e) ? to->active_ms : e->at_ms;
-    g->latest = rule->role == ROLE_ALONE ? g->latest : to;
+    g->latest = rule->role == ROLE_ALONE || to->move.user != NULL ? g->latest : to;
 }
 
 struct summary {
@@ -315,6 +414,18 @@ static void summarize(const struct incident *incident, struct model_event *sorte
     summary->what = arena_strdup(arena, s.text);
 }
 
+static void summarize_move(const struct leader_move *move, struct model_event *summary,
+                           struct arena *arena)
+{
+    summary->object = move->object;
+    summary->what = arena_printf(
+        arena, "%s leader%s moved%s%s, by %s%s", TEXT_COUNT(move->moved), text_plural(move->moved),
+        move->from == MODEL_NO_BROKER ? "" : TEXT_FORMAT(" off broker %d", (int)move->from),
+        move->to == MODEL_NO_BROKER ? "" : TEXT_FORMAT(" to broker %d", (int)move->to), move->user,
+        move->requested > move->moved ? TEXT_FORMAT(" (%s requested)", TEXT_COUNT(move->requested))
+                                      : "");
+}
+
 void incidents_group(struct timeline *t)
 {
     LOCAL_ARENA(scratch);
@@ -328,7 +439,9 @@ void incidents_group(struct timeline *t)
         place_event(&g, e);
     }
     FOR_EACH(incident, g.incidents, t->incident_count) {
-        if (incident->event_count > 1) {
+        if (incident->move.moved > 0) {
+            summarize_move(&incident->move, incident->summary, &t->arena);
+        } else if (incident->event_count > 1) {
             summarize(incident, sorted, &t->arena);
         }
     }

@@ -130,6 +130,60 @@ static void test_a_rebuild_ends_an_incident(UNUSED void **state)
           event(900, HISTORY_HEALING, 0, 1), event(1200, HISTORY_REPLICAS_REPLACED, 2, 1));
 }
 
+static struct model_event change(int seconds, const char *text, int64_t count)
+{
+    struct model_event e = event(seconds, HISTORY_CHANGE, 0, count);
+    e.what = text;
+    return e;
+}
+
+#define BY(user)                    ", by User:" user " at 10.0.0.7"
+#define ELECTION(verb, id)          verb " broker " #id " as the leader of t-0 in a preferred election"
+#define MOVED(seconds, from, count) event(seconds, HISTORY_LEADERS_MOVED, from, count)
+
+static void test_an_evacuation_and_its_return_are_two_rows(UNUSED void **state)
+{
+    CHECK("[broker 2 97 leaders moved off broker 2, by alice]"
+          "[partitions 97 leaders moved to broker 2, by alice]",
+          change(0, "began the maintenance of broker 2" BY("alice"), 1),
+          change(1, "reassigned t-0 to brokers 1,3,2 (was 2,1,3)" BY("alice"), 97),
+          change(2, ELECTION("requested", 1) BY("alice"), 50), MOVED(3, 2, 20), MOVED(4, 2, 30),
+          change(5, ELECTION("requested", 3) BY("alice"), 47), MOVED(9, 2, 47),
+          change(10, "reassigned t-0 to brokers 2,1,3 (was 1,3,2)" BY("alice"), 97),
+          MOVED(11, 1, 50), MOVED(11, 3, 47), change(12, ELECTION("elected", 2) BY("alice"), 97));
+}
+
+static void test_a_move_has_only_what_its_user_requested(UNUSED void **state)
+{
+    CHECK("[broker 2 1 leader moved off broker 2 to broker 1, by alice (2 requested)]"
+          "[broker 3 5 leaders moved off broker 3 to broker 1, by bob][broker 3 text]",
+          change(0, ELECTION("requested", 1) BY("alice"), 2), MOVED(1, 2, 1), MOVED(2, 3, 5),
+          change(3, ELECTION("elected", 1) BY("bob"), 5), MOVED(6, 3, 500));
+    static const char *const others[] = {
+        "reassigned t-0 to brokers 1,4 (was 2,3)" BY("alice"),
+        "elected broker 1 as the leader of t-0 in an unclean election" BY("alice")};
+    FOR_EACH(text, others, ARRAY_LENGTH(others)) {
+        CHECK(
+            TEXT_FORMAT("[broker 2 1 leader moved off broker 2 to broker 1, by alice][cluster %s]",
+                        *text),
+            change(0, ELECTION("requested", 1) BY("alice"), 1), MOVED(1, 2, 1),
+            change(2, *text, 1));
+    }
+}
+
+static void test_a_shutdown_in_batches_is_one_incident(UNUSED void **state)
+{
+    CHECK("[broker 1 out of sync; in sync again at 03:15]"
+          "[broker 2 shut down; 60 leaders moved; in sync again at 03:15]"
+          "[broker 3 40 leaders moved off broker 3 to broker 1, by alice]",
+          event(0, HISTORY_ISR_SHRANK, 1, 1), event(200, HISTORY_BROKER_SHUTTING_DOWN, 2, 1),
+          MOVED(201, 2, 20), event(201, HISTORY_ISR_SHRANK, 2, 20),
+          event(202, HISTORY_IN_SYNC, 1, 1), change(203, ELECTION("requested", 1) BY("alice"), 40),
+          MOVED(204, 2, 40), event(204, HISTORY_ISR_SHRANK, 2, 40), MOVED(205, 3, 40),
+          event(206, HISTORY_BROKER_FENCED, 2, 1), event(210, HISTORY_BROKER_UNFENCED, 2, 1),
+          event(211, HISTORY_IN_SYNC, 2, 1));
+}
+
 TEST_MAIN()
 {
     setenv("TZ", "UTC", 1);
@@ -142,6 +196,9 @@ TEST_MAIN()
         cmocka_unit_test(test_a_noisy_class_displaces_only_itself),
         cmocka_unit_test(test_a_noisy_client_has_one_row_and_displaces_only_itself),
         cmocka_unit_test(test_a_rebuild_ends_an_incident),
+        cmocka_unit_test(test_an_evacuation_and_its_return_are_two_rows),
+        cmocka_unit_test(test_a_move_has_only_what_its_user_requested),
+        cmocka_unit_test(test_a_shutdown_in_batches_is_one_incident),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
