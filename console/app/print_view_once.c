@@ -231,9 +231,14 @@ int64_t once_broker_sampling_ms(const struct options *o, const struct model *m)
 
 static int64_t view_duration_ms(const struct options *o, const struct model *m)
 {
-    enum { CLIENT_SAMPLE_MS = 2000 };
+    enum { CLIENT_SAMPLE_MS = 2000, FOLLOWER_SAMPLE_MS = 8000 };
     if (view_ops_of(o->view)->rows == OBJECT_CLIENT) {
         return MIN(o->sample_ms, CLIENT_SAMPLE_MS);
+    }
+    enum cause_object_kind kind = view_ops_of(o->view)->cause_kind;
+    if ((kind == CAUSE_PARTITION || kind == CAUSE_TOPIC || kind == CAUSE_LINK) &&
+        broker_followers_need_samples(m)) {
+        return MAX(MIN(o->sample_ms, FOLLOWER_SAMPLE_MS), once_sampling_ms(o, m, NULL));
     }
     if ((view_ops_of(o->view)->rows == OBJECT_BROKER ||
          view_ops_of(o->view)->object == OBJECT_CLUSTER) &&

@@ -86,19 +86,15 @@ static void compare_brokers(struct comparison *c)
     }
 }
 
+/* The other kinds of slowness are states of the broker. */
 static void compare_slowness(struct comparison *c, const struct model_broker *b)
 {
-    static const char *const labels[SLOWNESS_KINDS] = {
-        [SLOW_DISK] = "disk", [SLOW_FOLLOWER] = "replication"};
     const struct model_broker *previous = model_find_broker(c->before, b->id);
-    char *name = TEXT_FORMAT("broker %d", (int)b->id);
-    for (enum broker_slowness kind = SLOW_DISK;
-         previous != NULL && b->alive && kind < SLOWNESS_KINDS; kind++) {
-        bool is_slow = broker_is_slow(b, kind);
-        if (is_slow != broker_is_slow(previous, kind)) {
-            add_event(c, is_slow ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, name, "%s is %s",
-                      labels[kind], is_slow ? "slow" : "no longer slow");
-        }
+    bool is_slow = broker_is_slow(b, SLOW_DISK);
+    if (previous != NULL && b->alive && is_slow != broker_is_slow(previous, SLOW_DISK)) {
+        add_event(c, is_slow ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
+                  TEXT_FORMAT("broker %d", (int)b->id), "disk is %s",
+                  is_slow ? "slow" : "no longer slow");
     }
 }
 

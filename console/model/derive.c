@@ -1,6 +1,7 @@
 #include "console/model/derive.h"
 
 #include "common/base/crc32c.h"
+#include "console/model/health/follower_lag.h"
 #include "console/model/health/group_outage.h"
 #include "console/model/health/health.h"
 #include "console/model/prediction/outage.h"
@@ -215,6 +216,7 @@ void model_freeze(struct model *draft)
     if (!draft->derived) {
         model_derive(draft);
     }
+    follower_lag_flag_links(draft);
     model_count_reasons(draft);
     draft->frozen = true;
 }

@@ -215,7 +215,8 @@ static void update_follower(struct trends *h, struct model *draft, const struct 
     }
     progress->lag_trend = lags != NULL ? trend_of(lags, lag.noise) : MODEL_STEADY;
     progress->lag_ms = r->caught_up ? 0 : time_lag_of(r, ends);
-    if (r->caught_up && progress->lag_trend == MODEL_STEADY && progress->size_ms == 0) {
+    if (r->caught_up && progress->lag_trend == MODEL_STEADY && progress->size_ms == 0 &&
+        progress->behind_ms == 0) {
         r->progress = NULL;
     }
 }

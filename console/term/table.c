@@ -30,6 +30,7 @@ static void clear_search(struct table *t)
 
 void table_free(struct table *t)
 {
+    row_selection_clear(&t->also_kept);
     clear_search(t);
     row_selection_clear(&t->marks);
     mem_free(t->rows);
@@ -177,7 +178,9 @@ static void refresh_shown(struct table *t)
     t->shown_count = 0;
     for (size_t i = 0; i < t->row_count; i++) {
         const struct row *row = &t->rows[i];
-        if ((t->keep == NULL || t->keep(row)) && (t->filter[0] == '\0' || matches(t, row))) {
+        bool is_kept = t->keep == NULL || t->keep(row) ||
+                       row_selection_has(&t->also_kept, row->id.name, row->id.number);
+        if (is_kept && (t->filter[0] == '\0' || matches(t, row))) {
             t->shown[t->shown_count++] = i;
         }
     }

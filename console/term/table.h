@@ -45,6 +45,7 @@ struct table {
      * UI resets the flag. */
     bool selection_lost;
     bool (*keep)(const struct row *row); /* Optional row filter, applied by table_end. */
+    struct marks also_kept;              /* The rows that pass even if `keep` rejects them. */
     /* If true, the cursor stays on the last row (like tail -f) until the user moves it. */
     bool at_end;
     char *selected_name; /* Id of the selected row; NULL until a row is selected. */

@@ -15,8 +15,10 @@ static void describe_check(const char *topic, const struct model_partition *p,
     text_add(c->what, "the backup of %s-%d %s", topic, (int)p->partition,
              is_damaged ? "is damaged" : "has no recent check");
     text_add(c->symptoms, "%s", text_or(h->message, ""));
+    cause_add_partition(c, topic, p->partition);
     if (!is_damaged) {
         text_add(c->remedy, "check the object store, and the log of broker %d", (int)p->leader);
+        cause_add_broker(c, p->leader);
     } else if (h->purge_before_ms > 0) {
         text_add(c->remedy,
                  "put the object back, or restore what you need and give up all earlier points: "
@@ -42,6 +44,7 @@ static void describe_loss(const char *topic, struct topic_backup_health sum, str
              TEXT_NUMBER(h->loss_start_offset),
              TEXT_NUMBER(h->loss_end_offset > 0 ? h->loss_end_offset - 1 : MODEL_UNKNOWN),
              (int)sum.lost->partition);
+    cause_add_partition(c, topic, sum.lost->partition);
     text_add(c->remedy,
              "run: barnabas backup restore %s --at %sZ --as NAME; then give up that point and all "
              "earlier ones: barnabas backup purge %s --before %sZ",
@@ -116,6 +119,7 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
             *c = blank;
             text_add(c->symptoms, "a restore of %s would lack the last %s", t->name,
                      TEXT_AGE(backup_totals_of(t).exposure_ms.number));
+            cause_add_object(c, CAUSE_TOPIC, t->name, 0);
         }
     }
     if (missed > 0) {
@@ -128,6 +132,7 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
             *c = blank;
             text_add(c->what, "the %s of %s is failing", restore->is_done ? "take-over" : "restore",
                      restore->topic);
+            cause_add_object(c, CAUSE_TOPIC, restore->topic, 0);
             text_add(c++->symptoms, "%s", restore->error);
         }
     }

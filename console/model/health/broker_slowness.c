@@ -17,6 +17,7 @@ enum {
     MAX_LEVEL_MS = 5000,
     MAX_STEP_MS = 2000, /* One measurement alone never causes or ends a warning. */
     FIRST_STEP_MS = 500,
+    REPLICA_HOLD_MS = 2 * MAX_LEVEL_MS, /* A warning takes as long to end. */
     EXPIRY_MS = 30000,
     /* A broker that is frozen while the console connects looks unresponsive at first. */
     CONNECT_GRACE_MS = 3000
@@ -110,7 +111,7 @@ struct worst_replica {
 };
 
 static void find_worst_replicas(const struct model *m, const struct model *previous,
-                                const struct model_partition *p, struct worst_replica *worst)
+                                struct model_partition *p, struct worst_replica *worst)
 {
     FOR_EACH(r, p->replicas, p->replica_count) {
         int64_t lag_ms = model_replica_progress_of(r)->lag_ms;
@@ -122,10 +123,37 @@ static void find_worst_replicas(const struct model *m, const struct model *previ
         /* The followers of a slow leader are not to blame. */
         const struct model_broker *leader = model_find_broker(m, p->leader);
         const struct model_broker *b = model_find_broker(m, r->broker);
-        if (b != NULL && lag_ms > worst[b - m->brokers].lag_ms && leader != NULL &&
-            model_broker_responds(m, p->leader) && !answers_slowly(leader) &&
-            is_certainly_behind(previous, p, r)) {
-            worst[b - m->brokers] = (struct worst_replica){p, lag_ms};
+        if (b != NULL && leader != NULL && model_broker_responds(m, p->leader) &&
+            !answers_slowly(leader) && is_certainly_behind(previous, p, r)) {
+            r->progress->behind_ms = m->taken_ms;
+            r->progress->behind_leader = p->leader;
+            if (lag_ms > worst[b - m->brokers].lag_ms) {
+                worst[b - m->brokers] = (struct worst_replica){p, lag_ms};
+            }
+        }
+    }
+}
+
+/* A follower that fetches rarely is caught up after each fetch, so the flag outlasts the lag. The
+ * replica that the broker's warning names keeps it for as long as that warning lasts. */
+static void flag_slow_replicas(const struct model *m, struct model_partition *p)
+{
+    FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
+        int64_t behind_ms = model_replica_progress_of(r)->behind_ms;
+        const struct model_broker *b = behind_ms == 0 ? NULL : model_find_broker(m, r->broker);
+        r->is_slow = false;
+        if (b == NULL) {
+            continue;
+        }
+        bool is_reported = broker_is_slow(b, SLOW_FOLLOWER);
+        const struct broker_status *s = broker_status_of(b);
+        bool is_named =
+            s->slow_partition == p->partition && str_equal(s->slow_topic, p->topic->name);
+        bool is_recent = m->taken_ms - behind_ms <= REPLICA_HOLD_MS || (is_reported && is_named);
+        if (is_recent && r->in_sync && r->progress->behind_leader == p->leader) {
+            r->is_slow = is_reported || broker_is_slow(b, SLOW_RESPONSES);
+        } else {
+            r->progress->behind_ms = 0;
         }
     }
 }
@@ -150,6 +178,11 @@ static void measure_followers(struct model *draft, const struct model *previous)
         }
     }
     mem_free(worst);
+    FOR_EACH(t, draft->topics, draft->topic_count) {
+        FOR_EACH_MUTABLE(p, t->partitions, model_active_count(t)) {
+            flag_slow_replicas(draft, p);
+        }
+    }
 }
 
 static void expire(struct model *draft, struct model_broker *b)
@@ -229,4 +262,19 @@ bool broker_needs_samples(const struct model *m, const struct model_broker *b)
     return s->waiting_ms > 0 || broker_pauses_are_suspicious(m, b) ||
            (s->metadata_lag_ms > 0 && !broker_has_old_metadata(b)) ||
            (s->behind_ms != 0 && m->taken_ms - s->behind_ms < REPORT_LEVEL_MS);
+}
+
+bool broker_followers_need_samples(const struct model *m)
+{
+    /* With Kafka's APIs, the first poll cannot tell how old a lag is. */
+    FOR_EACH(t, m->topics, m->taken_ms == m->first_ms ? m->topic_count : 0) {
+        FOR_EACH(p, t->partitions, model_active_count(t)) {
+            if (ARRAY_ANY(r, p->replicas, p->replica_count,
+                          r->in_sync && !r->reported && model_lag_of(p, r).records > 0)) {
+                return true;
+            }
+        }
+    }
+    return ARRAY_ANY(b, m->brokers, m->broker_count,
+                     broker_status_of(b)->behind_ms != 0 && broker_needs_samples(m, b));
 }

@@ -19,6 +19,8 @@ void broker_status_update(struct model *draft, const struct model *previous);
 bool broker_may_hide_controller(const struct model *m);
 /* Returns true if a few more polls would show whether the broker is slow. */
 bool broker_needs_samples(const struct model *m, const struct model_broker *b);
+/* Returns true if an in-sync follower is behind, and more polls would show whether it is slow. */
+bool broker_followers_need_samples(const struct model *m);
 /* Returns true if the broker has answered slowly, and has been observed too briefly for a verdict.
  */
 bool broker_is_suspect(const struct model *m, const struct model_broker *b);

@@ -162,6 +162,13 @@ void client_failure_describe(const struct model *m, const struct model_client_fa
     add_untrusted(out->symptoms, " for ", f->object);
     text_add(out->symptoms, " on broker %d, %s time%s", (int)f->broker, TEXT_COUNT(f->count),
              text_plural(f->count));
+    cause_add_broker(out, f->broker);
+    if (str_equal(f->error, "GROUP_AUTHORIZATION_FAILED")) {
+        cause_add_object(out, CAUSE_GROUP, f->object, 0);
+    } else if (f->kind == CLIENT_FAILURE_FAILED_WRITE || f->kind == CLIENT_FAILURE_REJECTED_WRITE ||
+               str_equal(f->error, "TOPIC_AUTHORIZATION_FAILED")) {
+        cause_add_object(out, CAUSE_TOPIC, f->object, 0);
+    }
     /* For the common errors of Produce, the broker's message only repeats the remedy. */
     if (f->kind != CLIENT_FAILURE_REJECTED_WRITE || remedy == advice) {
         add_untrusted(out->symptoms, "; ", f->detail);

@@ -8,6 +8,23 @@
 #include "console/base/text_format.h"
 #include "console/model/health/health.h"
 
+enum cause_object_kind {
+    CAUSE_NO_OBJECT,
+    CAUSE_BROKER,
+    CAUSE_GROUP,
+    CAUSE_LINK,
+    CAUSE_PARTITION,
+    CAUSE_TOPIC
+};
+enum { CAUSE_MAX_OBJECTS = 64 };
+
+/* The name and the number are the id of the object's row. The snapshot owns the name. */
+struct cause_object {
+    enum cause_object_kind kind;
+    const char *name;
+    int64_t number;
+};
+
 struct model_cause {
     enum model_reason_id reason; /* The condition that selects the affected objects in a view. */
     enum model_health severity;  /* That of the worst symptom. OK means a notice. */
@@ -18,6 +35,9 @@ struct model_cause {
     char remedy[TEXT_MAX];       /* May be "". */
     const char *connector;       /* Like `group`. */
     bool is_reported;            /* A node reports it, and no view lists its objects. */
+    /* The objects that the texts name. The views list them as problems. */
+    struct cause_object objects[CAUSE_MAX_OBJECTS];
+    int object_count;
 };
 
 enum {
@@ -31,6 +51,21 @@ enum {
      */
     MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 40
 };
+
+/* cause_objects.c */
+
+/* Call one of these for each object that a text names, unless the condition's predicate selects it.
+ * A NULL name, and objects beyond the limit, are ignored. */
+void cause_add_object(struct model_cause *c, enum cause_object_kind kind, const char *name,
+                      int64_t number);
+void cause_add_broker(struct model_cause *c, int32_t id);
+/* These also add the partition's topic, and the link's ends. */
+void cause_add_partition(struct model_cause *c, const char *topic, int64_t partition);
+struct model_link;
+void cause_add_link(struct model_cause *c, const struct model_link *link);
+/* Adds each "TOPIC-PARTITION" and "broker ID" in a text that a node has written. */
+void cause_add_quoted(struct model_cause *c, const struct model *m, const char *text);
+struct cause_object cause_object_of_link(const struct model_link *link);
 
 /* backup_causes.c */
 
@@ -81,7 +116,6 @@ int model_healing_causes(const struct model *m, const struct model_reason *r,
 
 /* link_causes.c */
 
-struct model_link;
 /* Formats "node 1 cannot reach broker 3 at HOST:PORT (silent)", sanitized, and returns `out`. */
 char *links_text(const struct model_link *link, char out[TEXT_MAX]);
 int64_t links_count_broken(const struct model *m);

@@ -37,9 +37,11 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
     char brokers[TEXT_MAX] = "";
     int count = 0;
     struct damage_cursor at = {0};
+    cause_add_partition(c, range->topic, range->partition);
     for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
         if (is_same_damage(r, range)) {
             text_add(brokers, "%s%d", count++ == 0 ? "" : ", ", (int)r->broker);
+            cause_add_broker(c, r->broker);
         }
     }
     if (range->segment_offset < 0) {
@@ -124,6 +126,8 @@ void damage_describe_conflicts(const struct model *m, struct model_cause *cause)
                      (int)c->partition);
             text_add(cause->symptoms, "broker %d keeps %s and does not replicate",
                      (int)m->brokers[i].id, damage_offsets_text(&range, TEXT_BUFFER));
+            cause_add_partition(cause, c->topic, c->partition);
+            cause_add_broker(cause, m->brokers[i].id);
             if (others > 0) {
                 text_add(cause->symptoms, "; %s more such replica%s", TEXT_COUNT(others),
                          text_plural(others));

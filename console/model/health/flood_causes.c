@@ -56,6 +56,7 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
     int same = ARRAY_SUM(int, item, all->floods, all->flood_count, same_source(worst, item));
     client_flood_name(worst, out->what);
     text_add(out->what, " floods broker %d", (int)worst->broker);
+    cause_add_broker(out, worst->broker);
     if (same > 1) {
         text_add(out->what, " and %d more", same - 1);
     }

@@ -101,6 +101,7 @@ static void describe_suspicion(const struct model_group *g, const struct model_o
     *out = (struct model_cause){
         .reason = MODEL_REASON_GROUP_BEHIND, .severity = MODEL_HEALTH_OK, .group = g->group};
     text_add(out->what, "group %s may be stalled", g->group);
+    cause_add_partition(out, o->topic, o->partition);
     text_add(out->symptoms, "no commit for %s", TEXT_AGE(g->waiting_ms));
     text_add(out->symptoms, ", and the next record of %s-%d is %s old", o->topic, (int)o->partition,
              TEXT_AGE(o->lag_ms));
@@ -170,6 +171,7 @@ static bool describe_group_problem(const struct model_group *g, struct model_cau
             .reason = MODEL_REASON_GROUP_BEHIND, .severity = MODEL_HEALTH_OK, .group = g->group};
         text_add(out->what, "group %s %s", g->group, statuses[g->progress].predicate);
         group_obstacle_describe(g->obstacle, out->symptoms);
+        cause_add_object(out, CAUSE_TOPIC, g->obstacle->topic, 0);
         text_add(out->remedy, "%s", group_obstacle_remedy(g->obstacle));
         return true;
     }
@@ -187,6 +189,7 @@ static bool describe_group_problem(const struct model_group *g, struct model_cau
         add_transaction(o, out->what);
     }
     text_add(out->symptoms, "%s-%d ", o->topic, (int)o->partition);
+    cause_add_partition(out, o->topic, o->partition);
     if (o->committed == MODEL_NONE) {
         text_add(out->symptoms, "has no commit");
     } else {

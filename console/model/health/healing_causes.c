@@ -10,6 +10,7 @@ struct model_cause model_goal_cause(const struct model_goal *g)
     text_add(c.what, "%s is %s", healing_goal_name(g->trigger, g->broker).text,
              g->state == HEALING_GOAL_PLANNING ? "being planned"
                                                : healing_goal_state_name((int)g->state));
+    cause_add_broker(&c, g->broker);
     if (g->state == HEALING_GOAL_WAITING) {
         text_add(c.symptoms, "it is due in %s",
                  TEXT_AGE(g->starts_in_ms > 0 ? g->starts_in_ms : 0));
@@ -19,6 +20,7 @@ struct model_cause model_goal_cause(const struct model_goal *g)
         text_add(c.remedy, "to start it: %s", accept);
     } else if (g->state == HEALING_GOAL_BLOCKED && g->obstacle_count > 0) {
         model_obstacle_text(g->obstacles, c.symptoms);
+        cause_add_partition(&c, g->obstacles->topic, g->obstacles->partition);
         text_add(c.remedy, "%s", g->obstacles->remedy);
     } else if (g->state == HEALING_GOAL_DONE && g->trigger == HEALING_DRAIN) {
         text_add(c.remedy,

@@ -111,6 +111,7 @@ static void describe_certificates(const struct model *m, struct model_cause *out
     ASSERT(first != NULL);
     int64_t others = count_expiring(m) - 1;
     security_describe_expiry(m, first, out->what);
+    cause_add_broker(out, first->broker);
     text_add(out->symptoms, "issued to %s", first->subject);
     if (others > 0) {
         text_add(out->symptoms, ", %lld more expiring", (long long)others);
@@ -161,6 +162,7 @@ static void describe_doubted_clocks(const struct model *m, struct model_cause *o
     text_add(out->what, "the clock%s of node%s", text_plural(count), text_plural(count));
     for (int i = 0; i < count; i++) {
         text_add(out->what, "%s %d", i == 0 ? "" : ",", (int)ids[i]);
+        cause_add_broker(out, ids[i]);
     }
     text_add(out->what, " %s in doubt", count == 1 ? "is" : "are");
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
@@ -200,6 +202,7 @@ static void describe_losses(const struct model *m, struct model_cause *out)
                  time_format_near(newest->loss_ms, model_now_ms(m), TEXT_BUFFER));
         text_add(out->symptoms, "%s%s", newest->loss_text,
                  most > 1 ? TEXT_FORMAT(" (the last of %s reports)", TEXT_COUNT(most)) : "");
+        cause_add_quoted(out, m, newest->loss_text);
     }
 }
 
@@ -262,6 +265,7 @@ static void describe_forgotten_mark(const struct model *m, struct model_cause *o
     text_add(out->symptoms, "self-healing ignores %s running broker%s",
              TEXT_COUNT(count_forgotten_marks(m)), text_plural(count_forgotten_marks(m)));
     text_add(out->remedy, ": barnabas broker end-maintenance %d", (int)first->broker);
+    cause_add_broker(out, first->broker);
 }
 
 static bool lacks_rack(const struct model_broker *b)
@@ -281,6 +285,7 @@ static void describe_missing_rack(const struct model *m, struct model_cause *out
     const struct model_broker *first = ARRAY_FIND(b, m->brokers, m->broker_count, lacks_rack(b));
     ASSERT(first != NULL);
     text_add(out->what, "broker %d has no rack, although other brokers have", (int)first->id);
+    cause_add_broker(out, first->id);
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
 }
 

@@ -35,6 +35,7 @@ void links_describe_broken(const struct model *m, struct model_cause *out)
         if (link->is_broken && link->to == first->to && link->state == first->state &&
             link->is_controller == first->is_controller && ++count <= MAX_NAMED) {
             text_add(ids, "%s%d", count == 1 ? "" : ", ", (int)link->from);
+            cause_add_link(out, link);
         }
     }
     ASSERT(first != NULL);
@@ -60,6 +61,7 @@ void links_explain_lag(const struct model *m, int32_t broker, struct model_cause
                 text_add(cause->symptoms, "%sbecause %s", cause->symptoms[0] != '\0' ? ", " : "",
                          links_text(link, TEXT_BUFFER));
                 text_format(cause->remedy, "%s", link_state_remedy(link->state));
+                cause_add_link(cause, link);
                 return;
             }
         }

@@ -27,6 +27,7 @@ void set_aside_describe_cause(const struct model *m, struct model_cause *out)
         const struct set_aside_tally *tally = is_unexplained ? &r->unexplained : &r->kept;
         if (tally->count > 0) {
             text_add(brokers, "%s%d", broker_count++ > 0 ? ", " : "", (int)b->id);
+            cause_add_broker(out, b->id);
             sum.count += tally->count;
             sum.bytes = model_sum(sum.bytes, tally->bytes);
             sum.has_adoptable |= tally->has_adoptable;

@@ -70,6 +70,7 @@ void tiering_describe_partitions(const struct model *m, struct model_cause *caus
     int64_t count = find_failing_partitions(m, &first);
     if (first != NULL) {
         text_add(cause->what, "tiering of %s-%d", first->topic->name, (int)first->partition);
+        cause_add_partition(cause, first->topic->name, first->partition);
         if (count > 1) {
             text_add(cause->what, " and %s other partition%s", TEXT_COUNT(count - 1),
                      count == 2 ? "" : "s");

@@ -15,6 +15,11 @@ void transactions_describe_hanging(const struct model *m, struct model_cause *ou
                        ADVICE_NAME(t->name));
             text_add(out->symptoms, "it blocks read_committed consumers of ");
             transaction_list_partitions(t, out->symptoms);
+            FOR_EACH(p, t->partitions, t->partition_count) {
+                if (p->status == TRANSACTION_HANGING) {
+                    cause_add_partition(out, p->topic, p->partition);
+                }
+            }
         }
     }
     if (count > 1) {

@@ -89,6 +89,7 @@ const char *model_broker_state(const struct model_broker *b)
     if (b->alive) {
         return b->unresponsive_since_ms != 0       ? "no answer"
                : broker_is_slow(b, SLOW_RESPONSES) ? "slow"
+               : broker_is_slow(b, SLOW_FOLLOWER)  ? "lagging"
                                                    : "up";
     }
     return b->fenced ? "fenced" : "missing";

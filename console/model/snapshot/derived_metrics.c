@@ -98,7 +98,11 @@ enum model_fault model_partition_fault(const struct model_partition *p)
     if (model_known(min_isr) && in_sync < min_isr) {
         return MODEL_UNDER_MIN_ISR;
     }
-    return model_under_replicated(p) ? MODEL_UNDER_REPLICATED : MODEL_HEALTHY;
+    if (model_under_replicated(p)) {
+        return MODEL_UNDER_REPLICATED;
+    }
+    return ARRAY_ANY(r, p->replicas, p->replica_count, r->is_slow) ? MODEL_SLOW_FOLLOWER
+                                                                   : MODEL_HEALTHY;
 }
 
 bool model_leader_is_preferred(const struct model_partition *p)
@@ -195,6 +199,7 @@ enum model_fault model_worst_fault(const struct model_topic *t, int *faulty)
 const char *model_fault_name(enum model_fault fault)
 {
     static const char *const names[] = {[MODEL_HEALTHY] = "ok",
+                                        [MODEL_SLOW_FOLLOWER] = "slow-follower",
                                         [MODEL_UNDER_REPLICATED] = "under-replicated",
                                         [MODEL_UNDER_MIN_ISR] = "under-min-isr",
                                         [MODEL_OFFLINE] = "offline"};

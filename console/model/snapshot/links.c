@@ -48,7 +48,7 @@ bool links_any_undecided(const struct model *m)
 const char *links_state_text(const struct model_link *link)
 {
     if (link->state == LINK_OK || link->is_broken) {
-        return link_state_name(link->state);
+        return link->is_slow ? "slow" : link_state_name(link->state);
     }
     return link->is_peer_down ? "peer down" : link_state_name(LINK_UNKNOWN);
 }

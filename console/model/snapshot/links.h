@@ -12,6 +12,7 @@ struct model_link {
     bool is_controller; /* The link leads to a controller listener. */
     bool is_broken;     /* model_derive() sets this and the next. */
     bool is_peer_down;
+    bool is_slow; /* It works, but replication lags only between its ends (follower_lag.h). */
     enum link_state state;
     const char *address;
     const char *message;     /* The error, or NULL. */
@@ -48,7 +49,7 @@ const struct model_link *links_find_cut_follower(const struct model *m,
 bool links_is_undecided(const struct model_link *link);
 bool links_any_undecided(const struct model *m);
 
-/* Returns the name of the link's state, or "peer down". */
+/* Returns the name of the link's state, "slow" or "peer down". */
 const char *links_state_text(const struct model_link *link);
 /* Completes "node 3 ..." with the reason why its links are unknown, or returns NULL. */
 const char *links_gap_text(const struct link_report *report);

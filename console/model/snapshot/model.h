@@ -238,6 +238,10 @@ struct model_replica_progress {
     /* When the leader last saw the replica caught up, or 0 if the leader does not report it. */
     int64_t caught_up_ms;
     enum model_trend lag_trend;
+    /* When the replica was last seen well behind while in the ISR, or 0 if not recently, and the
+     * partition's leader at that time. */
+    int64_t behind_ms;
+    int32_t behind_leader;
     /* When the replica's size was last fetched. It is 0 unless a reassignment is adding the
      * replica. */
     int64_t size_ms;
@@ -259,6 +263,7 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
      * every ISR member must have reached. */
     bool end_is_lower_bound;
     bool caught_up; /* The follower has no lag, so it needs no `progress`. */
+    bool is_slow;   /* It is in the ISR and has recently lagged, and its broker is called slow. */
     bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
     int64_t end_offset; /* The log end offset. */
     int64_t sampled_ms; /* When end_offset was sampled, or 0. See model_sampled_ms(). */
@@ -768,6 +773,7 @@ bool model_leader_is_preferred(const struct model_partition *p);
 /* A partition's health, from best to worst. */
 enum model_fault {
     MODEL_HEALTHY,
+    MODEL_SLOW_FOLLOWER,    /* See model_replica.is_slow. */
     MODEL_UNDER_REPLICATED, /* A replica is outside the ISR, ignoring those being added. */
     MODEL_UNDER_MIN_ISR,    /* The ISR is smaller than min(min.insync.replicas, replicas). */
     MODEL_OFFLINE           /* The partition has no leader. */

@@ -7,6 +7,7 @@
 #include "common/wire/node_conditions.h"
 #include "console/base/advice.h"
 #include "console/model/health/broker_slowness.h"
+#include "console/model/health/follower_lag.h"
 #include "console/model/health/voters.h"
 #include "console/model/text/broker_advice.h"
 #include "console/model/snapshot/broker_status.h"
@@ -134,7 +135,7 @@ static void attribute_partition(struct diagnosis *d, const struct model_partitio
 {
     enum model_fault state = model_partition_fault(p);
     enum fault cause = NO_FAULT;
-    if (state == MODEL_HEALTHY) {
+    if (state < MODEL_UNDER_REPLICATED) {
         return;
     }
     FOR_EACH(r, p->replicas, p->replica_count) {
@@ -225,6 +226,7 @@ static void add_slowness(const struct model_broker *b, enum fault fault, struct 
     } else if (fault == SLOW_IN_ISR && s->slow_topic != NULL) {
         text_add(c->symptoms, "still in the ISR, but up to %s behind in %s-%d", time, s->slow_topic,
                  (int)s->slow_partition);
+        cause_add_partition(c, s->slow_topic, s->slow_partition);
     }
 }
 
@@ -314,6 +316,9 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
             broker_advice_add_for_down(m, b, c->remedy);
         }
     } else if (fault == LAGGING || fault == SLOW_IN_ISR) {
+        if (broker_is_slow(b, SLOW_FOLLOWER)) {
+            follower_lag_advise(m, c);
+        }
         links_explain_lag(m, b->id, c);
     } else if (fault == FENCED) {
         (void)explain_other_history(m, c);
@@ -526,6 +531,8 @@ static int add_reported_cause(struct diagnosis *d, const struct model_reason *r)
         text_add(c->what, "node %d %s", (int)first->node, node_condition_find(first->key)->text);
         text_add(c->symptoms, "%s%s", first->detail,
                  count > 1 ? TEXT_FORMAT(" (and %d more like this)", count - 1) : "");
+        cause_add_broker(c, first->node);
+        cause_add_quoted(c, d->m, first->detail);
     }
     return count;
 }
@@ -603,6 +610,42 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
     }
     place_blocked_groups(&d);
     return d.count;
+}
+
+static void visit_selected(const struct model *m, const struct model_cause *c, cause_visitor *visit,
+                           void *ctx)
+{
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct model_voter *v = model_find_voter(m, b->id);
+        if (fault_of(b) != NO_FAULT || model_reason_of_broker(c->reason, b) ||
+            find_dir(b, c->reason) != NULL ||
+            (v != NULL && model_reason_of_voter(c->reason, m, v))) {
+            visit(ctx, (struct cause_object){CAUSE_BROKER, "", b->id});
+        }
+    }
+    /* A notice only counts topics, such as those that a reassignment throttles. */
+    FOR_EACH(t, m->topics, c->severity > MODEL_HEALTH_OK ? m->topic_count : 0) {
+        if (model_reason_of_topic(c->reason, t)) {
+            visit(ctx, (struct cause_object){CAUSE_TOPIC, t->name, 0});
+        }
+    }
+    FOR_EACH(g, m->groups, m->group_count) {
+        if (model_reason_of_group(c->reason, g)) {
+            visit(ctx, (struct cause_object){CAUSE_GROUP, g->group, 0});
+        }
+    }
+}
+
+void model_visit_cause_objects(const struct model *m, cause_visitor *visit, void *ctx)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    int count = model_causes(m, causes);
+    FOR_EACH(c, causes, count) {
+        visit_selected(m, c, visit, ctx);
+        FOR_EACH(object, c->objects, c->object_count) {
+            visit(ctx, *object);
+        }
+    }
 }
 
 char *model_cause_text(const struct model_cause *c, char out[TEXT_MAX])

@@ -9,5 +9,9 @@
 /* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their
  * number. A healthy cluster has none. */
 int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]);
+/* Calls `visit`, at least once, for each object that a cause names or that its condition selects.
+ */
+typedef void cause_visitor(void *ctx, struct cause_object object);
+void model_visit_cause_objects(const struct model *m, cause_visitor *visit, void *ctx);
 /* Formats "what: symptoms" and returns `out`. */
 char *model_cause_text(const struct model_cause *c, char out[TEXT_MAX]);

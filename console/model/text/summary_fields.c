@@ -146,8 +146,8 @@ struct field_table broker_fields = TABLE(
     {DERIVED(get_port), JSON("port", ID, "Its port")},
     {MEMBER(rack), OUTPUT("rack", TEXT_OR_NONE, "rack", "Its rack")},
     {DERIVED(get_state), OUTPUT("state", TEXT, "state",
-        "`up`, `slow`, `fenced`, `missing`, or `no answer` (listed by the cluster, but not "
-        "responding to the console)")},
+        "`up`, `slow`, `lagging` (a slow follower), `fenced`, `missing`, or `no answer` (listed "
+        "by the cluster, but not responding to the console)")},
     {MEMBER(leaders), OUTPUT("leaders", COUNT, "leaders", "Partitions that it leads")},
     {MEMBER(replicas), OUTPUT("replicas", COUNT, "replicas", "Partitions that it hosts")},
     {MEMBER(out_of_sync), OUTPUT("out_of_sync", COUNT, "out of sync",

@@ -31,8 +31,8 @@ static void state_value(const struct row *row, struct cell *c)
         const char *idle = model_stores_intents(m) ? "idle" : "evacuated";
         cell_text(c, !b->idle ? state : b->replicas > 0 ? idle : "empty");
     }
-    c->style = b->idle || (model_broker_responds(m, b->id) &&
-                           (is_marked || broker_is_slow(b, SLOW_RESPONSES)))
+    bool is_slow = broker_is_slow(b, SLOW_RESPONSES) || broker_is_slow(b, SLOW_FOLLOWER);
+    c->style = b->idle || (model_broker_responds(m, b->id) && (is_marked || is_slow))
                    ? STYLE_WARNING
                : model_broker_responds(m, b->id) ? STYLE_GOOD
                                                  : STYLE_CRITICAL;
@@ -145,14 +145,9 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    const struct model_broker *b = row->item;
-    bool is_slow = FIND_INDEX(i, SLOWNESS_KINDS, broker_is_slow(b, (enum broker_slowness)i)) >= 0;
-    return is_slow || !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle ||
-           broker_full_dir(b) != NULL || broker_status_of(b)->hung_dir != NULL ||
-           broker_status_of(b)->restart_count > 0;
-}
+DEFINE_ROW_TEST(has_problem, struct model_broker,
+                !model_broker_responds(row->owner, it->id) ||
+                    broker_status_of(it)->restart_count > 0)
 
 const struct view_ops view_brokers = {
     .name = "brokers",
@@ -163,5 +158,6 @@ const struct view_ops view_brokers = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
     .load = load,
     .has_problem = has_problem,
+    .cause_kind = CAUSE_BROKER,
     .opens = VIEW_PARTITIONS,
 };

@@ -95,6 +95,7 @@ const struct view_ops view_groups = {
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
+    .cause_kind = CAUSE_GROUP,
     .opens = VIEW_GROUP,
     .head = header_line,
 };

@@ -9,11 +9,14 @@ enum { LABEL_CELLS = 8, LINK_CELLS = 9, DETAIL_ROWS = 3 };
 
 static enum style style_of(const struct model_link *link)
 {
-    return link->is_broken ? STYLE_CRITICAL : link->state == LINK_OK ? STYLE_GOOD : STYLE_DIM;
+    return link->is_broken          ? STYLE_CRITICAL
+           : link->is_slow          ? STYLE_WARNING
+           : link->state == LINK_OK ? STYLE_GOOD
+                                    : STYLE_DIM;
 }
 
 DEFINE_STYLE(style_state, struct model_link, style_of(it))
-DEFINE_ROW_TEST(has_problem, struct model_link, it->is_broken)
+DEFINE_ROW_TEST(has_problem, struct model_link, it->is_broken || it->is_slow)
 
 static const struct column columns[] = {
     {FIELD(link, "from"), 4, 0, TEXT_RIGHT, 0},
@@ -46,7 +49,8 @@ static int find_target(const struct targets *targets, const struct model_link *l
 
 DEFINE_ORDER(compare_targets, int64_t, COMPARE(*a, *b));
 DEFINE_ORDER(compare_links, struct model_link, COMPARE(b->is_broken, a->is_broken),
-             COMPARE(a->from, b->from), COMPARE(target_of(a), target_of(b)));
+             COMPARE(b->is_slow, a->is_slow), COMPARE(a->from, b->from),
+             COMPARE(target_of(a), target_of(b)));
 
 static void load(struct view *v)
 {
@@ -64,9 +68,8 @@ static void load(struct view *v)
     }
     ARRAY_SORT(links, count, compare_links);
     FOR_EACH(link, links, count) {
-        int64_t ends = (int64_t)((uint64_t)link->from << 32 | (uint32_t)link->to);
-        table_add(&v->table,
-                  (struct row){{link->is_controller ? "controller" : "broker", ends}, link, m});
+        struct cause_object id = cause_object_of_link(link);
+        table_add(&v->table, (struct row){{id.name, id.number}, link, m});
     }
     struct targets targets = {all, 0};
     ARRAY_SORT(all, count, compare_targets);
@@ -86,7 +89,7 @@ static void draw_cell(struct screen *s, int row, int index, enum style style, co
 
 static const char *brief_text(const struct model_link *link, char out[TEXT_MAX])
 {
-    if (model_known(link->round_trip_us)) {
+    if (model_known(link->round_trip_us) && !link->is_slow) {
         return broker_latency_text(link->round_trip_us, out);
     }
     const char *state = links_state_text(link);
@@ -163,5 +166,6 @@ const struct view_ops view_links = {
     .rows_from = MODEL_LINKS,
     .load = load,
     .has_problem = has_problem,
+    .cause_kind = CAUSE_LINK,
     .draw = draw,
 };

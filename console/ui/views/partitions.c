@@ -166,5 +166,6 @@ const struct view_ops view_partitions = {
     .head = head,
     .group_offset = group_offset,
     .has_problem = has_problem,
+    .cause_kind = CAUSE_PARTITION,
     .opens = VIEW_PARTITION,
 };

@@ -59,7 +59,7 @@ static void add_lag(struct cell *c, struct model_lag lag)
 }
 
 /* The state of a follower, from best to worst. */
-enum concern { CAUGHT_UP, LAG_UNKNOWN, BEHIND, OUT_OF_SYNC, FAILED };
+enum concern { CAUGHT_UP, LAG_UNKNOWN, BEHIND, SLOW, OUT_OF_SYNC, FAILED };
 
 static enum concern concern_of(const struct model *m, const struct model_partition *p,
                                const struct model_replica *r)
@@ -67,6 +67,7 @@ static enum concern concern_of(const struct model *m, const struct model_partiti
     struct model_lag lag = model_lag_of(p, r);
     return failure_of(m, r) != NULL                  ? FAILED
            : !r->in_sync                             ? OUT_OF_SYNC
+           : r->is_slow                              ? SLOW
            : !model_known(lag.records)               ? LAG_UNKNOWN
            : lag.records > 0 && !is_upper_bound(lag) ? BEHIND
                                                      : CAUGHT_UP;
@@ -94,9 +95,7 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
         }
     }
     cell_sort_by(c, model_worst_lag(p));
-    c->style = level >= OUT_OF_SYNC       ? STYLE_WARNING
-               : model_known(lag.records) ? STYLE_NORMAL
-                                          : STYLE_DIM;
+    c->style = level >= SLOW ? STYLE_WARNING : model_known(lag.records) ? STYLE_NORMAL : STYLE_DIM;
     if (troubled > 1) {
         text_add(c->text, "%d followers behind", troubled);
     } else if (level == FAILED || (level == OUT_OF_SYNC && !model_known(lag.records))) {
@@ -203,6 +202,8 @@ static void trend_value(const struct row *row, struct cell *c)
                  TEXT_AGE(model_now_ms(of->m) - model_sampled_ms(of->m, of->p, r->sampled_ms)));
     } else if (!model_known(model_lag_of(of->p, r).records)) {
         cell_number(c, MODEL_UNKNOWN);
+    } else if (concern == SLOW) {
+        cell_styled(c, STYLE_WARNING, "slow");
     } else if (concern == BEHIND && model_known(lag_ms) && lag_ms < IN_FLIGHT_MS) {
         cell_text(c, "keeping up");
     } else if (r->broker != of->p->leader) {

@@ -198,5 +198,6 @@ const struct view_ops view_topics = {
              1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
     .load = load,
     .has_problem = has_problem,
+    .cause_kind = CAUSE_TOPIC,
     .opens = VIEW_PARTITIONS,
 };

@@ -2,6 +2,7 @@
 
 #include "console/actions/journal/change_history.h"
 #include "console/cluster/registry_api.h"
+#include "console/model/text/causes.h"
 #include "console/model/health/health.h"
 #include "console/model/snapshot/transactions.h"
 
@@ -134,11 +135,23 @@ void view_free(struct view *v)
     mem_free(v);
 }
 
+static void keep_object(void *ctx, struct cause_object object)
+{
+    struct view *v = ctx;
+    if (object.kind == v->ops->cause_kind) {
+        row_selection_set(&v->table.also_kept, object.name, object.number, true);
+    }
+}
+
 void view_reload(struct view *v)
 {
     table_begin(&v->table);
     v->table.model = v->model;
     v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
+    row_selection_clear(&v->table.also_kept);
+    if (v->problems_only && v->model != NULL) {
+        model_visit_cause_objects(v->model, keep_object, v);
+    }
     free_row_data(v);
     if (v->registry != NULL) {
         v->registry->arena = &v->arena;
@@ -360,7 +373,7 @@ enum style view_fault_style(enum model_fault fault)
     if (fault == MODEL_HEALTHY) {
         return STYLE_GOOD;
     }
-    return fault == MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
+    return fault <= MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
 }
 
 bool view_opens_rows(const struct view *v)

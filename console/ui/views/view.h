@@ -4,6 +4,7 @@
  * filter and sort order, which are preserved while another view covers it. Views do no I/O. */
 #pragma once
 
+#include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/clients.h"
 #include "console/records/format.h"
 #include "console/records/key_sample.h"
@@ -250,6 +251,8 @@ struct view_ops {
     /* Returns true if the row should be shown in "problems only" mode (the `!` key). May be
      * NULL. */
     bool (*has_problem)(const struct row *row);
+    /* That mode also shows every object of this kind that a health line names. */
+    enum cause_object_kind cause_kind;
     /* The view that Enter opens for the object that the row's id names. The default is none. */
     enum view_id opens;
     /* Replaces `opens` if the view depends on the row; see view_open_row(). May be NULL. */

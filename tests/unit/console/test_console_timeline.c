@@ -137,8 +137,10 @@ static struct model_event change(int seconds, const char *text, int64_t count)
     return e;
 }
 
-#define BY(user)                    ", by User:" user " at 10.0.0.7"
-#define ELECTION(verb, id)          verb " broker " #id " as the leader of t-0 in a preferred election"
+#define BY(user) ", by User:" user " at 10.0.0.7"
+
+#define ELECTION(verb, id) verb " broker " #id " as the leader of t-0 in a preferred election"
+
 #define MOVED(seconds, from, count) event(seconds, HISTORY_LEADERS_MOVED, from, count)
 
 static void test_an_evacuation_and_its_return_are_two_rows(UNUSED void **state)

@@ -140,8 +140,8 @@ struct field_table link_fields = TABLE(
     {4, AT(address), FIELD_NAME, HASHED("address"),
         OUTPUT("address", TEXT, "address", "The listener's host and port")},
     {5, AT(state), FIELD_BOUNDED, .max = LINK_STATES - 1, .get = get_state,
-        OUTPUT("state", TEXT, "state", "`ok`, `unknown`, `peer down`, or the cause of a failure: "
-        "`refused`, `silent`, `name`, `certificate` or `login`")},
+        OUTPUT("state", TEXT, "state", "`ok`, `slow`, `unknown`, `peer down`, or the cause of a "
+        "failure: `refused`, `silent`, `name`, `certificate` or `login`")},
     {6, AT(message), FIELD_TEXT,
         OUTPUT("error", TEXT_OR_NONE, "error", "The error of the last probe")},
     {0, AT(round_trip_us), FIELD_NUMBER, MODEL_UNKNOWN,
@@ -153,6 +153,7 @@ struct field_table link_fields = TABLE(
         OUTPUT("age_ms", DURATION, "age", "The time since the last probe")},
     {0, AT(is_broken), FIELD_FLAG},
     {0, AT(is_peer_down), FIELD_FLAG},
+    {0, AT(is_slow), FIELD_FLAG},
 );
 #undef OWNER
 

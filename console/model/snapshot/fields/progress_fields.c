@@ -9,6 +9,8 @@ struct field_table progress_fields = TABLE(
     {3, AT(lag_trend), FIELD_BOUNDED, .max = MODEL_SHRINKING},
     {4, AT(size_ms), FIELD_TIME},
     {5, AT(size_rate), FIELD_NUMBER, MODEL_UNKNOWN},
+    {6, AT(behind_ms), FIELD_TIME},
+    {0, AT(behind_leader), FIELD_NUMBER},
 );
 #undef OWNER
 

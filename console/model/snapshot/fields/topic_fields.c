@@ -82,6 +82,7 @@ struct field_table replica_fields = TABLE(
         OUTPUT("size_bytes", BYTES, "size", "The replica's size")},
     {DERIVED(get_replica_arriving_bytes),
         JSON("arriving_bytes_per_second", BYTE_RATE, "Its copy rate during a reassignment")},
+    {14, AT(is_slow), FIELD_FLAG, JSON("slow", FLAG, "True for a slow follower in the ISR")},
     {3, AT(offline), FIELD_FLAG},
     {5, AT(added), FIELD_BOUNDED, .max = UINT8_MAX},
     {8, AT(end_is_lower_bound), FIELD_FLAG},
@@ -103,6 +104,7 @@ GETTER(get_partition_traffic_in, model_partition_throughput(it).bytes_in)
 GETTER(get_partition_traffic_out, model_partition_throughput(it).bytes_out)
 GETTER(get_partition_lag_bytes, estimate_lag_bytes(it))
 GETTER(get_partition_local_start, tiering_local_start(it))
+GETTER(get_partition_state, model_fault_name(model_partition_fault(it)))
 GETTER(get_partition_age, it->sampled_ms == 0
        ? MODEL_UNKNOWN : model_now_ms(m) - model_sampled_ms(m, it, it->sampled_ms))
 struct field_table partition_fields = TABLE(
@@ -135,6 +137,8 @@ struct field_table partition_fields = TABLE(
         JSON("backup", OBJECT, "`null` unless the topic is tiered or has a backup target")},
     {12, LIST(replicas, replica_count), .of = &replica_fields,
         JSON("replicas", LIST, "The replicas")},
+    {DERIVED(get_partition_state), JSON("state", TEXT,
+        "`ok`, `slow-follower`, `under-replicated`, `under-min-isr` or `offline`")},
     {DERIVED(get_partition_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes in")},
     {DERIVED(get_partition_traffic_out), COLUMN("traffic_out", BYTE_RATE, "bytes out")},
     {DERIVED(get_partition_lag_bytes), COLUMN("lag_bytes", BYTES, "lag bytes")},
@@ -207,7 +211,8 @@ struct field_table topic_fields = TABLE(
     {0, AT(overrides), FIELD_OPTIONAL, .of = &setting_list_fields, .get = get_topic_overrides,
         OUTPUT("overrides", MAP, "overrides", "The topic-level settings")},
     {DERIVED(get_topic_state), OUTPUT("state", TEXT, "state",
-        "Worst partition state: `ok`, `under-replicated`, `under-min-isr` or `offline`")},
+        "Worst partition state: `ok`, `slow-follower`, `under-replicated`, `under-min-isr` or "
+        "`offline`")},
     {4, AT(error), FIELD_TEXT, PUBLIC,
         JSON("error", TEXT, "Kafka's error name, if the topic is listed but cannot be described")},
     {DERIVED(get_topic_rate), COLUMN("rate_milli", RECORD_RATE, "rec/s")},
