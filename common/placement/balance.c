@@ -397,6 +397,14 @@ static bool improve_leader(struct search *s, struct item *it)
     return best.to != NONE;
 }
 
+/* A repair that replaces only followers keeps the leader, which may be chosen for its traffic. */
+static bool keeps_leader(const struct planner *p, const struct item *it)
+{
+    enum placement_kind kind = p->goal.kind;
+    return (kind == PLACEMENT_VACATE || kind == PLACEMENT_RACKS || kind == PLACEMENT_DISKS) &&
+           it->leader == it->original[0];
+}
+
 void planner_balance_leaders(struct planner *p)
 {
     static const struct rule rules[] = {
@@ -413,7 +421,7 @@ void planner_balance_leaders(struct planner *p)
         it->elects = it->obstacle == PLACEMENT_CAUSE_NONE && selected && first >= 0;
         it->leader = it->brokers[it->elects ? first : 0];
         count_leader(p, it, 1);
-        if (it->elects) {
+        if (it->elects && !keeps_leader(p, it)) {
             p->order[p->order_count++] = it;
         }
     }

@@ -155,7 +155,7 @@ static void test_interrupted_drain(void **state)
     assert_true(health_says(
         TEXT_FORMAT("at 10 of 12 partitions; to continue: barnabas change continue %s;", id)));
 
-    start(&action_evacuate, "4");
+    start(&action_evacuate, "2");
     run_until_done(cluster.count);
     start(&action_undo, "last");
     run_until_done(cluster.count);

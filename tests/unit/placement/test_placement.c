@@ -111,6 +111,17 @@ static void test_fewest_copies_are_restored_first(void **state)
     EXPECT(VACATE, "01", "1:restore>124 1!broker@1 0!space@0");
 }
 
+static void test_replacing_a_follower_keeps_the_leader(UNUSED void **state)
+{
+    build("----");
+    for (int i = 0; i < 6; i++) {
+        add("012", 1);
+    }
+    struct placement plan = placement_plan(&f.cluster, goal_of(PLACEMENT_VACATE, "2"), &f.arena);
+    assert_int_equal(plan.count, 6);
+    assert_true(ARRAY_ALL(c, plan.changes, plan.count, c->leader == 0 && c->replicas[0] == 0));
+}
+
 static void test_failed_directory(void **state)
 {
     (void)state;
@@ -486,6 +497,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cancels_only_a_safe_reassignment),
         cmocka_unit_test(test_fewest_copies_are_restored_first),
+        cmocka_unit_test(test_replacing_a_follower_keeps_the_leader),
         cmocka_unit_test(test_failed_directory),
         cmocka_unit_test(test_moves_use_the_account),
         cmocka_unit_test(test_a_partial_fill_is_blocked),
