@@ -350,17 +350,19 @@ static json_t *changes_of(const struct action *a)
     return list;
 }
 
-static json_t *totals_of(const struct broker_totals *t)
+static json_t *totals_of(const struct action_plan *plan, const struct broker_totals *t)
 {
-    return json_pack("{sIsisi}", "bytes", (json_int_t)t->bytes, "replicas", t->replicas, "leaders",
-                     t->leaders);
+    return json_pack("{sIsisiso*}", "bytes", (json_int_t)t->bytes, "replicas", t->replicas,
+                     "leaders", t->leaders, "bytes_per_second",
+                     plan->has_traffic ? json_integer(t->bytes_per_s) : NULL);
 }
 
 static json_t *loads_of(const struct action_plan *plan)
 {
     return JSON_ARRAY_OF(l, plan->loads, plan->load_count,
                          json_pack("{sisoso}", "broker", (int)l->broker, "before",
-                                   totals_of(&l->before), "after", totals_of(&l->after)));
+                                   totals_of(plan, &l->before), "after",
+                                   totals_of(plan, &l->after)));
 }
 
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to)

@@ -260,6 +260,10 @@ static const struct option_row rows[] = {
      OFFSET(init.layout.removed_host)},
     {"name", 0, "NAME", "the context to add to console.ini (default: the name of DIR)",
      OFFSET(init.context_name)},
+    {"by", 0, "count|traffic",
+     "even out the number of leaders (the default), or their bytes per second, which are first "
+     "measured for 10 s",
+     OFFSET(measure), .at_prompt = true},
     {"prune", 0, NULL,
      "also delete the topics, their settings, ACLs, quotas and policies that the file's sections "
      "omit",
@@ -684,6 +688,15 @@ enum err options_merge_prune(struct options *o, struct err_text *text)
     }
     err_set(text, "--prefix limits --prune, which is not given");
     return o->prefix != NULL && !o->prune ? ERR_INVALID : ERR_NONE;
+}
+
+enum err options_merge_measure(struct options *o, struct err_text *text)
+{
+    if (o->measure != NULL) {
+        o->words[o->word_count++] = o->measure;
+    }
+    err_set(text, "the measure is given twice; use either the argument or --by");
+    return o->word_count > 1 ? ERR_INVALID : ERR_NONE;
 }
 
 enum err options_take_replay_argument(struct options *o, UNUSED struct err_text *text)

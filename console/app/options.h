@@ -78,6 +78,7 @@ struct options {
         bool allows_outage;
     } restart;
     bool dry_run;
+    const char *measure; /* --by, or NULL. */
     bool prune;
     const char *prefix; /* --prefix, or NULL. */
     struct action_copy_options copy;
@@ -130,6 +131,8 @@ enum err options_parse_prompt(const struct command_call *call, struct options *o
 enum err options_merge_new_topic(struct options *o, struct err_text *text);
 /* Rewrites --prune as a second argument, which is the prefix and may be empty. */
 enum err options_merge_prune(struct options *o, struct err_text *text);
+/* Rewrites --by as the only argument. */
+enum err options_merge_measure(struct options *o, struct err_text *text);
 /* Treats the command's argument as the value of --replay. */
 enum err options_take_replay_argument(struct options *o, struct err_text *text);
 enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);

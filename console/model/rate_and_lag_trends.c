@@ -13,6 +13,7 @@
 #include "console/model/health/health.h"
 #include "console/model/change_events.h"
 #include "console/model/health/group_progress.h"
+#include "console/model/prediction/leader_traffic.h"
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/backup_health.h"
 #include "console/model/snapshot/draft.h"
@@ -24,7 +25,6 @@
 #include "console/model/snapshot/totals.h"
 
 enum {
-    RATE_WINDOW_MS = 10000,
     TREND_WINDOW_MS = 30000,
     COPY_WINDOW_MS = 20000,
     TREND_POINTS = 4,
@@ -52,6 +52,8 @@ struct entry {
     /* For KIND_HIGH_WATERMARK: the log's size, and its high watermark when that size was read. */
     int64_t size_bytes;
     int64_t size_offset;
+    int64_t size_ms;
+    bool has_sized_window; /* An estimate has covered a whole rate window. */
     char key[];
 };
 
@@ -59,6 +61,8 @@ struct trends {
     struct entry *entries;
     const struct model *last; /* A reference to the previous cluster snapshot, or NULL. */
     int64_t spark_ms;
+    int64_t rates_since_ms; /* See model.rate_window_ms. */
+    int64_t overloads_checked_ms;
     uint64_t update_count;
     size_t bytes;
     size_t max_bytes;
@@ -260,12 +264,20 @@ static void update_record_size(const struct trends *h, const struct model *m,
         offsets = p->high_watermark - tiering_local_start(p);
     }
     if (history != NULL && h->last != NULL && b->dirs_read_ms > h->last->taken_ms) {
-        if (history->size_bytes > 0 && bytes > history->size_bytes) {
+        /* Sizes and offsets are read at different moments, which distorts a short interval. */
+        bool has_grown = history->size_bytes > 0 && bytes > history->size_bytes;
+        bool ends_window = b->dirs_read_ms - history->size_ms >= MODEL_RATE_WINDOW_MS;
+        bool restarts = ends_window || bytes < history->size_bytes || history->size_bytes == 0;
+        if (has_grown && (ends_window || !history->has_sized_window)) {
+            history->has_sized_window = ends_window;
             bytes -= history->size_bytes;
             offsets = p->high_watermark - history->size_offset;
         }
-        history->size_bytes = leader->size_bytes;
-        history->size_offset = p->high_watermark;
+        if (restarts) {
+            history->size_bytes = leader->size_bytes;
+            history->size_offset = p->high_watermark;
+            history->size_ms = b->dirs_read_ms;
+        }
     }
     if (offsets > 0 && bytes / offsets < INT32_MAX) {
         p->record_bytes = (int32_t)(bytes / offsets);
@@ -295,7 +307,7 @@ static int64_t update_counter(struct trends *h, const struct model *m,
     if (c.before_ms != 0 && c.was_idle) {
         /* Idle samples are not stored. Without one at the start of the window, a single record
          * would count as if it arrived in every poll. */
-        int64_t idle_ms = p->sampled_ms - RATE_WINDOW_MS;
+        int64_t idle_ms = p->sampled_ms - MODEL_RATE_WINDOW_MS;
         idle_ms = MAX(idle_ms, m->first_ms);
         add_monotonic(h, t, MIN(idle_ms, c.before_ms), c.before);
     }
@@ -303,7 +315,7 @@ static int64_t update_counter(struct trends *h, const struct model *m,
         add_monotonic(h, t, c.before_ms, c.before);
     }
     add_monotonic(h, t, p->sampled_ms, c.value);
-    int64_t rate_milli = time_series_rate_milli(t, RATE_WINDOW_MS);
+    int64_t rate_milli = time_series_rate_milli(t, MODEL_RATE_WINDOW_MS);
     time_series_free(&temporary);
     return rate_milli;
 }
@@ -390,6 +402,10 @@ static void update_partition(struct trends *h, struct model *m, struct model_par
                              const struct model_partition *before)
 {
     update_copy_rates(h, p);
+    if (before != NULL && before->leader != p->leader &&
+        (before->rate_milli != 0 || before->bytes_out_per_s > 0)) {
+        h->rates_since_ms = m->taken_ms;
+    }
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     struct model_replica *leader = model_find_replica(p, p->leader);
     if (m->taken_ms - p->sampled_ms > STALE_MS + m->sweep_ms) {
@@ -582,6 +598,21 @@ static void sweep(struct trends *h, int64_t now_ms, int64_t expiry_ms)
     }
 }
 
+static void update_traffic(struct trends *h, struct model *draft)
+{
+    if (h->last == NULL || draft->taken_ms < h->last->taken_ms) {
+        h->rates_since_ms = h->overloads_checked_ms = draft->taken_ms;
+    }
+    int64_t gap_ms =
+        h->last == NULL ? 0 : MAX(draft->taken_ms - h->last->taken_ms, draft->sweep_ms);
+    bool is_measured = draft->taken_ms - h->rates_since_ms >= MODEL_RATE_WINDOW_MS;
+    draft->rate_window_ms = is_measured ? MAX(gap_ms, MODEL_RATE_WINDOW_MS) : 0;
+    if (draft->taken_ms - h->overloads_checked_ms >= MODEL_RATE_WINDOW_MS) {
+        h->overloads_checked_ms = draft->taken_ms;
+        leader_traffic_flag_overloads(draft);
+    }
+}
+
 /* Records when the console first saw each current health condition. */
 static void update_reasons(struct model *draft)
 {
@@ -608,6 +639,7 @@ void trends_update(struct trends *h, struct model *draft)
     update_topics(h, draft);
     update_groups(h, draft);
     broker_status_update(draft, h->last);
+    update_traffic(h, draft);
     update_reasons(draft);
     if (h->last != NULL) {
         events_compare(h->last, draft);

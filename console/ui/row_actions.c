@@ -404,6 +404,7 @@ const struct row_action row_actions[] = {
     {OBJECT_GOAL, "pause self-healing", "healing pause", ONLY_BARNABAS},
     {OBJECT_GOAL, "resume self-healing", "healing resume", ONLY_BARNABAS},
     {BROKERS, "balance the cluster's leaders", .line = "cluster balance-leaders"},
+    {BROKERS, "balance the leaders by traffic", .line = "cluster balance-leaders traffic"},
     {BROKERS | OBJECT_GOAL, "rebalance the cluster's disk usage", .line = "cluster rebalance"},
     {BROKERS | OBJECT_GOAL | OBJECT_PARTITION, "throttle replication", .line = "cluster throttle "},
     {BROKERS, "list the links between nodes", .line = "cluster list-links"},

@@ -293,6 +293,7 @@ struct action_plan {
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
     struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
     int load_count;
+    bool has_traffic; /* The loads include bytes per second, and the chart shows those. */
     struct arena arena;
 };
 

@@ -35,9 +35,10 @@ static void apply_row(struct action_plan *plan, const struct model *m, const str
     load_of(plan, m, stays ? row->after : row->to_replicas.ids[0])->after.leaders++;
 }
 
-static int change_of(const struct broker_load *l)
+static int64_t change_of(const struct broker_load *l)
 {
-    return abs(l->after.replicas - l->before.replicas) + abs(l->after.leaders - l->before.leaders);
+    return abs(l->after.replicas - l->before.replicas) + abs(l->after.leaders - l->before.leaders) +
+           llabs(l->after.bytes_per_s - l->before.bytes_per_s);
 }
 
 void broker_load_project(struct action_plan *plan, const struct model *m)
@@ -60,9 +61,15 @@ void broker_load_project(struct action_plan *plan, const struct model *m)
             apply_row(plan, m, &plan->rows[i]);
         }
     }
+    broker_load_rank(plan);
+}
+
+void broker_load_rank(struct action_plan *plan)
+{
     for (int i = 0; i < plan->load_count; i++) {
+        plan->loads[i].rank = 0;
         for (int k = 0; k < plan->load_count; k++) {
-            int difference = change_of(&plan->loads[k]) - change_of(&plan->loads[i]);
+            int64_t difference = change_of(&plan->loads[k]) - change_of(&plan->loads[i]);
             plan->loads[i].rank += difference > 0 || (difference == 0 && k < i);
         }
     }
@@ -73,6 +80,12 @@ static void raise_to(struct broker_totals *most, const struct broker_totals *t)
     most->bytes = MAX(t->bytes, most->bytes);
     most->replicas = MAX(t->replicas, most->replicas);
     most->leaders = MAX(t->leaders, most->leaders);
+    most->bytes_per_s = MAX(t->bytes_per_s, most->bytes_per_s);
+}
+
+static int64_t bar_value(const struct action_plan *plan, const struct broker_totals *t)
+{
+    return plan->has_traffic ? t->bytes_per_s : plan->copies_data ? t->bytes : t->leaders;
 }
 
 char *broker_load_line(const struct action_plan *plan, int index, int columns, char out[TEXT_MAX])
@@ -92,9 +105,10 @@ char *broker_load_line(const struct action_plan *plan, int index, int columns, c
     cells = cells < 0 ? 0 : cells > MAX_BAR_CELLS ? MAX_BAR_CELLS : cells;
     out[0] = '\0';
     if (index == BROKER_LOAD_HEADING) {
+        const char *measure = plan->has_traffic ? "traffic" : bytes ? "size" : "leaders";
         text_add(out, "%-*s%-*s%-*s", NAME_CELLS, "broker", cells + VALUE_CELLS,
-                 bytes ? "size before" : "leaders before", bytes ? cells + VALUE_CELLS : 0,
-                 bytes ? "size after" : "leaders after");
+                 TEXT_FORMAT("%s before", measure), bytes ? cells + VALUE_CELLS : 0,
+                 TEXT_FORMAT("%s after", measure));
         if (bytes) {
             text_add(out, "%-*sleaders", count_cells, "replicas");
         }
@@ -104,9 +118,11 @@ char *broker_load_line(const struct action_plan *plan, int index, int columns, c
     text_add(out, "%-*d", NAME_CELLS, (int)l->broker);
     for (int side = 0; side < 2; side++) {
         const struct broker_totals *t = side == 0 ? &l->before : &l->after;
-        meter_text(bytes ? t->bytes : t->leaders, bytes ? most.bytes : most.leaders, cells, bar);
+        meter_text(bar_value(plan, t), bar_value(plan, &most), cells, bar);
         text_add(out, "%s %-*s", bar, bytes || side == 0 ? VALUE_CELLS - 1 : 0,
-                 bytes ? text_size(t->bytes, value) : text_number(t->leaders, value));
+                 plan->has_traffic ? TEXT_FORMAT("%s/s", TEXT_SIZE(t->bytes_per_s))
+                 : bytes           ? text_size(t->bytes, value)
+                                   : text_number(t->leaders, value));
     }
     if (bytes) {
         text_add(out, "%*d -> %-*d  %*d -> %d", digits, l->before.replicas, digits,

@@ -14,8 +14,18 @@ static bool plan_leaders(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
+static enum err parse_measure(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    if (str_equal(word, "traffic")) {
+        action_spec_set_kind(spec, &action_balance_traffic);
+    } else if (!str_equal(word, "count")) {
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected count or traffic", word);
+    }
+    return ERR_NONE;
+}
+
 ACTION_KIND(action_balance_leaders) = {
-    .name = "balance-leaders", .plan = plan_leaders, REBALANCE_OPS};
+    .name = "balance-leaders", .arguments = {parse_measure}, .plan = plan_leaders, REBALANCE_OPS};
 
 /* Returns true, and explains why in plan->notice, if a live broker has not reported its disk usage.
  * Balancing cannot proceed then, because that broker would appear to be empty. */

@@ -70,6 +70,7 @@ extern const struct action_ops action_resume;
 
 /* cluster_balance.c */
 extern const struct action_ops action_balance_leaders;
+extern const struct action_ops action_balance_traffic;
 extern const struct action_ops action_balance_bytes;
 
 /* cluster_throttle.c */

@@ -314,7 +314,7 @@ static void warn_uneven_leaders(struct action_plan *plan, const struct model *m)
     if (most - fewest > MAX(TOLERATED_GAP, most / 4)) {
         PLAN_NOTE(plan,
                   "Brokers will lead %d to %d partitions; afterwards, run `barnabas cluster "
-                  "balance-leaders`.",
+                  "balance-leaders`, by count or by traffic.",
                   fewest, most);
     }
 }

@@ -136,6 +136,10 @@ int64_t tiering_count_failing_partitions(const struct model *m);
 void tiering_describe_brokers(const struct model *m, struct model_cause *cause);
 void tiering_describe_partitions(const struct model *m, struct model_cause *cause);
 
+/* traffic_causes.c */
+
+void traffic_describe_imbalance(const struct model *m, struct model_cause *out);
+
 /* transaction_causes.c */
 
 /* Fills in `what` and `symptoms` for the snapshot's hanging transactions. */

@@ -52,6 +52,7 @@ DEFINE_TEST(is_slow, model_broker, b, broker_is_slow(b, SLOW_RESPONSES));
 DEFINE_TEST(has_slow_disk, model_broker, b,
             broker_is_slow(b, SLOW_DISK) || (b->alive && broker_status_of(b)->hung_dir != NULL));
 DEFINE_TEST(is_slow_follower, model_broker, b, broker_is_slow(b, SLOW_FOLLOWER));
+DEFINE_TEST(is_overloaded, model_broker, b, b->overload_percent > 0);
 DEFINE_TEST(is_idle, model_broker, b, b->idle);
 DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
 DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > HEALTH_DISK_PERCENT);
@@ -1126,6 +1127,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "leader.",
             .runbook = "The load may be uneven. When all brokers are in sync, run `barnabas "
                 "partition elect`."}},
+    [MODEL_REASON_UNEVEN_TRAFFIC] = {
+        .key = "traffic_uneven", .severity = MODEL_HEALTH_OK,
+        .what = "brokers busy",
+        .cause = "a broker leads much more traffic than it has to",
+        .advice = "run: barnabas cluster balance-leaders --by traffic",
+        .view = "brokers", .name = "busy",
+        .of_broker = is_overloaded, .describe = traffic_describe_imbalance,
+        .no_alert = "The metrics do not tell whether other leaders would help."},
     [MODEL_REASON_THROTTLED] = {
         .key = "replication_throttled", .severity = MODEL_HEALTH_OK,
         .what = "topics throttled",

@@ -136,6 +136,7 @@ enum model_reason_id {
     MODEL_REASON_FAILED_LOGINS,
     MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
+    MODEL_REASON_UNEVEN_TRAFFIC,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
     MODEL_REASON_DAMAGE_FOUND,
@@ -224,6 +225,10 @@ struct model_broker {
     int64_t dirs_read_ms;               /* When the directories and all sizes were read, or 0. */
     struct broker_status *status;       /* May be NULL. Read it with broker_status_of(). */
     struct set_aside_report *set_aside; /* Likewise, with set_aside_report_of(). */
+    /* Since when other leaders would relieve this broker of much traffic, or 0. Once that has
+     * lasted, its share of the cluster's traffic; otherwise 0. See leader_traffic.h. */
+    int64_t overloaded_since_ms;
+    int64_t overload_percent;
 };
 
 /* A follower is considered unresponsive if the console's last reading of its log end offset is this
@@ -525,7 +530,7 @@ struct model_feature {
     int32_t max_level;
 };
 
-enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200 };
+enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200, MODEL_RATE_WINDOW_MS = 10000 };
 
 enum security_kind { SECURITY_USER, SECURITY_ACL, SECURITY_QUOTA, SECURITY_POLICY, SECURITY_KINDS };
 
@@ -646,6 +651,9 @@ struct model {
     int64_t rate_milli; /* Cluster-wide produce rate, in thousandths of a record per second. */
     /* How long the poller takes to sample every partition and group, or 0 if each poll does. */
     int64_t sweep_ms;
+    /* The time that the partitions' rates cover. It is 0 until they have been measured for
+     * MODEL_RATE_WINDOW_MS, which starts again when a partition with traffic changes its leader. */
+    int64_t rate_window_ms;
     /* The rate at which the console sends requests, in requests per second times 1000. */
     int64_t request_rate_milli;
     /* Recent rate_milli values for the sparkline, oldest first. */

@@ -114,6 +114,9 @@ static bool raise_on_broker(struct model *m, enum model_reason_id id)
     case MODEL_REASON_CLOCK:
         s->doubted_clocks[s->doubted_clock_count++] = 3;
         return true;
+    case MODEL_REASON_UNEVEN_TRAFFIC:
+        b->overload_percent = 60;
+        return true;
     case MODEL_REASON_NO_RACK:
         b->rack = "a";
         return true;

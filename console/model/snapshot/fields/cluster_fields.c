@@ -205,6 +205,7 @@ struct field_table model_fields = TABLE(
     {24, LIST(reports, report_count), .of = &report_fields, .max = HEALTH_MAX_REPORTS},
     {0, AT(awaits_healing), FIELD_FLAG},
     {0, AT(max_bytes), FIELD_NUMBER, MODEL_DEFAULT_MAX_BYTES},
+    {0, AT(rate_window_ms), FIELD_NUMBER},
     {0, AT(unreachable_ms), FIELD_TIME},
     {0, AT(unreachable_error), FIELD_TEXT},
     {0, AT(mute_error), FIELD_TEXT},
