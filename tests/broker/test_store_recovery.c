@@ -429,6 +429,26 @@ static void a_lost_abort_marker_is_replaced(void **state UNUSED)
     lose_marker(false);
 }
 
+static void an_uploaded_open_transaction_can_still_commit(void **state UNUSED)
+{
+    configure("remote.storage.enable", "true");
+    brokers_create_topic(t, "__transaction_state");
+    stop_follower();
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    brokers_set_min_isr(t, "t", "2");
+    brokers_run(t, 3 * BACKUP_MS);
+    elect(2, NO_FAULT);
+    assert_int_equal(log_end(log_of(2)), 1);
+    brokers_start(t, 1);
+    brokers_run(t, 4 * BACKUP_MS);
+    assert_int_equal(end_txn(&f, 3, 0, true), KAFKA_NONE);
+    assert_string_equal(txn_state(&f), "CompleteCommit");
+    assert_int_equal(list_committed(&f, -1), 2);
+    assert_int_equal(log_each_aborted_txn(log_of(2), 0, 2, NULL, NULL), 0);
+}
+
 static void a_clean_election_does_not_wait(void **state UNUSED)
 {
     back_up(OLD);
@@ -577,6 +597,7 @@ TEST_MAIN()
         TEST(a_load_ends_at_the_first_needed_object_that_is_missing),
         TEST(a_lost_commit_marker_is_replaced),
         TEST(a_lost_abort_marker_is_replaced),
+        TEST(an_uploaded_open_transaction_can_still_commit),
         SLOW_TEST(TEST(the_point_before_a_loss_stays_until_it_is_purged)),
         SLOW_TEST(TEST(the_preview_of_a_second_election_matches_the_load)),
         TEST(a_loss_is_recognized_after_the_descriptions_return),

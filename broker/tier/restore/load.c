@@ -42,14 +42,17 @@ static enum err append_restored(const struct partition_restore *r, const uint8_t
 }
 
 /* The restored log may lack a transaction's first records, as after a compaction. */
+static const struct backup_partition_transaction *
+find_transaction(const struct backup_partition *source, int64_t id, int64_t first_offset)
+{
+    return ARRAY_FIND(txn, source->open_transactions.items, source->open_transactions.count,
+                      txn->producer_id == id && txn->first_offset <= first_offset);
+}
+
 static int find_outcome(const struct backup_partition *source, int64_t id, int64_t first_offset)
 {
-    FOR_EACH_ITEM(txn, source->open_transactions) {
-        if (txn->producer_id == id && txn->first_offset <= first_offset) {
-            return txn->outcome;
-        }
-    }
-    return BACKUP_OUTCOME_UNKNOWN;
+    const struct backup_partition_transaction *txn = find_transaction(source, id, first_offset);
+    return txn != NULL ? txn->outcome : BACKUP_OUTCOME_UNKNOWN;
 }
 
 static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
@@ -159,9 +162,17 @@ enum err restore_end_transactions(const struct partition_restore *r,
     AUTO_FREE struct log_producer *producers = mem_array(count + 1, sizeof *producers);
     (void)log_producers(r->target.log, producers);
     FOR_EACH(p, producers, count) {
-        if (p->txn_first_offset >= 0) {
-            bool commits =
-                find_outcome(source, p->id, p->txn_first_offset) == BACKUP_OUTCOME_COMMIT;
+        const struct backup_partition_transaction *txn =
+            find_transaction(source, p->id, p->txn_first_offset);
+        if (r->ops->is_in_place && txn != NULL && txn->outcome == BACKUP_OUTCOME_UNKNOWN) {
+            env_warn(
+                r->tier->env,
+                "%s-%d: the transaction of producer %lld at offset %lld stays open for its "
+                "coordinator; if \"barnabas transaction list\" later shows it as hanging, abort it",
+                r->topic.name.data, r->target.partition, (long long)p->id,
+                (long long)p->txn_first_offset);
+        } else if (p->txn_first_offset >= 0) {
+            bool commits = txn != NULL && txn->outcome == BACKUP_OUTCOME_COMMIT;
             struct txn_marker marker = {p->id, (int16_t)MAX(p->epoch, 0),
                                         MAX(p->coordinator_epoch, 0), commits, 0};
             RETURN_IF_ERROR(append_end_marker(r, marker, text));

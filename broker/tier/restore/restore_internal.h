@@ -145,6 +145,7 @@ restore_step restore_append_markers;
 restore_job restore_read_remote_state;
 bool restore_has_pending_writes(const struct log *log);
 /* Appends a marker for each open transaction, which aborts it unless `source` knows of a commit.
+ * A store recovery skips those that `source` lists without an outcome.
  * Returns ERR_BUSY during a truncation, and the errors of log_append_as_follower(). */
 enum err restore_end_transactions(const struct partition_restore *restore,
                                   const struct backup_partition *source, struct err_text *text);

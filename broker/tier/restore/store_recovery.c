@@ -416,7 +416,7 @@ struct partition_restore *store_recovery_start(struct tier *tier, const char *to
 }
 
 /* An uploaded transaction has usually had its marker, which no coordinator will send again. A
- * transaction that was uploaded while open (plan/plan.c) is aborted too, although its coordinator
+ * transaction that was uploaded while open (plan/plan.c) stays open, because its coordinator
  * may still commit it. */
 void store_recovery_finish(struct partition_restore *restore)
 {
