@@ -258,6 +258,9 @@ static enum kafka_error alter_isr(struct isr_update *isr_update,
     end_handover(&change, requested);
     struct image_partition after;
     bool is_changed = partition_change_add(&change, isr_update->records, &after);
+    if (change.outcome == HANDOVER_READY && !ids_contain(current->isr, after.leader)) {
+        return KAFKA_FENCED_LEADER_EPOCH; /* The leader must not report this as a handover. */
+    }
     if (change.outcome != HANDOVER_UNDECIDED && after.leader != current->leader) {
         return KAFKA_NEW_LEADER_ELECTED;
     }

@@ -70,6 +70,7 @@ static void move_replica(struct assignment *assignment, const struct image_topic
         WIRE_MESSAGE(partition_change_record, record);
         record.partition_id = partition->partition;
         record.topic_id = topic->id;
+        record.handover = (int8_t)partition->handover;
         record.directories.items = directories;
         record.directories.count = partition->replicas.count;
         record_list_add(assignment->records, RECORD_PARTITION_CHANGE,

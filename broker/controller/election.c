@@ -7,10 +7,11 @@ enum { ELECTION_RETRY_MS = 500 };
 
 bool election_may_lead(const struct partition_change *change, int32_t id)
 {
-    bool is_handing_over = id == change->partition->leader && change->handover == HANDOVER_SHUTDOWN;
+    /* A leader in controlled shutdown stays until that shutdown excludes it, after its handover. */
+    const struct image_broker *broker = image_broker(change->controller->image, id);
+    bool may_stay = id == change->partition->leader && broker != NULL && !broker->fenced;
     return id != NO_BROKER && id != change->leaving &&
-           (id == change->returning || is_handing_over ||
-            broker_active(change->controller->image, id));
+           (id == change->returning || may_stay || broker_active(change->controller->image, id));
 }
 
 bool election_has_directory(const struct partition_change *change, int32_t id)
