@@ -476,6 +476,11 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
     replica->partition_epoch = partition->partition_epoch;
     bool stays_leader =
         replica->role == REPLICA_LEADER && partition->leader == replica->manager->config.broker_id;
+    struct list held;
+    list_init(&held);
+    if (new_epoch && stays_leader) {
+        handover_end(replica, &held); /* Between the two roles, these writes would be refused. */
+    }
     if (new_epoch) {
         replica_change_role(replica, stays_leader ? ROLE_REELECTED : ROLE_NEW_EPOCH);
     }
@@ -490,6 +495,7 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
     if (stays_leader && replica->role != REPLICA_LEADER) {
         replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
+    handover_release(&held);
 }
 
 /* Returns this broker's index in the partition's replica list, or -1. */
