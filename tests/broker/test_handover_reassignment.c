@@ -50,10 +50,32 @@ static void test_held_write_is_appended_in_the_new_epoch(void **state)
     three_brokers_free(t);
 }
 
+static void test_removed_leader_does_not_count_towards_min_isr(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new_with(
+        1, THREE_BROKERS, (const char *const[]){"replica.lag.time.max.ms=30000", NULL});
+    (void)brokers_create_topic(t, "t");
+    brokers_set_min_isr(t, "t", "2");
+    brokers_produce(t, "t", 1);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t successor = leader % 3 + 1;
+    int32_t slow = successor % 3 + 1;
+    sim_disk_hang(brokers_get(t, slow)->node, SIM_ANY_OP, "/t-0/", 2500000);
+    assert_int_equal(brokers_produce_acks(t, leader, "t", 1), 0);
+    brokers_reassign(t, "t", (int32_t[]){successor, slow}, 2);
+    brokers_run(t, 1800);
+    assert_int_equal(brokers_partition(t, leader, "t")->isr.count, 3);
+    brokers_run(t, 10000);
+    assert_int_equal(brokers_partition(t, leader, "t")->replicas.count, 2);
+    three_brokers_free(t);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_held_write_is_appended_in_the_new_epoch),
+        cmocka_unit_test(test_removed_leader_does_not_count_towards_min_isr),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -150,6 +150,7 @@ static struct handover_verdict judge(const struct handover *handover)
     struct handover_facts facts = {
         .followers = followers,
         .min_isr = replica_min_isr(replica),
+        .keeps_only_candidates = handover->cause == HANDOVER_REASSIGNMENT,
         .is_paused = replica_is_paused(replica),
         .elapsed_ms = now_ms - handover->since_ms,
         .is_isr_changing = replica->isr.change != ISR_STEADY,

@@ -26,6 +26,14 @@ static const struct handover_follower *find_successor(const struct handover_fact
     return best;
 }
 
+static bool is_needed_afterwards(const struct handover_facts *facts,
+                                 const struct handover_follower *slow)
+{
+    int32_t kept = ARRAY_SUM(int32_t, follower, facts->followers, facts->follower_count,
+                             follower->is_candidate && !is_slow(follower));
+    return facts->keeps_only_candidates && slow->is_candidate && kept < facts->min_isr;
+}
+
 /* `follower` may be NULL. A follower that has been behind for longer than the whole wait is not
  * awaited, so that a move of many partitions fails promptly. */
 static struct handover_verdict wait_for(const struct handover_facts *facts,
@@ -58,7 +66,7 @@ struct handover_verdict handover_judge(const struct handover_facts *facts)
     }
     int32_t remaining = 1 + ARRAY_SUM(int32_t, follower, followers, count, !is_slow(follower));
     const struct handover_follower *slow = ARRAY_FIND(item, followers, count, is_slow(item));
-    if (slow != NULL && remaining >= facts->min_isr) {
+    if (slow != NULL && remaining >= facts->min_isr && !is_needed_afterwards(facts, slow)) {
         return (struct handover_verdict){HANDOVER_STEP_SHRINK, HANDOVER_SLOW_FOLLOWER, slow->id};
     }
     const struct handover_follower *late = ARRAY_FIND(item, followers, count, !is_ready(item));

@@ -23,6 +23,7 @@ struct handover_facts {
     const struct handover_follower *followers;
     int32_t follower_count;
     int32_t min_isr;
+    bool keeps_only_candidates; /* A reassignment deletes the leader and the other followers. */
     bool is_paused;
     int64_t elapsed_ms;     /* Since the start of the handover, or of the pause. */
     bool is_isr_changing;   /* An AlterPartition request is pending. */
