@@ -23,11 +23,16 @@ program(sim
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c checkers/restored_offsets.c
     faults/store_scenario.c faults/revert.c faults/full_disks.c workloads/stored_topics.c checkers/kept_backups.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
+    checkers/handover.c faults/handover.c workloads/leader_moves.c
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=partition_change_add
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response
-  -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond)
+  -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond
+  -Wl,--wrap=api_produce,--wrap=elect_leaders_handle,--wrap=followers_rebuild,--wrap=handover_advance,--wrap=handover_report
+  -Wl,--wrap=isr_propose_removal,--wrap=isr_propose_unchanged,--wrap=partition_change_add,--wrap=replica_append
+  -Wl,--wrap=replica_fail_appends,--wrap=replica_hold,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten
+  -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start)
 
 unit_tests(sim_tests SOURCES checkers/remote_loss.c USES base)
 
@@ -46,7 +51,8 @@ add_test(NAME sim_disaster COMMAND sim --disaster --seed 1 --count 3)
 add_test(NAME sim_revert COMMAND sim --revert --seed 1 --count 4)
 add_test(NAME sim_full_disks COMMAND sim --full-disks --seed 1 --count 4)
 add_test(NAME sim_healing COMMAND sim --healing --seed 19 --count 2)
-set_tests_properties(sim_short sim_disaster sim_revert sim_full_disks sim_healing sim_disk_loss sim_restores sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+add_test(NAME sim_handovers COMMAND sim --handovers --seed 1 --count 2)
+set_tests_properties(sim_short sim_handovers sim_disaster sim_revert sim_full_disks sim_healing sim_disk_loss sim_restores sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 
 # The quick suite does not build the simulator.
 get_directory_property(tests TESTS)

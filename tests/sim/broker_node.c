@@ -209,7 +209,10 @@ static void set_consumer_timeouts(struct server *server)
 static void set_metadata(struct server *server)
 {
     uint64_t seed = server->simulation->seed;
-    set_number(server, "metadata.slice.max.items", (int64_t[]){500, 1, 500, 4, 16}[seed % 5]);
+    /* Only the smallest slices make handovers queue. */
+    bool is_smallest = server->simulation->favors_handovers && seed % 2 == 0;
+    set_number(server, "metadata.slice.max.items",
+               is_smallest ? 1 : (int64_t[]){500, 1, 500, 4, 16}[seed % 5]);
 }
 
 static void set_transactions(struct server *server)

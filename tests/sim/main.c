@@ -8,6 +8,7 @@
 
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/pipelining.h"
+#include "tests/sim/faults/handover.h"
 #include "tests/sim/simulation.h"
 
 #ifdef __SANITIZE_ADDRESS__
@@ -28,6 +29,7 @@ struct arguments {
     bool share_groups;
     bool tiering;
     bool healing;
+    bool handovers;
     bool dir_moves;
     bool undelete;
     bool disaster;
@@ -98,6 +100,7 @@ static int usage(void)
           "  --tiering      use tiered storage with every seed (default: 4 of every 17)\n"
           "  --healing      provoke self-healing in 4 to 6 brokers; excludes --servers\n"
           "                 (default: 4 of every 23 seeds)\n"
+          "  --handovers    aim most faults at handovers (default: some, in half of the clusters)\n"
           "  --disaster     destroy the cluster, and restore it from the object store\n"
           "                 (default: 3 of every 29 seeds)\n"
           "  --revert       revert all nodes to snapshots, while the object store keeps its "
@@ -154,6 +157,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--share-groups", &a->share_groups},
         {"--tiering", &a->tiering},
         {"--healing", &a->healing},
+        {"--handovers", &a->handovers},
         {"--restores", &a->restores},
         {"--disaster", &a->disaster},
         {"--revert", &a->revert},
@@ -296,6 +300,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
            " truncations, %" PRIu64 " power failures, %" PRIu64 " full windows",
            t->pipelining.leader_changes, t->pipelining.truncations, t->pipelining.power_failures,
            t->pipelining.full_windows);
+    handover_print_counts();
     print_tiering(&t->tiering);
     printf("; disasters:");
     for (int i = 0; i < DISASTER_STATS; i++) {
@@ -322,6 +327,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.share_groups = a->share_groups;
     options.tiering = a->tiering;
     options.healing = a->healing;
+    options.handovers = a->handovers;
     options.damage = a->damage;
     options.disaster = a->disaster;
     options.scenario =
@@ -397,5 +403,6 @@ int main(int argc, char **argv)
     print_summary(&stats, failures);
     bool met = !a.phases || (phase_report(&stats) && report_healing_coverage(&stats) &&
                              pipelining_report_coverage(&stats.pipelining));
+    met &= !a.phases || handover_report_coverage();
     return failures > 0 || !met || (a.blackouts > 0 && !enough) ? 1 : 0;
 }

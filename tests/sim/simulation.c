@@ -8,12 +8,14 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/decisions.h"
+#include "tests/sim/checkers/handover.h"
 #include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/epoch_jumps.h"
+#include "tests/sim/faults/handover.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/faults/restore.h"
@@ -30,6 +32,7 @@ enum {
     RECOVERY_TIMEOUT_MS = 180000,
     LAST_CRASH_PERCENT = 50,
     RIVAL_PERCENT = 20,
+    HANDOVER_FAULTS_PERCENT = 50,
     CONVERGENCE_CHECK_US = 20000
 };
 enum { SHARE_GROUP_START_MS = 3000 };
@@ -150,6 +153,9 @@ static int choose_server_count(struct simulation *run, const struct simulation_o
     }
     if (options->quorum) {
         return drawn < 5 ? 3 : 5;
+    }
+    if (options->handovers) {
+        return drawn == 1 ? 4 : drawn;
     }
     return drawn == 6 ? dedicated[how] : drawn;
 }
@@ -385,6 +391,14 @@ static bool has_usual_faults(const struct simulation_options *options)
            !options->link_faults && !options->hung_disk && options->scenario == SCENARIO_NONE;
 }
 
+static void choose_handover_faults(struct simulation *run, const struct simulation_options *options)
+{
+    if (has_usual_faults(options) && run->broker_count > 1 && !disaster_has_struck(run) &&
+        (options->handovers || random_chance(run, HANDOVER_FAULTS_PERCENT))) {
+        handover_faults_begin(run);
+    }
+}
+
 static void start_servers(struct simulation *run)
 {
     for (int i = 0; i < run->server_count; i++) {
@@ -404,6 +418,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
                                .stats = stats,
                                .disaster = disaster};
     run->blackouts = options->blackouts;
+    run->favors_handovers = options->handovers;
     run->full_follower = options->full_follower;
     run->link_faults = options->link_faults;
     run->hung_disk = options->hung_disk;
@@ -459,6 +474,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     election_checker_begin(run);
     run->checker = checker_new(run);
     (generation > 0 ? add_restore_actors : make_actors)(run);
+    choose_handover_faults(run, options);
     start_servers(run);
 }
 
@@ -480,6 +496,7 @@ static void simulation_fini(struct simulation *run)
     healing_scenario_free(run->healing);
     store_scenario_free(run->scenario);
     voters_end(run);
+    mem_free(run->handover_faults);
     faults_restores_free(run);
     metadata_damage_free(run);
     client_history_free(run->history);
@@ -520,6 +537,7 @@ static bool check_invariants(void *ctx)
     metadata_damage_step(run);
     epoch_jumps_check(run);
     fencing_checker_step(run);
+    handover_checker_step(run);
     election_checker_step(run);
     faults_disk_watch(run);
     return has_ended(run);
@@ -685,7 +703,7 @@ static void run_fault_phase(struct simulation *run)
             missing_disks_begin(run);
         }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
-        int64_t for_ms = 2000 + random_below(run, max_ms);
+        int64_t for_ms = (run->favors_handovers ? 15000 : 2000) + random_below(run, max_ms);
         for_ms += healing_scenario_begin(run);
         sim_run_until(run->sim, must_end_faults, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
@@ -747,6 +765,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     lost_records_begin(run);
     pipelining_observe(run);
     decisions_observe(run);
+    handover_checker_observe(run);
     struct disaster *next = run_phases(run, lost);
     bool has_ended_early = has_ended(run);
     healing_scenario_end(run);
@@ -774,6 +793,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     stats->reads += history_read_count(run->history);
     pipelining_observe(NULL);
     decisions_observe(NULL);
+    handover_checker_observe(NULL);
     simulation_fini(run);
     mem_free(run);
     return next;
@@ -818,7 +838,7 @@ static void run_ordinary_clusters(const struct simulation_options *options, stru
                                   struct simulation_result *result)
 {
     bool has_disaster = options->disaster ||
-                        (has_usual_faults(options) && !options->healing &&
+                        (has_usual_faults(options) && !options->healing && !options->handovers &&
                          (options->seed + DISASTER_SEEDS) % DISASTER_PERIOD_SEEDS < DISASTER_SEEDS);
     struct disaster *disaster = has_disaster ? mem_zalloc(sizeof *disaster) : NULL;
     do {

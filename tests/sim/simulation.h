@@ -15,7 +15,7 @@
 #include "tests/sim/result.h"
 #include "tests/sim/checkers/replica_state.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 36, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 37, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define SERVER_SECOND_DIR   "/data/b"
@@ -274,6 +274,8 @@ struct simulation {
     bool misses_disks;  /* Servers boot without their disks. */
     int servers_without_disks;
     struct restores *restores;
+    struct handover_faults *handover_faults; /* NULL unless faults are aimed at handovers. */
+    bool favors_handovers; /* Other faults are rare, so that many handovers can start. */
     bool reassigns;        /* A workload or self-healing reassigns partitions. */
     bool elects_uncleanly; /* The run has the unclean election workload. */
     struct cluster_config config;
@@ -347,6 +349,7 @@ struct simulation_options {
     bool share_groups;                         /* Run a share group with every seed. */
     bool tiering;                              /* Use tiered storage with every seed. */
     bool healing;                              /* Provoke self-healing with every seed. */
+    bool handovers;                            /* Aim most faults at handovers. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool undelete;                             /* Undelete topics with every seed. */
     bool disaster;                             /* Destroy the cluster with every seed. */
@@ -396,6 +399,8 @@ void full_follower_run(struct simulation *run, bool (*check_invariants)(void *ru
 void hung_disk_run(struct simulation *run, bool (*check_invariants)(void *run));
 
 void faults_begin(struct simulation *run);
+/* Injects and counts a fault now. One that affects several servers ignores `server`. */
+void faults_inject(struct simulation *run, struct server *server, enum fault fault);
 /* With some probability, schedules a power failure within the next few milliseconds. Workloads call
  * this when they send a request, to test that its effect is durable. */
 void faults_on_request(struct simulation *run);
@@ -437,6 +442,7 @@ void faults_rolling_restart(struct simulation *run); /* Restarts the servers one
 /* Notes that a temporary fault lasts until this time. No disk is wiped before then. */
 void faults_extend_until(struct simulation *run, int64_t until_us);
 void faults_partition_network(struct simulation *run); /* Blocks some network paths for a while. */
+void faults_block_path(const struct server *from, const struct server *to, int64_t for_us);
 /* Separates the servers whose bits are set in `side` from the others. */
 void faults_split_network(struct simulation *run, unsigned side, int64_t until_us);
 void faults_slow(struct simulation *run); /* Slows one network path for a while. */

@@ -32,6 +32,16 @@
       "A locked record was delivered again, but the session with the lock may have ended first.")  \
     X(UNANSWERED_SHARE_FETCH, EXCUSED,                                                             \
       "Each ShareFetch without a response may have counted towards the delivery limit.")           \
+    /* Handovers */                                                                                \
+    X(FAILED_SUCCESSOR, SKIPPED,                                                                   \
+      "A successor that was replaced before it led has no log to check.")                          \
+    X(SUCCESSOR_LOST_DATA, EXCUSED,                                                                \
+      "A successor may lose its disk, a segment or unsynced writes after it has caught up.")       \
+    X(REELECTED_TO_RECOVER, EXCUSED,                                                               \
+      "A leader that must first recover its log in the new epoch fails its waiting writes.")       \
+    LIMIT(CANCELLED_LEADER, EXCUSED, "self-healing.md#limit-cancelled-leader",                     \
+          "A cancellation removes a new replica that leads at once if an original one is not in "  \
+          "sync.")                                                                                 \
     /* Responses to clients */                                                                     \
     X(REPEATED_CREATE, EXCUSED,                                                                    \
       "The client or a forwarding broker may have sent CreateTopics twice.")                       \

@@ -357,7 +357,12 @@ static void check_availability(const struct healing_moves *self, const struct ch
     int32_t copies = 0;
     for (int32_t i = 0; i < change->before->replicas.count; i++) {
         int32_t id = change->before->replicas.ids[i];
-        copies += ids_contain(change->before->isr, id) &&
+        /* During a handover, the leader and the replica that replaces it are one copy. */
+        bool is_replaced = change->before->handover != HANDOVER_NONE &&
+                           ids_contain(change->before->removing, id) &&
+                           ids_contain_all(change->before->isr, change->before->adding) &&
+                           !ids_contain(change->after->replicas, id);
+        copies += ids_contain(change->before->isr, id) && !is_replaced &&
                   !is_offline(self->after, change->before, i) &&
                   !image_broker(self->after, id)->in_controlled_shutdown;
     }

@@ -472,6 +472,10 @@ static bool topic_converged(void *ctx, const struct image_topic *topic)
                      "server %d sees %s-%d with leader %d and %d of %d replicas in sync",
                      converged->server->id, topic->name, i, partition->leader, partition->isr.count,
                      partition->replicas.count);
+        } else if (converged->only < 0 && partition->handover != HANDOVER_NONE) {
+            converged->ok = false;
+            snprintf(converged->why, converged->size, "broker %d is still asked to hand over %s-%d",
+                     partition->leader, topic->name, i);
         }
     }
     return converged->ok;

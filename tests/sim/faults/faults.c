@@ -162,9 +162,11 @@ static void inject_cluster_fault(struct simulation *run, enum fault fault)
     }
 }
 
-static void inject_fault(struct simulation *run, enum fault fault)
+void faults_inject(struct simulation *run, struct server *server, enum fault fault)
 {
-    struct server *server = any_server(run);
+    if ((DEFERRED_FAULTS & (1U << fault)) == 0) {
+        count_fault(run, fault);
+    }
     switch (fault) {
     case FAULT_RESET:
         reset_some(run);
@@ -249,10 +251,7 @@ static void inject_random_fault(void *ctx)
     while (fault == FAULTS || (enabled & (1U << fault)) == 0) {
         fault = (enum fault)random_below(run, FAULTS);
     }
-    if ((DEFERRED_FAULTS & (1U << fault)) == 0) {
-        count_fault(run, fault);
-    }
-    inject_fault(run, fault);
+    faults_inject(run, any_server(run), fault);
 }
 
 static void next_fault(void *ctx)
@@ -282,7 +281,7 @@ void faults_on_snapshot_fetch(struct simulation *run)
  * seed in twelve has no faults. */
 void faults_begin(struct simulation *run)
 {
-    run->fault_gap_ms = 100 + random_below(run, 1500);
+    run->fault_gap_ms = (run->favors_handovers ? 5000 : 100) + random_below(run, 1500);
     run->fault_kinds = (unsigned)random_below(run, 1 << FAULTS);
     run->fault_kinds |= 1U << random_below(run, 3);
     run->fault_kinds |= (unsigned)run->wipes_often << FAULT_WIPE;

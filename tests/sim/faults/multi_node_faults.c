@@ -65,6 +65,15 @@ static void block(struct simulation *run, int from, int to, int64_t until_us)
     }
 }
 
+void faults_block_path(const struct server *from, const struct server *to, int64_t for_us)
+{
+    struct simulation *run = from->simulation;
+    int64_t until_us = sim_now_us(run->sim) + for_us;
+    block(run, from->id - 1, to->id - 1, until_us);
+    faults_extend_until(run, until_us);
+    sim_at(run->sim, until_us, restore_expired_paths, run);
+}
+
 void faults_partition_network(struct simulation *run)
 {
     int64_t until_us = sim_now_us(run->sim) + random_duration_us(run);

@@ -16,6 +16,7 @@
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/handover.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 
@@ -186,6 +187,20 @@ find_result(const struct produce_response *response, const struct batch_queue *q
     return NULL;
 }
 
+/* Only a failed write that was in the log may cause a duplicate, and a handover has none. */
+static void note_refusal(const struct call *call, int index)
+{
+    const struct producer *p = call->ctx;
+    const struct sent *sent = call->extra;
+    const struct produce_request *body = call->body;
+    const struct sent_part *part = &sent->parts[index];
+    if (!handover_checker_has_failed_write(sent->broker_id, &body->topic_data.items[index].topic_id,
+                                           part->queue->partition, call->sent_us)) {
+        history_rejected(p->actor.simulation->history, p->writer, part->queue->part, part->first,
+                         batch_at(part->queue, part->first)->count);
+    }
+}
+
 static void on_response(struct call *call, const struct client_result *result)
 {
     struct producer *p = call->ctx;
@@ -207,6 +222,9 @@ static void on_response(struct call *call, const struct client_result *result)
                 history_part_name(p->actor.simulation->history, sent->parts[i].queue->part));
             failed(&sent->parts[i]);
         } else {
+            if (found->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER) {
+                note_refusal(call, i);
+            }
             handle_result(p, &sent->parts[i], sent->broker_id, found);
         }
     }
