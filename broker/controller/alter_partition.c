@@ -218,6 +218,14 @@ static void end_handover(struct partition_change *change,
     }
 }
 
+/* A leader must not report a handover unless a member of its ISR has taken over. */
+static enum kafka_error handover_result(const struct partition_change *change, int32_t new_leader)
+{
+    return change->outcome == HANDOVER_READY && !ids_contain(change->partition->isr, new_leader)
+               ? KAFKA_FENCED_LEADER_EPOCH
+               : KAFKA_NEW_LEADER_ELECTED;
+}
+
 static enum kafka_error alter_isr(struct isr_update *isr_update,
                                   const struct alter_partition_request_partition *requested,
                                   struct alter_partition_response_partition *out)
@@ -258,11 +266,8 @@ static enum kafka_error alter_isr(struct isr_update *isr_update,
     end_handover(&change, requested);
     struct image_partition after;
     bool is_changed = partition_change_add(&change, isr_update->records, &after);
-    if (change.outcome == HANDOVER_READY && !ids_contain(current->isr, after.leader)) {
-        return KAFKA_FENCED_LEADER_EPOCH; /* The leader must not report this as a handover. */
-    }
     if (change.outcome != HANDOVER_UNDECIDED && after.leader != current->leader) {
-        return KAFKA_NEW_LEADER_ELECTED;
+        return handover_result(&change, after.leader);
     }
     if (is_changed && !ids_equal(current->isr, after.isr) && isr_update->changed++ == 0) {
         err_set(&isr_update->first, ": %s-%" PRId32 " from %s to %s", topic->name, id,
