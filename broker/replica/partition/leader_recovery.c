@@ -27,6 +27,7 @@
 
 #include "broker/env/history_event.h"
 #include "broker/replica/follower/compaction_copy.h"
+#include "broker/replica/follower/fetcher.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/partition/log_position_query.h"
 
@@ -189,10 +190,14 @@ static void check_copy(struct leader_recovery *recovery, int64_t now)
     if ((!complete && !stalled) || log_assigned_end(replica->log) != replica_local_end(replica)) {
         return;
     }
+    /* A silent source is asked again, like any late replica, because the link may recover. */
+    bool responds =
+        is_unfenced(replica, source->id) &&
+        fetchers_activity(replica->manager, source->id).responded_ms > now - COPY_STALL_MS / 2;
     recovery->source = NULL;
     replica_change_role(replica, ROLE_COMPARE);
     replica_mark_changed(replica); /* Any conflict with the source has ended. */
-    bool gives_up = !complete && now >= recovery->deadline_ms && is_unfenced(replica, source->id) &&
+    bool gives_up = !complete && now >= recovery->deadline_ms && responds &&
                     !lacks_committed_records(recovery) && !awaits_repair(recovery);
     if (awaits_repair(recovery)) {
         recovery->deadline_ms = now + COPY_STALL_MS + timeout_ms(replica);

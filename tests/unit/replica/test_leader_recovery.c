@@ -242,6 +242,22 @@ static void test_copies_from_a_late_replica(void **state)
     fixture_free(s.f);
 }
 
+static void test_asks_a_source_again_that_fell_silent(void **state)
+{
+    (void)state;
+    struct scene s;
+    const struct log_position uncommitted = {0, 9, 0, 0, 9};
+    begin_elected(&s, 0, 0);
+    answer(&s, 2, KAFKA_NONE, uncommitted);
+    fixture_run(s.f, 2 * TIMEOUT_MS);
+    assert_true(leads(&s));
+    answer(&s, 2, KAFKA_NONE, uncommitted);
+    send_records(&s, 2, LOCAL_END, 0); /* This answers the fetch of the first attempt. */
+    send_records(&s, 2, 9, 0);
+    assert_int_equal(log_end(replica_log(s.replica)), 9);
+    fixture_free(s.f);
+}
+
 static void test_never_leads_without_records_known_to_be_committed(void **state)
 {
     (void)state;
@@ -536,6 +552,7 @@ TEST_MAIN()
         cmocka_unit_test(test_does_not_wait_for_kafka_or_an_offline_log),
         cmocka_unit_test(test_waits_longer_for_a_log_that_is_opening),
         cmocka_unit_test(test_copies_from_a_late_replica),
+        cmocka_unit_test(test_asks_a_source_again_that_fell_silent),
         cmocka_unit_test(test_never_leads_without_records_known_to_be_committed),
         cmocka_unit_test(test_replaces_its_tail_only_with_evidence),
         cmocka_unit_test(test_only_a_requested_unclean_election_skips_recovery),
