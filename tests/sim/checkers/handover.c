@@ -2,6 +2,7 @@
  *
  * - After a change that is reported as a handover, the successor begins to lead with every record
  *   that the old leader accepted, and the change fails no write that is in the log.
+ * - A leader asks for the commit only when the logs of all ISR members have those records.
  * - A leader that has asked for the commit appends nothing until the metadata has fenced the
  *   request, or COMMIT_MAX_MS have passed.
  * - A pause keeps to its bounds, and takes no ISR below min.insync.replicas.
@@ -217,11 +218,16 @@ static uint64_t count_disk_faults(const struct server *server)
     return server->data_losses + sim_disk_failed(server->node);
 }
 
+static bool has_lost_log(const struct server *server, const struct replica *replica)
+{
+    int tracked = checker_find_log(self.run->checker, replica->topic, replica->key.partition);
+    return self.run->wiped == server || faults_has_lost_segment(server, tracked);
+}
+
 static void begin_leadership(const struct replica *replica)
 {
     struct partition_history *partition = history_of(replica->key, replica->topic);
     struct server *server = &self.run->servers[replica->manager->config.broker_id - 1];
-    int tracked = checker_find_log(self.run->checker, replica->topic, replica->key.partition);
     int64_t end = log_full(replica->log) ? log_end(replica->log) : log_assigned_end(replica->log);
     struct leadership *next = arena_alloc(&self.arena, sizeof *next);
     *next = (struct leadership){
@@ -232,7 +238,7 @@ static void begin_leadership(const struct replica *replica)
         .start_offset = end,
         .start_epoch = end > log_start(replica->log) ? log_epoch_at(replica->log, end - 1) : -1,
         .end_offset = end,
-        .has_lost_log = self.run->wiped == server || faults_has_lost_segment(server, tracked),
+        .has_lost_log = has_lost_log(server, replica),
         .failed_write_us = -1,
         .phase = HANDOVER_PHASES,
         .first_asked_ms = -1,
@@ -487,6 +493,24 @@ static void note_pause(struct leadership *leadership, const struct replica *repl
     }
 }
 
+/* A follower usually catches up during the commit, which would hide a request that is too early. */
+static void check_followers(const struct leadership *leadership, const struct replica *leader)
+{
+    FOR_EACH(id, leader->isr.ids, leader->isr.count) {
+        const struct server *server = &self.run->servers[*id - 1];
+        const struct replica *replica =
+            server_find_replica(server, leader->topic, leader->key.partition);
+        forbid(leadership,
+               replica != NULL && replica->leader_epoch == leadership->epoch &&
+                   uuid_equal(&replica->key.topic_id, &leader->key.topic_id) &&
+                   log_end(replica->log) < leadership->end_offset &&
+                   !exempt(EXEMPT_SUCCESSOR_LOST_DATA,
+                           has_lost_log(server, replica) ||
+                               count_disk_faults(server) != leadership->disk_faults[*id - 1]),
+               "asks for the commit while an ISR member lacks records");
+    }
+}
+
 void __wrap_isr_propose_unchanged(struct replica *replica, enum isr_change change)
 {
     if (change == ISR_ENDING_HANDOVER && replica->handover->outcome == HANDOVER_READY) {
@@ -497,6 +521,9 @@ void __wrap_isr_propose_unchanged(struct replica *replica, enum isr_change chang
         } else {
             handover_count(HANDOVER_STAT_FENCED,
                            replica->partition_epoch > leadership->asked_epoch);
+        }
+        if (replica->partition_epoch > leadership->asked_epoch) {
+            check_followers(leadership, replica);
         }
         leadership->asked_epoch = replica->partition_epoch;
         leadership->may_resume_ms = leadership->first_asked_ms + COMMIT_MAX_MS;
