@@ -26,7 +26,6 @@ program(sim
     checkers/handover.c faults/handover.c workloads/leader_moves.c
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
-  -Wl,--wrap=partition_change_add
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response
   -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond
   -Wl,--wrap=api_produce,--wrap=elect_leaders_handle,--wrap=followers_rebuild,--wrap=handover_advance,--wrap=handover_report

@@ -183,6 +183,8 @@ void coordinator_batch_discard(struct coordinator_batch *batch);
  * nothing has changed: COORDINATOR_NOT_AVAILABLE (too few replicas), NOT_COORDINATOR,
  * MESSAGE_TOO_LARGE, or INVALID_PRODUCER_EPOCH for a transactional batch. */
 enum kafka_error coordinator_append(struct coordinator_batch *batch);
+/* Returns the offset of the shard's next record. */
+int64_t coordinator_end_offset(const struct coordinator_shard *shard);
 /* Replays a batch, such as a transaction marker, that was just appended to an active shard's log.
  */
 void coordinator_replay_appended(struct coordinator_shard *shard, const struct buf *batch);

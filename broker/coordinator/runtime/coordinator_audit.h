@@ -10,8 +10,6 @@ struct coordinator_shard;
 
 /* Returns the call's "PRINCIPAL at ADDRESS", in its arena. */
 const char *coordinator_requester(const struct coordinator_call *call);
-/* Returns the offset of the shard's next record. */
-int64_t coordinator_end_offset(const struct coordinator_shard *shard);
 /* Finishes the lines of a change that began at `start_offset` and whose last append returned
  * `error`. They are discarded if nothing was appended. Otherwise they are written after the commit,
  * even if the client disconnects, or as unconfirmed after a failure. Leaves `batch` empty. */

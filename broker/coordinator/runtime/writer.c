@@ -3,7 +3,6 @@
  * While the leader is paused for a handover, records are replayed at the offsets that they will
  * get, and held. If the leader resumes, they are appended before anything else. Otherwise the shard
  * is unloaded, and they are discarded with its state. */
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/runtime/runtime_internal.h"
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"

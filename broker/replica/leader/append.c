@@ -79,7 +79,8 @@ static bool is_moving_leader(const struct replica *replica)
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
                     int16_t acks, struct replica_append *append)
 {
-    ASSERT(acks >= -1 && acks <= 1 && !replica_is_paused(replica));
+    ASSERT(acks >= -1 && acks <= 1);
+    ASSERT(!replica_is_paused(replica));
     enum kafka_error error = init_append(replica, append);
     if (error != KAFKA_NONE) {
         return reject_append(append, error, NULL);

@@ -110,7 +110,7 @@ static void describe_obstacle(struct action_plan *plan, const struct model *m,
                 TEXT_SIZE(top->rate),
                 top->rate > share ? " alone; its view in the console lists its most frequent keys"
                 : top->candidate_count == 0 ? ", and no other replica can lead it now"
-                                            : ", and its other candidates would become busier still");
+                                            : ", and other leaders would be busier still");
 }
 
 static void plan_moves(struct action_plan *plan, const struct model *m,

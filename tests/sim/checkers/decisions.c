@@ -12,7 +12,6 @@ __typeof__(replica_classify_failure) __real_replica_classify_failure,
 __typeof__(replica_begin_leading) __real_replica_begin_leading, __wrap_replica_begin_leading;
 __typeof__(modern_heartbeat_respond) __real_modern_heartbeat_respond,
     __wrap_modern_heartbeat_respond;
-__typeof__(partition_change_add) __real_partition_change_add, __wrap_partition_change_add;
 
 static struct simulation *observed;
 
@@ -54,14 +53,13 @@ static bool could_take_over(const struct partition_change *change, int32_t id)
 }
 
 /* Only a preferred election, which an operator can request, names its winner. */
-bool __wrap_partition_change_add(struct partition_change *change, struct record_list *records,
-                                 struct image_partition *after)
+void decisions_check_election(const struct partition_change *change,
+                              const struct image_partition *after)
 {
-    bool is_changed = __real_partition_change_add(change, records, after);
     if (observed == NULL || after->leader == NO_BROKER ||
         after->leader == change->partition->leader || !is_marked(change, after->leader) ||
         (change->election == ELECT_PREFERRED && after->leader == after->replicas.ids[0])) {
-        return is_changed;
+        return;
     }
     FOR_EACH(id, after->isr.ids, after->isr.count) {
         if (could_take_over(change, *id)) {
@@ -71,7 +69,6 @@ bool __wrap_partition_change_add(struct partition_change *change, struct record_
                 after->leader, change->topic->name, after->partition, *id);
         }
     }
-    return is_changed;
 }
 
 /* A recovery that still exists has not heard from every replica. */

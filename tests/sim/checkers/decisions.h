@@ -4,5 +4,11 @@
 
 #include "tests/sim/simulation.h"
 
+struct image_partition;
+struct partition_change;
+
+/* Checks a result of partition_change_add(). */
+void decisions_check_election(const struct partition_change *change,
+                              const struct image_partition *after);
 /* Reports the violations to `run`, until the next call. NULL ends the check. */
 void decisions_observe(struct simulation *run);

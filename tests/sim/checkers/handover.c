@@ -20,6 +20,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/elect_leaders.h"
+#include "tests/sim/checkers/decisions.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/handover.h"
 
@@ -663,6 +664,7 @@ bool __wrap_partition_change_add(struct partition_change *change, struct record_
     const struct partition_change proposed = *change;
     const struct image_partition *before = change->partition;
     bool is_changed = __real_partition_change_add(change, records, after);
+    decisions_check_election(change, after);
     if (self.run == NULL || before->leader == NO_BROKER) {
         return is_changed;
     }

@@ -406,8 +406,11 @@ static void new_controller_finishes_interrupted_leader_changes(void **state)
     assert_int_equal(partition_of(&fixture, "a")->leader, 2);
     assert_int_equal(partition_of(&fixture, "a")->isr.count, 1);
     /* Broker 1 may not shut down yet, because it still led a partition when this heartbeat
-     * arrived. */
+     * arrived. Broker 2 must then learn that it leads. */
     assert_false(response.should_shut_down);
+    assert_int_equal(fixture_heartbeat(&fixture, 1, one, false, true, &response), 0);
+    assert_false(response.should_shut_down);
+    assert_int_equal(fixture_heartbeat(&fixture, 2, two, false, false, NULL), 0);
     assert_int_equal(fixture_heartbeat(&fixture, 1, one, false, true, &response), 0);
     assert_true(response.should_shut_down);
     fixture_stop(&fixture);

@@ -18,7 +18,8 @@ enum {
     UNSTORED = 8,
     WAITING = 16,
     EITHER_MAY_LEAD = 32,
-    NEITHER_MAY_LEAD = 64
+    NEITHER_MAY_LEAD = 64,
+    REASSIGNS = 128
 };
 
 #define VERDICT(step, outcome, id)                                                                 \
@@ -51,6 +52,8 @@ static const struct {
     {READY, LATE, 2, PAUSED, VERDICT(WAIT, SLOW_FOLLOWER, 3)},
     {READY, SLOW, 2, 0, VERDICT(SHRINK, SLOW_FOLLOWER, 3)},
     {READY, SLOW, 2, PAUSED, VERDICT(SHRINK, SLOW_FOLLOWER, 3)},
+    {READY, SLOW, 2, REASSIGNS, VERDICT(SHRINK, SLOW_FOLLOWER, 3)},
+    {READY, SLOW, 2, REASSIGNS | EITHER_MAY_LEAD, VERDICT(WAIT, SLOW_FOLLOWER, 3)},
     {READY, SLOW, 3, 0, VERDICT(WAIT, SLOW_FOLLOWER, 3)},
     {READY, SLOW, 3, EXPIRED, VERDICT(ABORT, SLOW_FOLLOWER, 3)},
     {READY, READY, 4, 0, VERDICT(PAUSE, READY, -1)},
@@ -75,6 +78,7 @@ static void test_verdicts(void **state)
         struct handover_facts facts = {.followers = followers,
                                        .follower_count = 2,
                                        .min_isr = cases[i].min_isr,
+                                       .keeps_only_candidates = flags & REASSIGNS,
                                        .is_paused = flags & PAUSED,
                                        .elapsed_ms = flags & EXPIRED ? 2000 : 1999,
                                        .is_isr_changing = flags & ISR_CHANGING,
