@@ -177,6 +177,26 @@ static void test_a_restart_does_not_confirm_a_step_back(void **state)
     three_brokers_free(t);
 }
 
+/* An error of less than an hour looks like a short stop, so only the other nodes reveal it. */
+static void test_a_slightly_wrong_clock_waits_for_its_peers(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start(THREE_BROKERS);
+    set_clock(t, 1, HOUR_MS / 2);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        brokers_kill(t, id);
+        brokers_start_async(t, id);
+    }
+    for (int elapsed_ms = 0; elapsed_ms < 20000; elapsed_ms += 10) {
+        brokers_run(t, 10);
+        const struct trusted_clock *clock = env_of(t, 1)->trusted_clock;
+        assert_true(clock == NULL || clock->state != CLOCK_TRUSTED);
+    }
+    assert_true(doubts(t, 1));
+    expect_start(t, 0);
+    three_brokers_free(t);
+}
+
 static void test_a_confirmation_is_not_used_again(void **state)
 {
     (void)state;
@@ -601,6 +621,20 @@ static void test_offsets_outlast_a_confirmation(void **state)
     group_fixture_free(f);
 }
 
+static void test_offsets_outlast_the_correction_of_a_step_back(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    wait_ms(f, SETTLE_MS);
+    sim_node_wall_offset(f->broker->node, -DECADE_MS);
+    wait_ms(f, SETTLE_MS);
+    assert_int_equal(commit(f, 9, "", -1, 1), KAFKA_NONE);
+    sim_node_wall_offset(f->broker->node, 0);
+    wait_ms(f, 100000);
+    assert_int_equal(fetch_offset(f, NULL, -1), 7);
+    group_fixture_free(f);
+}
+
 /* After the restart, the records get the wall clock's time, as they would from a local producer. */
 static void test_records_from_a_clock_in_doubt_do_not_fill_the_disk(void **state)
 {
@@ -626,6 +660,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_records_expire_on_time_with_a_wrong_leader)),
         cmocka_unit_test(test_doubt_survives_restarts_until_it_is_confirmed),
         cmocka_unit_test(test_a_restart_does_not_confirm_a_step_back),
+        cmocka_unit_test(test_a_slightly_wrong_clock_waits_for_its_peers),
         cmocka_unit_test(test_a_confirmation_is_not_used_again),
         SLOW_TEST(cmocka_unit_test(test_a_node_starts_with_a_wrong_clock)),
         SLOW_TEST(cmocka_unit_test(test_a_held_topic_outlasts_the_controllers_clock)),
@@ -642,6 +677,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_timestamp_from_the_future_does_not_stop_retention),
         cmocka_unit_test(test_the_retention_of_misdated_segments),
         cmocka_unit_test(test_a_silent_node_confirms_no_step),
+        cmocka_unit_test(test_offsets_outlast_the_correction_of_a_step_back),
         cmocka_unit_test(test_offsets_outlast_a_confirmation),
         cmocka_unit_test(test_records_from_a_clock_in_doubt_do_not_fill_the_disk),
     };
