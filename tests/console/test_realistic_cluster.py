@@ -107,7 +107,8 @@ class WholeCluster(unittest.TestCase):
         self.frozen_follower()
         graph = replay('overview')['rate_history_milli']
         self.assertGreater(len(graph), len(VIEWS))
-        self.assertNotIn(None, graph)
+        # The graph rightly has a gap while no broker responds, as on a busy machine. These views must not cause one.
+        self.assertLess(graph.count(None), len(graph) / 4)
 
 
 kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

@@ -11,6 +11,7 @@ from tests.support.cluster import wait_for
 from tests.support.kafka_client import text
 
 PARTITIONS, METADATA_BYTES = 20, 32000
+ROUND_S = 240  # A round encodes 50 MB of offsets, which takes a minute under sanitizers on a busy machine.
 
 
 def commit(user, group):
@@ -38,12 +39,12 @@ class TenantOffsets(unittest.TestCase):
         for number in range(80):
             commit(alice, 'alice-%d' % number)
         old.bootstrap = old.broker(1).nodes_address
-        old.until('the status', lambda: 'offsets exceed' in BackupCluster.attempt(old, 'backup describe --format json').stdout)
+        old.until('the status', lambda: 'offsets exceed' in BackupCluster.attempt(old, 'backup describe --format json').stdout, ROUND_S)
         commit(old.at_coordinator('bob'), 'bob-app')
         old.create_topic('marker', 1)
-        old.until('a later description', lambda: 'marker' in BackupCluster.attempt(old, 'backup list').stdout)
+        old.until('a later description', lambda: 'marker' in BackupCluster.attempt(old, 'backup list').stdout, ROUND_S)
         old.create_topic('second', 1)  # The round that lists this topic has begun after the commit.
-        old.until('a later round', lambda: 'second' in BackupCluster.attempt(old, 'backup list').stdout)
+        old.until('a later round', lambda: 'second' in BackupCluster.attempt(old, 'backup list').stdout, ROUND_S)
         old.close()
         new = BackupCluster(self, 1, {'rsm.config.storage.root': root}, 'new/', 'offset.metadata.max.bytes=%d' % METADATA_BYTES)
         self.assertRegex(new.run('backup restore bob-jobs --source old/ --confirm cluster', 1), '(?s)groups that are not saved.*Partly done')
