@@ -21,7 +21,7 @@ export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 CORES=$(nproc)
 QUICK='not slow and not interop and not long'
 SMALL_JOURNAL=log.journal.bytes=4194304 # With the default, which --all keeps, the quick tests' nodes would write 8 GB of zeros.
-CI_SLOW_TESTS_SECONDS=240 # After this time, --ci starts no more slow tests.
+CI_SLOW_TESTS_SECONDS=160 # After this time, --ci starts no more slow tests.
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
 trap 'rm -rf "$WORK"' EXIT
 
@@ -124,9 +124,10 @@ selected_slow_tests() {
 
 run_ci() {
     step select_slow_tests && step build asan && step build release installed_files sim unit_test_programs || finish
-    # The cases marked SLOW_TEST would take half of the budget under sanitizers, so only the release build runs them.
-    BARNABAS_QUICK=1 step run_ctest asan -LE exhaustive
-    step run_ctest release -R '^test_' -E test_request_work
+    # The cases marked SLOW_TEST and the long scenarios would take half of the budget under sanitizers, so only the release build runs them.
+    local scenarios='^sim_(disaster|restores|undelete|hung_disk|disk_loss|revert|full_disks|link_faults)$'
+    BARNABAS_QUICK=1 step run_ctest asan -LE exhaustive -E "$scenarios"
+    step run_ctest release -R "^test_|$scenarios" -E test_request_work
     start_background 19 step tests/sim/run_seeds.sh build/release/tests/sim/sim
     step quick_python_tests asan $((3 * CORES))
     step selected_slow_tests
