@@ -21,6 +21,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/add_raft_voter.h"
 #include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/envelope.h"
 #include "common/wire/messages/remove_raft_voter.h"
 #include "common/wire/reflection.h"
@@ -37,8 +38,9 @@ enum {
 /* Responses arrive in order, so each kind of traffic has its own connection. */
 enum controller_traffic {
     TRAFFIC_NODE,
-    TRAFFIC_CLIENTS,  /* Also the node's topic creations and restores, which queue with them. */
-    TRAFFIC_DELETIONS /* They may wait for the object store; see controller/final_uploads.c. */
+    TRAFFIC_CLIENTS,   /* Also the node's topic creations and restores, which queue with them. */
+    TRAFFIC_ELECTIONS, /* They wait for handovers, unless they are forced. */
+    TRAFFIC_DELETIONS  /* They may wait for the object store; see controller/final_uploads.c. */
 };
 
 struct controller_connection {
@@ -275,6 +277,10 @@ static enum controller_traffic traffic_of(const struct api_call *call)
 {
     if (call->api_key == WIRE_DELETE_TOPICS || call->api_key == WIRE_ALTER_DELETED_TOPIC) {
         return TRAFFIC_DELETIONS;
+    }
+    if (call->api_key == WIRE_ELECT_LEADERS &&
+        !((const struct elect_leaders_request *)call->request)->skips_handover) {
+        return TRAFFIC_ELECTIONS;
     }
     return call->client != NULL || call->api_key == WIRE_CREATE_TOPICS ||
                    call->api_key == WIRE_UPDATE_RESTORE

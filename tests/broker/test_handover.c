@@ -356,6 +356,27 @@ static void test_silent_leader_fails_the_election(void **state)
     finish(&m);
 }
 
+static void test_a_waiting_election_does_not_delay_other_forwarded_requests(void **state)
+{
+    (void)state;
+    struct move m = start("t", "2");
+    raw_conn_free(m.admin);
+    struct raw_conn *waiting = m.admin = raw_conn_new(brokers_get(m.t, m.successor));
+    sim_node_stall(node_of(&m, m.leader), 10000000);
+    send_election(&m, false);
+    brokers_run(m.t, 500);
+    assert_int_equal(partition_of(&m)->handover, HANDOVER_PREFERRED);
+    m.admin = raw_conn_new(brokers_get(m.t, m.successor));
+    m.topic = "__consumer_offsets";
+    send_election(&m, true);
+    brokers_run(m.t, 500);
+    assert_int_equal(waiting->received, 0);
+    assert_int_equal(m.admin->received, 1);
+    brokers_run(m.t, 10000);
+    raw_conn_free(waiting);
+    finish(&m);
+}
+
 static void test_failover_does_not_wait(void **state)
 {
     (void)state;
@@ -424,6 +445,7 @@ TEST_MAIN()
         cmocka_unit_test(test_held_writes_are_appended_after_an_abort),
         cmocka_unit_test(test_late_commit_is_an_ordinary_election),
         cmocka_unit_test(test_silent_leader_fails_the_election),
+        cmocka_unit_test(test_a_waiting_election_does_not_delay_other_forwarded_requests),
         cmocka_unit_test(test_failover_does_not_wait),
         cmocka_unit_test(test_markers_and_offsets_are_held),
     };
