@@ -64,6 +64,7 @@ def test_an_evacuation_avoids_a_slow_follower_and_lasts(cluster):
     assert leaders(cluster, 'views') == {2, 3}
     plan = cluster.command('cluster', 'balance-leaders', '--dry-run')
     assert not re.search(r'leader \d -> 1', plan), plan
+    assert 'run: barnabas broker return-leaders 1' in words(cluster.command('cluster', 'describe', '--sample', '0'))
 
 
 @pytest.mark.slow

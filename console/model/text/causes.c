@@ -13,6 +13,7 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/healing.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/security.h"
 
@@ -322,6 +323,9 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         links_explain_lag(m, b->id, c);
     } else if (fault == FENCED) {
         (void)explain_other_history(m, c);
+    } else if (fault == EVACUATED && model_is_in_maintenance(m, b->id)) {
+        text_format(c->remedy, "after maintenance, run: barnabas broker return-leaders %d",
+                    (int)b->id);
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
     } else if (c->reason == MODEL_REASON_SLOW_BROKER) {
