@@ -67,6 +67,14 @@ def test_an_evacuation_avoids_a_slow_follower_and_lasts(cluster):
     assert 'run: barnabas broker return-leaders 1' in words(cluster.command('cluster', 'describe', '--sample', '0'))
 
 
+def test_an_evacuation_avoids_a_slow_follower_where_it_has_caught_up(cluster):
+    with cluster.broker(1).connect() as conn:
+        conn.call('CreateTopics', 4, TimeoutMs=30000, Topics=[
+            dict(Name='idle', NumPartitions=-1, ReplicationFactor=-1, Assignments=[dict(PartitionIndex=0, BrokerIds=[1, 3, 2])])])
+    cluster.until('the report of broker 1 changes the plan', lambda: write(cluster) and
+                  'broker 2 gets 5 leaders' in words(cluster.command('broker', 'evacuate', '1', '--dry-run')))
+
+
 @pytest.mark.slow
 def test_a_refused_handover_is_explained_and_can_be_forced(cluster):
     done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', 'partition', 'lead', 'clicks-0', '3'], text=True,

@@ -119,6 +119,24 @@ static void add_moves(struct healing *healing, struct api_call *call)
     }
 }
 
+static void add_slow_followers(struct controller *controller, struct api_call *call)
+{
+    struct describe_self_healing_response *response = call->response;
+    int32_t *ids =
+        ITEMS_RESERVE(call->arena, response->slow_followers, EVIDENCE_SLOW_FOLLOWERS_MAX);
+    int32_t count = 0;
+    HASH_FOREACH(session, controller->sessions) {
+        FOR_EACH(id, session->evidence.slow_followers, session->evidence.slow_follower_count) {
+            if (count < EVIDENCE_SLOW_FOLLOWERS_MAX &&
+                !session_is_silent(controller, session->broker_id) &&
+                !ids_contain((struct image_ids){ids, count}, *id)) {
+                ids[count++] = *id;
+            }
+        }
+    }
+    response->slow_followers.count = count;
+}
+
 void describe_self_healing_handle(struct controller *controller, struct api_call *call,
                                   struct record_list *records)
 {
@@ -135,6 +153,7 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     response->older_node_id = mixed_cluster_find_node(
         controller->image, &controller->writer, controller->config.node_id, BARNABAS_LEVEL_0_12);
     response->has_handovers = response->older_node_id < 0;
+    add_slow_followers(controller, call);
     response->state = (int8_t)healing->state;
     if (healing->state != HEALING_ACTIVE) {
         response->state_reason =

@@ -67,3 +67,5 @@ response describe_self_healing_response versions 0 flexible 0- key 20003
   # Whether planned changes of leader are handovers. Release 0.11.0 sends neither field.
   has_handovers bool 0- tag 10020 0- ignorable
   older_node_id int32 0- tag 10021 0- default -1 ignorable  # A broker or voter that prevents them.
+
+  slow_followers []int32 0- tag 10022 0- ignorable  # The brokers that some leader reports as slow.

@@ -111,6 +111,9 @@ void apply_healing(struct model *draft, const struct describe_self_healing_respo
     for (int i = 0; i < MIN(r->modes.count, HEALING_TRIGGER_COUNT); i++) {
         h->modes[i] = (enum healing_mode)MIN((uint8_t)r->modes.items[i], HEALING_MODE_AUTO + 1);
     }
+    FOR_EACH(id, r->slow_followers.items, MIN(r->slow_followers.count, MODEL_MAX_SLOW_FOLLOWERS)) {
+        h->slow_followers[h->slow_follower_count++] = *id;
+    }
     NEW_LIST(h->goals, h->goal_count, r->goals);
     for (int i = 0; i < h->goal_count; i++) {
         h->goals[i] = read_goal(arena, &r->goals.items[i]);

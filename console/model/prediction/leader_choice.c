@@ -37,9 +37,15 @@ int64_t leader_choice_missing_records(const struct model_partition *p,
     return model_known(lag.noise) ? lag.records - lag.noise : 0;
 }
 
-/* One poll of Apache Kafka shows that a follower is behind, but not for how long. */
-static bool may_be_lagging(const struct model_partition *p, const struct model_replica *r)
+/* One poll of Apache Kafka shows that a follower is behind, but not for how long. One poll of
+ * Barnabas can miss a slow follower that has just fetched, but its leaders remember the lag. */
+static bool may_be_lagging(const struct model *m, const struct model_partition *p,
+                           const struct model_replica *r)
 {
+    const struct model_healing *h = model_healing_of(m);
+    if (ARRAY_ANY(id, h->slow_followers, h->slow_follower_count, *id == r->broker)) {
+        return true;
+    }
     return !model_known(model_replica_progress_of(r)->lag_ms) &&
            leader_choice_missing_records(p, r) > 0;
 }
@@ -49,7 +55,7 @@ static bool is_better(const struct model *m, const struct model_partition *p,
                       const int64_t *loads)
 {
     int order = (int)leader_choice_rank(m, p, a) - (int)leader_choice_rank(m, p, b);
-    order = order != 0 ? order : may_be_lagging(p, a) - may_be_lagging(p, b);
+    order = order != 0 ? order : may_be_lagging(m, p, a) - may_be_lagging(m, p, b);
     if (order != 0 || loads == NULL) {
         return order < 0;
     }

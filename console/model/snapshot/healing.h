@@ -8,6 +8,7 @@
 #include "console/model/snapshot/model.h"
 
 enum { MODEL_MAX_HEALING_ITEMS = 1024 }; /* The limit of each list below. */
+enum { MODEL_MAX_SLOW_FOLLOWERS = 16 };
 
 struct model_obstacle {
     const char *cause;
@@ -77,6 +78,9 @@ struct model_healing {
     int decision_count;
     bool has_handovers; /* Planned changes of leader are handovers. Not recorded, like the next. */
     int32_t older_node; /* A node that prevents them, or MODEL_NO_BROKER if none is known. */
+    /* The brokers that have lagged behind some leader in the last seconds. Not recorded. */
+    int32_t slow_followers[MODEL_MAX_SLOW_FOLLOWERS];
+    int slow_follower_count;
 };
 
 /* Returns the snapshot's report, or else an empty one in the state HEALING_UNSUPPORTED. */

@@ -138,6 +138,8 @@ struct field_table healing_fields = TABLE(
         JSON("decisions", LIST, "The active controller's last 50 decisions, newest first")},
     {0, AT(has_handovers), FIELD_FLAG},
     {0, AT(older_node), FIELD_NUMBER, MODEL_NO_BROKER},
+    {0, ARRAY(slow_followers), FIELD_NUMBER},
+    {0, AT(slow_follower_count), FIELD_BOUNDED, .max = MODEL_MAX_SLOW_FOLLOWERS},
 );
 #undef OWNER
 /* clang-format on */
