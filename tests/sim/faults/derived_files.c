@@ -109,6 +109,11 @@ static bool choose_of_pair(const struct server *server, const struct file_kind *
                sim_disk_peek(server->node, other, &data, &size) && size > 0) {
         (void)sim_disk_flip(server->node, other, (int64_t)size - 1, 0x41);
         sim_note(server->simulation->sim, "server %d: damaged %s", server->id, other);
+    } else if (kind->is_essential) {
+        /* A process may have died before it synced the copy, which a power failure would remove. */
+        LOCAL_BYTES(copy);
+        (void)sim_disk_get(server->node, other, &copy);
+        sim_disk_put(server->node, other, copy.data, copy.size);
     }
     return true;
 }
