@@ -356,9 +356,11 @@ static struct client_request build_request(struct pending_call *pending, int64_t
         /* The leader's process may have been replaced since it last answered a Fetch. */
         pending->envelope->history = quorum_history_field(pending->client->quorum, &pending->arena);
     }
+    /* A timeout closes the connection, which would cancel the other requests that are waiting. */
     if (traffic_of(outer) == TRAFFIC_DELETIONS) {
-        /* A timeout closes the connection, which would cancel the deletions that are waiting. */
         timeout_ms = MAX(timeout_ms, FINAL_UPLOAD_WAIT_MAX_MS + CALL_MIN_MS);
+    } else if (traffic_of(outer) == TRAFFIC_ELECTIONS) {
+        timeout_ms = MAX(timeout_ms, CALL_MS);
     }
     return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);
 }

@@ -49,7 +49,7 @@ static void send_election(struct move *m, bool is_forced)
 {
     struct elect_leaders_request_topic_partition topic = {wire_str(m->topic), {&(int32_t){0}, 1}};
     struct elect_leaders_request request = {
-        .topic_partitions = {&topic, 1}, .timeout_ms = 30000, .skips_handover = is_forced};
+        .topic_partitions = {&topic, 1}, .timeout_ms = 1000, .skips_handover = is_forced};
     m->election_id = raw_conn_send(m->admin, WIRE_ELECT_LEADERS, 2, &request);
 }
 
@@ -347,6 +347,9 @@ static void test_silent_leader_fails_the_election(void **state)
 {
     (void)state;
     struct move m = start("t", "2");
+    raw_conn_free(m.admin);
+    m.admin = raw_conn_new(
+        brokers_get(m.t, m.successor)); /* The forwarded request outlasts its timeout. */
     sim_node_stall(node_of(&m, m.leader), 10000000);
     send_election(&m, false);
     brokers_run(m.t, 9000);
