@@ -267,6 +267,23 @@ static void test_shutdown_goes_on_after_an_abort(void **state)
     finish(&m);
 }
 
+static void test_shutdown_without_a_successor_is_no_election(void **state)
+{
+    (void)state;
+    struct move m = start("t", "1");
+    brokers_reassign(m.t, "t", (int32_t[]){m.leader, m.successor}, 2);
+    hang_log(&m, m.successor, 1500);
+    write_records(&m, 2, 5);
+    broker_stop(brokers_get(m.t, m.leader)->broker);
+    brokers_run(m.t, 300);
+    assert_int_equal(partition_of(&m)->handover, HANDOVER_SHUTDOWN);
+    broker_stop(brokers_get(m.t, m.successor)->broker);
+    brokers_run(m.t, 3000);
+    assert_int_equal(partition_of(&m)->leader, -1);
+    assert_int_equal(total(&m, METRIC_HANDOVERS) + total(&m, METRIC_HANDOVER_ELECTIONS), 0);
+    finish(&m);
+}
+
 static void test_slow_third_replica_leaves_the_isr(void **state)
 {
     (void)state;
@@ -443,6 +460,7 @@ TEST_MAIN()
         cmocka_unit_test(test_reassignment_tries_again),
         cmocka_unit_test(test_controlled_shutdown),
         cmocka_unit_test(test_shutdown_goes_on_after_an_abort),
+        cmocka_unit_test(test_shutdown_without_a_successor_is_no_election),
         cmocka_unit_test(test_slow_third_replica_leaves_the_isr),
         cmocka_unit_test(test_refusals_without_a_pause),
         cmocka_unit_test(test_held_writes_are_appended_after_an_abort),

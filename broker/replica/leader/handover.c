@@ -306,6 +306,12 @@ void handover_report(struct replica *replica, const struct image_partition *part
             (long long)(now_ms - handover->since_ms));
         return;
     }
+    /* As when all brokers stop together. The controller reports the partition as offline. */
+    bool has_no_successor =
+        partition != NULL ? partition->leader < 0 : handover->outcome == HANDOVER_NO_SUCCESSOR;
+    if (has_no_successor) {
+        return;
+    }
     counters_add(manager->env->counters, METRIC_HANDOVER_ELECTIONS, 1);
     bool is_late = handover->state == HANDOVER_ABORTING && handover->commit_deadline_ms != 0;
     bool warns = is_late && logger_limit_is_first(&manager->handovers.late_warning, now_ms,
