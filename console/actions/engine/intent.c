@@ -40,7 +40,7 @@ void intent_set_maintenance(struct action_plan *plan, const struct model *m, int
                                                                 : HEALING_END_MAINTENANCE,
                                                          .broker = broker});
         PLAN_DETAIL(plan, "healing",
-                    is_set ? "marks broker %d as in maintenance, so that it is not rebuilt"
+                    is_set ? "marks broker %d as in maintenance: elected last, and not rebuilt"
                            : "ends the maintenance of broker %d",
                     (int)broker);
     }
