@@ -41,7 +41,7 @@ def measure_evacuation_ms(software):
     with contextlib.closing(Cluster(3, software=software).start()) as cluster, cluster.broker(2).connect(seconds=300) as conn:
         for number in range(TOPICS):
             assert conn.create_topic('t%d' % number, PARTITIONS, 3) == 0
-        wait_for('the brokers have opened their logs', lambda: all(row['end_offset'] == 0 for row in cluster.console('partitions')), 600, 5)
+        wait_for('the brokers have opened their logs', lambda: all(row['high_watermark'] == 0 for row in cluster.console('partitions')), 600, 5)
         time.sleep(10)
         assert list(conn.leaders().values()).count(1) >= TOPICS * PARTITIONS // 3
         started = time.monotonic()
