@@ -28,6 +28,7 @@
 
 enum {
     RECHECK_MIN_MS = 10,
+    TAKEOVER_WAIT_MS = 200,
     /* A Produce request validates about 4 MiB of uncompressed, lz4 or snappy records on the event
      * loop, and leaves the rest to a worker thread. The budget is in the validator's CPU cost units
      * (validation_result.cost), not in bytes. */
@@ -69,7 +70,8 @@ struct produce {
     struct validation_job *job;
     struct txn_verification verification;
     struct replica_watch pause_end;
-    struct env_timer timeout;
+    int64_t takeover_deadline_ms; /* 0 until await_takeover() first waits. */
+    struct env_timer timeout; /* For that deadline, and after the last append for the request. */
 };
 
 /* Adds the current leader and its address to the response for partitions with a leadership error
@@ -224,6 +226,11 @@ static void on_timeout(struct env_timer *timer)
 {
     struct produce *produce = CONTAINER_OF(timer, struct produce, timeout);
     const struct produce_request *body = produce->request->body;
+    if (produce->next_part < produce->part_count) {
+        replica_watch_cancel(&produce->pause_end);
+        produce->pause_end.fire(&produce->pause_end);
+        return;
+    }
     if (!all_written_locally(produce)) {
         int64_t delay_ms = body->timeout_ms > RECHECK_MIN_MS ? body->timeout_ms : RECHECK_MIN_MS;
         env_timer_after(produce->request->api->env, timer, delay_ms);
@@ -454,8 +461,35 @@ static void on_pause_end(struct replica_watch *watch)
 {
     struct produce *produce = CONTAINER_OF(watch, struct produce, pause_end);
     struct request *request = produce->request;
+    env_timer_cancel(request->api->env, &produce->timeout);
     request->api->hold_connection(request->api->ctx, request, false);
     process_parts(produce, 0);
+}
+
+/* A redirected producer may arrive before the metadata that makes this broker the leader, and a
+ * second refusal would make it back off. Returns true if the request waits for that metadata. */
+static bool await_takeover(struct produce_part *part)
+{
+    struct produce *produce = part->produce;
+    struct api_context *api = produce->request->api;
+    struct replica *replica = part->append.error == KAFKA_NOT_LEADER_OR_FOLLOWER
+                                  ? replicas_find(api->replicas, &part->topic_id, part->in->index)
+                                  : NULL;
+    if (replica == NULL || !replica_may_take_over(replica)) {
+        return false;
+    }
+    if (produce->takeover_deadline_ms == 0) {
+        produce->takeover_deadline_ms = env_now_ms(api->env) + TAKEOVER_WAIT_MS;
+    }
+    /* Only a leader can have verified a transactional batch. */
+    if (env_now_ms(api->env) >= produce->takeover_deadline_ms || part->verified != NULL) {
+        return false;
+    }
+    part->append.error = KAFKA_NONE;
+    replica_watch(replica, &produce->pause_end);
+    env_timer_set(api->env, &produce->timeout, produce->takeover_deadline_ms);
+    api->hold_connection(api->ctx, produce->request, true);
+    return true;
 }
 
 /* Sends the batches of the remaining partitions to a worker thread for validation, stopping at the
@@ -512,6 +546,9 @@ static void process_parts(struct produce *produce, size_t budget)
         }
         struct replica *replica = find_leader(part);
         struct validation_result result;
+        if (await_takeover(part)) {
+            return;
+        }
         if (replica == NULL) {
             complete_next_part(produce, NULL);
         } else if (replica_is_paused(replica)) {

@@ -338,6 +338,24 @@ static void pause_without_controller(struct move *m)
     sim_block_port(node_of(m, m->leader), node_of(m, m->third), CONTROLLER_PORT);
 }
 
+/* After a second refusal, the Java client 4.4.0 backs off for about 200 ms. */
+static void test_successor_waits_briefly_for_its_election(void **state)
+{
+    (void)state;
+    struct move m = start("t", "2");
+    pause_without_controller(&m);
+    brokers_run(m.t, 50);
+    assert_int_equal(brokers_produce_at(m.t, m.successor, "t"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    struct raw_conn *c = raw_conn_new(brokers_get(m.t, m.successor));
+    int32_t id = raw_conn_send(c, WIRE_PRODUCE, 9, new_produce_request(&m.f->arena, 1, 10));
+    brokers_run(m.t, 20);
+    sim_block_port(node_of(&m, m.leader), node_of(&m, m.third), 0);
+    assert_int_equal(produce_error(raw_conn_receive(c, WIRE_PRODUCE, 9, id, &m.f->arena)),
+                     KAFKA_NONE);
+    raw_conn_free(c);
+    finish(&m);
+}
+
 static void test_late_commit_is_an_ordinary_election(void **state)
 {
     (void)state;
@@ -464,6 +482,7 @@ TEST_MAIN()
         cmocka_unit_test(test_slow_third_replica_leaves_the_isr),
         cmocka_unit_test(test_refusals_without_a_pause),
         cmocka_unit_test(test_held_writes_are_appended_after_an_abort),
+        cmocka_unit_test(test_successor_waits_briefly_for_its_election),
         cmocka_unit_test(test_late_commit_is_an_ordinary_election),
         cmocka_unit_test(test_silent_leader_fails_the_election),
         cmocka_unit_test(test_a_waiting_election_does_not_delay_other_forwarded_requests),

@@ -33,6 +33,12 @@ bool replica_is_paused(const struct replica *replica)
            (handover->state == HANDOVER_DRAINING || handover->state == HANDOVER_COMMITTING);
 }
 
+bool replica_may_take_over(const struct replica *replica)
+{
+    return replica->handover_cause != HANDOVER_NONE && replica->role == REPLICA_FOLLOWER &&
+           isr_has(replica, replica->manager->config.broker_id);
+}
+
 bool replicas_are_handing_over(const struct replica_manager *manager)
 {
     return manager->handovers.running_count > 0;
