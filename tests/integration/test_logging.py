@@ -45,7 +45,7 @@ class Logging(unittest.TestCase):
         expect('replica', "accepted this leader's request")
         cluster.wait_in_sync('t', 3)
         self.assertEqual(cluster.broker(2).stop(), 0)
-        expect('controller', 'leader 2 -> .*: broker 2 began controlled shutdown')
+        expect('controller', 'leader 2 -> .*: handover for a controlled shutdown')
         expect('replica', 'lost leadership .*: broker 2 is shutting down')
         self.assertEqual(cluster.broker(2).out(), '')
 
