@@ -161,7 +161,10 @@ static int64_t find_proven_offset(const struct trusted_clock *before, int64_t tr
         return trusted_ms;
     }
     if (!proven->is_known) { /* A new node shares the others' wait, also after a leap back. */
-        return peers->has_proven ? peers->proven_offset_ms : trusted_ms;
+        /* A time that no node has proven must not be later than this node's own clock. */
+        bool is_ahead = trusted_ms > facts->wall_offset_ms + CLOCK_TOLERANCE_MS;
+        int64_t own_ms = is_ahead ? facts->wall_offset_ms : trusted_ms;
+        return peers->has_proven ? peers->proven_offset_ms : own_ms;
     }
     int64_t peers_ms = MIN(peers->proven_offset_ms, trusted_ms);
     int64_t offset_ms = proven->offset_ms;
