@@ -316,7 +316,10 @@ struct model_topic {
     bool internal;
     const char *error; /* The topic's error in the Metadata response, or NULL. */
     bool denied;
-    int64_t min_insync;    /* The topic's min.insync.replicas. */
+    int64_t min_insync; /* The topic's min.insync.replicas. */
+    /* Its retention.ms and retention.bytes; MODEL_NONE if that limit deletes nothing. */
+    int64_t retention_ms;
+    int64_t retention_bytes;
     bool unclean_election; /* Its unclean.leader.election.enable; false if unknown. */
     bool is_tiered;        /* Its remote.storage.enable; false if unknown. */
     bool throttled;        /* The topic has throttled replicas configured. */
@@ -354,6 +357,7 @@ struct model_member {
     int partition_count;
     int32_t epoch;           /* The member epoch (KIP-848), or 0. */
     bool reconciling;        /* The member has not reached its target assignment (KIP-848). */
+    bool is_awaited;         /* The coordinator reports that a rebalance waits for the member. */
     const char *instance_id; /* The group.instance.id of a static member, or NULL. Not recorded. */
     /* In a streams group, the member's process, and its application.server as HOST:PORT. Each may
      * be NULL. */
@@ -400,6 +404,7 @@ struct model_offset {
     /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high
      * watermarks. */
     bool lag_read;
+    bool is_unsubscribed; /* The group has members, and none of them subscribes to the topic. */
     struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
     struct commit_history *history; /* See commit_history.h. May be NULL, and is not recorded. */
     enum model_progress progress;
@@ -434,9 +439,11 @@ struct model_group {
     bool is_simple;
     struct model_subscription *subscriptions; /* The topics of a share group's members. */
     int subscription_count;
-    struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
-    struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
-    struct group_obstacle *obstacle; /* See group_obstacle.h. NULL if there is none. */
+    struct model_topology *topology;   /* Of a streams group (topology.h); otherwise NULL. */
+    struct lag_history *lag_history;   /* See lag_history.h. May be NULL. */
+    struct group_obstacle *obstacle;   /* See group_obstacle.h. NULL if there is none. */
+    struct group_activity *activity;   /* May be NULL. Read it with group_activity_of(). */
+    struct group_diagnosis *diagnosis; /* May be NULL. Read it with group_diagnosis_of(). */
     int64_t rate_milli;
     int64_t lag_ms; /* The largest time lag of any partition. */
     int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */

@@ -1,0 +1,18 @@
+/* The events that make a group rebalance, as DescribeStatistics reports them. */
+#pragma once
+
+/* These values are on the wire and in recordings. An unknown value is read as TRIGGER_OTHER. */
+enum rebalance_trigger_kind {
+    TRIGGER_OTHER,
+    TRIGGER_TOPICS_CHANGED, /* A subscribed topic was created, deleted or given more partitions. */
+    TRIGGER_JOINED,
+    TRIGGER_REJOINED, /* A member asked for a rebalance, or changed its subscription. */
+    /* The remaining kinds are departures. */
+    TRIGGER_LEFT,
+    TRIGGER_SESSION_EXPIRED,
+    TRIGGER_REBALANCE_EXPIRED, /* It did not rejoin, sync or revoke within its rebalance timeout. */
+    TRIGGER_KIND_COUNT
+};
+
+/* A coordinator keeps this many departures of a group, and as many other triggers. */
+enum { TRIGGERS_KEPT = 8 };
