@@ -41,11 +41,29 @@ static enum model_health check_broker(const struct model *m, int32_t id, char su
     return safe ? MODEL_HEALTH_OK : MODEL_HEALTH_UNKNOWN;
 }
 
+static bool has_verdict(const struct model *m, const struct model_group *g)
+{
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    /* A slow group seems to catch up between two bursts. */
+    bool is_proven = cause == GROUP_CAUSE_CATCHING_UP
+                         ? model_now_ms(m) - m->first_ms >= GROUP_BURST_TREND_MS
+                         : cause > GROUP_CAUSE_MAY_BE_STUCK;
+    return g->in_outage || model_current_progress(m, g) != MODEL_PROGRESS_UNKNOWN ||
+           (is_proven && !model_sample_is_stale(m, g->offsets_read_ms));
+}
+
 static enum model_health check_group(const struct model *m, const char *name,
                                      char summary[TEXT_MAX])
 {
     const struct model_group *g = model_find_group(m, name);
     struct model_cause cause;
+    /* An idle group with lag fails its own check, although it is no problem of the cluster. */
+    if (g != NULL && has_verdict(m, g) && model_group_cause(g, &cause)) {
+        advice_add(model_cause_text(&cause, summary), "%s%s", cause.remedy[0] != '\0' ? "; " : "",
+                   cause.remedy);
+        return cause.reason == MODEL_REASON_GROUP_CATCHING_UP ? MODEL_HEALTH_OK
+                                                              : MODEL_HEALTH_WARNING;
+    }
     const struct model_offset *uncommitted = g == NULL ? NULL : group_find_uncommitted(g);
     if (uncommitted != NULL && g->progress == MODEL_PROGRESS_UNKNOWN && !g->in_outage) {
         text_add(summary,
@@ -71,10 +89,6 @@ static enum model_health check_group(const struct model *m, const char *name,
                      ? g->error
                      : "too few commits or samples to determine its status; use a longer --sample");
         return MODEL_HEALTH_UNKNOWN;
-    }
-    if (model_group_cause(g, &cause)) {
-        advice_add(model_cause_text(&cause, summary), "; %s", cause.remedy);
-        return MODEL_HEALTH_WARNING;
     }
     text_add(summary, "group %s is keeping up", name);
     return MODEL_HEALTH_OK;

@@ -23,6 +23,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/group_obstacle.h"
+#include "console/model/health/group_judge.h"
 #include "console/model/health/group_progress.h"
 #include "console/base/json_strings.h"
 #include "console/model/snapshot/links.h"
@@ -141,19 +142,22 @@ static void print_model(const struct model *m, const struct view_target *target,
 /* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
 static bool needs_samples(const struct model *m, const struct model_group *g, bool rates)
 {
-    if (g->progress == MODEL_NOT_READY) {
+    /* These causes do not depend on the progress of the partitions. */
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    if (cause >= GROUP_CAUSE_KEEPS_REBALANCING && cause <= GROUP_CAUSE_WRITE_REFUSED) {
         return false;
     }
     for (int i = 0;
          !g->in_outage && !model_sample_is_stale(m, g->offsets_read_ms) && i < g->offset_count;
          i++) {
         const struct model_offset *o = &g->offsets[i];
-        if (model_known(o->lag) && (o->progress == MODEL_PROGRESS_UNKNOWN ||
-                                    (rates && o->member >= 0 && !model_known(o->rate_milli)))) {
+        if (model_known(o->lag) && !o->is_unsubscribed &&
+            (o->progress == MODEL_PROGRESS_UNKNOWN ||
+             (rates && o->member >= 0 && !model_known(o->rate_milli)))) {
             return true;
         }
     }
-    return group_obstacle_is_undecided(g);
+    return group_obstacle_is_undecided(g) || (!g->in_outage && group_judge_needs_samples(g));
 }
 
 enum err once_prepare_group_list(struct options *o, UNUSED struct err_text *text)
@@ -207,7 +211,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
             needs_samples(m, g, group != NULL && !o->check)) {
             return o->sample_ms;
         }
-        /* The cluster's health lists a group without members only if its lag grows. */
+        /* Some partitions without a member are a problem only if their lag grows. */
         if (group == NULL && (o->check || view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
             g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
             needed_ms = MIN(o->sample_ms, GROWTH_SAMPLE_MS);

@@ -13,6 +13,9 @@ void advice_quote(struct bytes *out, const char *word);
  * options must come before it. Returns `out`, which is full if the name is too long. */
 char *advice_name(const char *name, char out[TEXT_MAX]);
 #define ADVICE_NAME(name) advice_name(name, TEXT_BUFFER)
+/* Quotes a name that follows the name `earlier`, after whose "--" another would be an argument. */
+#define ADVICE_NAME_AFTER(earlier, name)                                                           \
+    (ADVICE_NAME(name) + ((earlier)[0] == '-' && (name)[0] == '-' ? strlen("-- ") : 0))
 
 /* Appends printf-style text that contains a command, or nothing if it does not fit. A command that
  * is cut short could name another object. */

@@ -9,6 +9,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/group_diagnosis.h"
 #include "console/model/snapshot/tiering.h"
 
 enum { MAX_PARTITIONS = 100, MAX_FETCH_VERSION = 12, READ_COMMITTED = 1 };
@@ -90,11 +91,13 @@ static void select_group(const struct poll *p, const struct model_group *g, int3
                          struct selection *s)
 {
     bool opened = p->scope.group_count == 1 && strcmp(p->scope.groups[0].name, g->group) == 0;
+    /* The age of the next record tells when retention can delete it. */
+    bool has_left = group_diagnosis_of(g)->cause == GROUP_CAUSE_MEMBERS_LEFT;
     FOR_EACH(o, g->offsets, g->offset_count) {
         const struct model_partition *part =
             o->lag > 0 ? model_find_partition(p->draft, o->topic, o->partition) : NULL;
         if (part != NULL && part->leader == broker && !model_at_open_transaction(o) &&
-            needs_record(o, part, opened)) {
+            !o->is_unsubscribed && needs_record(o, part, opened || has_left)) {
             select_offset(s, o);
         }
     }

@@ -6,6 +6,7 @@
 #include "console/model/change_events.h"
 
 #include "console/model/health/health.h"
+#include "console/model/snapshot/group_diagnosis.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/damage.h"
@@ -315,9 +316,12 @@ static void compare_groups(struct comparison *c)
             add_event(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
                       g->member_count);
         }
-        if (previous->progress != g->progress && g->progress != MODEL_PROGRESS_UNKNOWN &&
+        enum group_cause cause = group_diagnosis_of(g)->cause;
+        if (group_diagnosis_of(previous)->cause != cause && cause != GROUP_CAUSE_MAY_BE_STUCK &&
             model_reason_of_group(MODEL_REASON_GROUP_BEHIND, g)) {
-            add_event(c, MODEL_HEALTH_WARNING, name, "%s", model_progress_name(g->progress));
+            add_event(c, MODEL_HEALTH_WARNING, name, "%s",
+                      cause == GROUP_CAUSE_STUCK ? model_progress_name(g->progress)
+                                                 : group_diagnosis_name(cause));
         }
     }
     for (int i = 0; i < c->before->group_count; i++) {

@@ -2,6 +2,7 @@
 
 #include "common/base/crc32c.h"
 #include "console/model/health/follower_lag.h"
+#include "console/model/health/group_judge.h"
 #include "console/model/health/group_outage.h"
 #include "console/model/health/health.h"
 #include "console/model/prediction/outage.h"
@@ -217,6 +218,7 @@ void model_freeze(struct model *draft)
         model_derive(draft);
     }
     follower_lag_flag_links(draft);
+    group_judge_all(draft);
     model_count_reasons(draft);
     draft->frozen = true;
 }

@@ -12,6 +12,7 @@
 #include "console/model/health/broker_slowness.h"
 #include "console/model/health/health.h"
 #include "console/model/change_events.h"
+#include "console/model/health/group_judge.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/prediction/leader_traffic.h"
 #include "console/model/snapshot/backup.h"
@@ -529,29 +530,10 @@ static int64_t commit_swing(const struct time_series *sums)
     return rise > 0 && fall > 0 ? model_sum(rise, fall) : 0;
 }
 
-/* Estimates the time until the lag reaches 0 from its recent rate of decrease. */
-static int64_t eta_of(const struct time_series *sums)
-{
-    if (sums->count < TREND_POINTS) {
-        return MODEL_UNKNOWN;
-    }
-    const struct time_series_point *from =
-        &sums->points[time_series_window(sums, TREND_WINDOW_MS, 2)];
-    const struct time_series_point *to = time_series_last(sums);
-    if (to->value == 0) {
-        return 0;
-    }
-    if (from->value - to->value <= commit_swing(sums)) {
-        return MODEL_UNKNOWN;
-    }
-    double per_ms = (double)(from->value - to->value) / (double)(to->at_ms - from->at_ms);
-    return model_from_double((double)to->value / per_ms);
-}
-
 static void update_group(struct trends *h, struct model *draft, struct model_group *g)
 {
     int64_t lag = model_group_lag(g);
-    g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
+    g->lag_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
     const struct model_offset *largest = NULL;
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
@@ -569,8 +551,7 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
                                    : NULL;
     if (sums != NULL) {
         time_series_add(sums, g->offsets_read_ms, lag, point_limit(h));
-        g->eta_ms = eta_of(sums);
-        g->lag_trend = trend_of(sums, commit_swing(sums));
+        g->lag_trend = g->eta_ms > 0 ? MODEL_SHRINKING : trend_of(sums, commit_swing(sums));
     }
     if (g->progress == MODEL_STOPPED) {
         g->lag_trend = group_has_unconsumed_writes(g) ? MODEL_GROWING : MODEL_STEADY;
@@ -638,6 +619,7 @@ void trends_update(struct trends *h, struct model *draft)
     }
     update_topics(h, draft);
     update_groups(h, draft);
+    group_judge_all(draft);
     broker_status_update(draft, h->last);
     update_traffic(h, draft);
     update_reasons(draft);

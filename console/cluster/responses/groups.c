@@ -415,6 +415,7 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
         model_find_offset(old, old->offset_count, o->topic, o->partition);
     if (previous != NULL) {
         o->rate_milli = previous->rate_milli;
+        o->write_milli = previous->write_milli;
         o->lag_ms = previous->lag_ms;
         o->progress = previous->progress;
         o->lag_read = previous->lag_read;

@@ -34,6 +34,7 @@ struct model_cause {
     char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
     char remedy[TEXT_MAX];       /* May be "". */
     const char *connector;       /* Like `group`. */
+    const char *diagnosis;       /* The group_diagnosis_name() of the affected groups, or NULL. */
     bool is_reported;            /* A node reports it, and no view lists its objects. */
     /* The objects that the texts name. The views list them as problems. */
     struct cause_object objects[CAUSE_MAX_OBJECTS];

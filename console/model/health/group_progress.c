@@ -4,6 +4,8 @@
 #include "console/model/health/group_readiness.h"
 #include "console/model/snapshot/commit_history.h"
 #include "console/model/health/group_progress.h"
+#include "console/model/health/member_load.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
 
 enum {
@@ -13,10 +15,8 @@ enum {
     IDLE_MS = 600000,
     RELIABLE_SAMPLES = 2,
     CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
-    /* Otherwise commits must be compared over this time. Between two bursts, the lag of even a slow
-       consumer shrinks, so those take longer. */
+    /* Otherwise commits must be compared over this time. */
     TREND_MS = 8000,
-    BURST_TREND_MS = 60000,
     BURST_GAP_MS = 3000,
     /* A growing lag is reported from this age of the next record on. A burst may take longer. */
     BEHIND_MS = 10000,
@@ -39,7 +39,7 @@ struct step {
 
 static bool is_sampled(const struct model_offset *o)
 {
-    return model_known(o->committed) && model_known(o->lag);
+    return model_known(o->committed) && model_known(o->lag) && !o->is_unsubscribed;
 }
 
 /* A share group has no start offset until it fetches, and then starts where its configs say. */
@@ -49,21 +49,23 @@ static bool is_uncommitted(const struct model_group *g, const struct model_offse
            (!model_known(o->end_offset) || o->end_offset > MAX(o->log_start_offset, 0));
 }
 
-static void add_position(struct commit_history *h, struct commit_position position)
+static void add_position(struct position_window *w, struct commit_position position)
 {
-    if (h->latest.at_ms == 0) {
-        h->oldest = h->middle = position;
-    } else if (position.at_ms - h->middle.at_ms >= HALF_WINDOW_MS) {
-        h->oldest = h->middle;
-        h->middle = position;
+    if (w->latest.at_ms == 0 || position.offset < w->latest.offset) {
+        w->oldest = w->middle = position;
+    } else if (position.at_ms - w->middle.at_ms >= HALF_WINDOW_MS) {
+        w->oldest = w->middle;
+        w->middle = position;
     }
-    h->latest = position;
+    w->latest = position;
 }
 
 static struct commit_history begin_history(const struct model_offset *o, int64_t at_ms)
 {
-    struct commit_history h = {
-        .first_ms = at_ms, .oldest.lag = o->lag, .end_offset = o->end_offset, .written_ms = at_ms};
+    struct commit_history h = {.first_ms = at_ms,
+                               .commits.oldest.lag = o->lag,
+                               .end_offset = o->end_offset,
+                               .written_ms = at_ms};
     if (o->commit_ms > 0) {
         h.commit_ms = MIN(o->commit_ms, at_ms);
     }
@@ -75,7 +77,8 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
     if (o->lag == 0) {
         h.caught_up_ms = at_ms;
         h.has_trend = true;
-        add_position(&h, (struct commit_position){at_ms, o->committed, 0});
+        add_position(&h.commits, (struct commit_position){at_ms, o->committed, 0});
+        h.reads = h.commits;
     } else {
         h.waiting_since_ms = h.lag_since_ms = at_ms;
         h.unseen_commit_ms = h.commit_ms;
@@ -112,10 +115,11 @@ static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t 
 static void update_trend(struct commit_history *h, const struct step *s, int64_t least)
 {
     const struct model_offset *o = s->offset;
-    bool has_position = h->latest.at_ms != 0;
-    int64_t baseline = has_position ? MIN(h->oldest.lag, h->latest.lag) : h->oldest.lag;
+    bool has_position = h->commits.latest.at_ms != 0;
+    int64_t baseline =
+        has_position ? MIN(h->commits.oldest.lag, h->commits.latest.lag) : h->commits.oldest.lag;
     bool is_current = least <= 0 || (model_known(o->lag_ms) && o->lag_ms < CURRENT_MS);
-    bool was_behind = h->caught_up_ms < MAX(h->oldest.at_ms, h->first_ms) ||
+    bool was_behind = h->caught_up_ms < MAX(h->commits.oldest.at_ms, h->first_ms) ||
                       s->now_ms - h->caught_up_ms > 2 * HALF_WINDOW_MS;
     bool is_late =
         !model_known(o->lag_ms) || o->lag_ms >= (h->has_bursts ? BURST_BEHIND_MS : BEHIND_MS);
@@ -131,20 +135,22 @@ static void update_trend(struct commit_history *h, const struct step *s, int64_t
         h->falls_behind = true;
         h->fell_ms = s->now_ms;
     } else if (is_current || (!h->has_bursts && o->lag <= h->recovery_lag) ||
-               (s->now_ms - h->fell_ms >= BURST_TREND_MS && o->lag <= h->oldest.lag)) {
+               (s->now_ms - h->fell_ms >= GROUP_BURST_TREND_MS &&
+                o->lag <= h->commits.oldest.lag)) {
         h->falls_behind = false;
     }
     h->has_trend = h->has_trend || is_current ||
-                   (has_position && s->now_ms - h->oldest.at_ms >= TREND_MS &&
-                    (!h->has_bursts || s->now_ms - h->first_ms >= BURST_TREND_MS));
+                   (has_position && s->now_ms - h->commits.oldest.at_ms >= TREND_MS &&
+                    (!h->has_bursts || s->now_ms - h->first_ms >= GROUP_BURST_TREND_MS));
     /* Between distant samples, as from a coordinator that keeps failing, `least` hides growth. */
     if (s->now_ms - s->previous_ms >= TREND_MS && !is_current && is_late &&
-        o->lag > MAX(h->oldest.lag, h->latest.lag)) {
+        o->lag > MAX(h->commits.oldest.lag, h->commits.latest.lag)) {
         h->has_trend = false;
     }
     h->tolerated_ms =
         is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
-    if (!is_current && (h->has_stalled || o->committed - h->latest.offset < h->latest.lag)) {
+    if (!is_current &&
+        (h->has_stalled || o->committed - h->commits.latest.offset < h->commits.latest.lag)) {
         h->backlog_commit_ms = s->now_ms;
     }
 }
@@ -159,7 +165,7 @@ static void add_commit(struct commit_history *h, const struct step *s)
     int64_t least = s->previous->lag - MAX(consumed, 0);
     if (consumed < 0) {
         h->rewound_ms = s->now_ms;
-        h->latest.at_ms = 0;
+        h->commits.latest.at_ms = 0;
         h->falls_behind = h->has_trend = false;
     } else {
         learn_interval(h, commit_ms, o->commit_interval_ms);
@@ -171,19 +177,22 @@ static void add_commit(struct commit_history *h, const struct step *s)
     h->has_stalled = false;
     h->commit_ms = h->waiting_since_ms = h->lag_since_ms = commit_ms;
     h->unseen_commit_ms = 0;
-    add_position(h, (struct commit_position){commit_ms, o->committed, o->lag});
+    add_position(&h->commits, (struct commit_position){commit_ms, o->committed, o->lag});
 }
 
 static void add_sample(struct commit_history *h, const struct step *s)
 {
     const struct model_offset *o = s->offset;
-    h->written_ms = o->end_offset > h->end_offset ? s->now_ms : h->written_ms;
+    if (o->end_offset > h->end_offset && model_known(h->end_offset)) {
+        h->written_ms = s->now_ms;
+        add_position(&h->writes, (struct commit_position){s->previous_ms, h->end_offset, 0});
+    }
     h->end_offset = o->end_offset;
     h->has_bursts = h->has_bursts || s->now_ms - h->written_ms >= BURST_GAP_MS;
     if (o->committed != s->previous->committed) {
         add_commit(h, s);
     } else if (o->lag == 0) {
-        add_position(h, (struct commit_position){s->now_ms, o->committed, 0});
+        add_position(&h->commits, (struct commit_position){s->now_ms, o->committed, 0});
     } else if (o->lag > s->previous->lag) {
         h->lag_grew_ms = s->now_ms;
     }
@@ -284,7 +293,10 @@ static bool expects_commit(const struct model_group *g, const struct model_offse
     /* The history lacks the reported interval if its first sample came from Kafka's APIs. */
     int64_t interval_ms = MAX(h->interval_ms, o->commit_interval_ms);
     int64_t limit_ms = MIN(MAX(interval_ms * 5 / 2, GROUP_MIN_OBSERVED_MS), GROUP_DEFAULT_STALL_MS);
-    return g->is_simple && interval_ms > 0 && g->offsets_read_ms - since_ms < limit_ms;
+    int64_t empty_ms = group_activity_of(g)->empty_since_ms;
+    bool assigns_itself =
+        g->is_simple || (empty_ms != 0 && o->commit_ms - o->commit_interval_ms > empty_ms);
+    return assigns_itself && interval_ms > 0 && g->offsets_read_ms - since_ms < limit_ms;
 }
 
 /* Evaluates a partition that has lag and a history. */
@@ -336,6 +348,11 @@ static enum model_progress evaluate(const struct model_group *g, const struct mo
                                 : evaluate_lag(g, o);
 }
 
+static int64_t divide_to_rate(int64_t records, int64_t span_ms)
+{
+    return model_from_double((double)records * 1e6 / (double)span_ms + 0.5);
+}
+
 /* A rate needs two positions. One commit says nothing about the time in which it was consumed. */
 static int64_t rate_milli_of(const struct model_group *g, const struct model_offset *o)
 {
@@ -346,12 +363,54 @@ static int64_t rate_milli_of(const struct model_group *g, const struct model_off
     if (has_stopped && now_ms - h->first_ms >= GROUP_MIN_OBSERVED_MS) {
         return 0;
     }
-    int64_t span_ms = h->latest.at_ms - h->oldest.at_ms;
-    if (span_ms < MIN_RATE_MS || (!h->has_committed && o->lag > 0)) {
+    const struct position_window *w = &h->reads;
+    int64_t span_ms = w->latest.at_ms - w->oldest.at_ms;
+    if (span_ms < MIN_RATE_MS || (!h->has_committed && w->latest.at_ms < h->lag_since_ms)) {
         return MODEL_UNKNOWN;
     }
-    return model_from_double((double)(h->latest.offset - h->oldest.offset) * 1e6 / (double)span_ms +
-                             0.5);
+    return divide_to_rate(w->latest.offset - w->oldest.offset, span_ms);
+}
+
+static int64_t write_milli_of(const struct model_offset *o, int64_t now_ms)
+{
+    const struct commit_history *h = o->history;
+    const struct commit_position *from = &h->writes.oldest;
+    if (now_ms - h->first_ms < TREND_MS) {
+        return MODEL_UNKNOWN;
+    }
+    return from->at_ms == 0 || now_ms - h->written_ms > GROUP_BURST_TREND_MS
+               ? 0
+               : divide_to_rate(MAX(o->end_offset, from->offset) - from->offset,
+                                MAX(now_ms - from->at_ms, TREND_MS));
+}
+
+/* A member commits its position in all of its partitions, but may omit those that are unchanged. */
+static void update_read_windows(struct model_group *g)
+{
+    int64_t now_ms = g->offsets_read_ms;
+    int64_t changed_ms = MAX(group_activity_rebalanced_ms(g), g->outage_ms);
+    AUTO_FREE int64_t *commits_ms = mem_array((size_t)g->member_count + 1, sizeof *commits_ms);
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->history != NULL) {
+            int64_t *commit_ms = &commits_ms[member_load_index(g, o)];
+            *commit_ms = MAX(*commit_ms, o->history->commit_ms);
+        }
+    }
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->history == NULL || !is_sampled(o)) {
+            continue;
+        }
+        struct position_window *w = &o->history->reads;
+        int64_t at_ms = o->lag == 0 ? now_ms : commits_ms[member_load_index(g, o)];
+        /* The time before a rebalance or during a stall says nothing about the member's speed. */
+        if (w->oldest.at_ms < changed_ms ||
+            now_ms - w->latest.at_ms > stall_limit_ms(g, o->history)) {
+            *w = (struct position_window){0};
+        }
+        if (at_ms > MAX(w->latest.at_ms, changed_ms)) {
+            add_position(w, (struct commit_position){at_ms, o->committed, o->lag});
+        }
+    }
 }
 
 /* Both arrays are sorted and usually have the same partitions. */
@@ -389,8 +448,10 @@ static void update_histories(struct model *draft, struct model_group *g,
         }
         bool is_idle = o->lag == 0 && s.previous != NULL && s.previous->committed == o->committed &&
                        (s.now_ms > s.previous_ms || s.previous->rate_milli == 0);
-        o->rate_milli = is_idle ? 0 : MODEL_UNKNOWN;
+        o->rate_milli = o->write_milli = is_idle ? 0 : MODEL_UNKNOWN;
+        o->history = o->is_unsubscribed ? NULL : o->history;
     }
+    update_read_windows(g);
 }
 
 /* Evaluates a partition without a commit. Its consumer may have started at the end of the log, so
@@ -451,7 +512,7 @@ static void sum_offsets(struct model_group *g)
         g->progress = MAX(g->progress, o->progress);
         g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
         all_statuses = all_statuses && !is_uncommitted(g, o);
-        if (o->committed != MODEL_NONE) {
+        if (o->committed != MODEL_NONE && !o->is_unsubscribed) {
             all_statuses = all_statuses && o->progress != MODEL_PROGRESS_UNKNOWN;
             all_rates = all_rates && (model_known(o->rate_milli) || o->progress == MODEL_STOPPED);
         }
@@ -492,9 +553,13 @@ void group_progress_update(struct model *draft, struct model_group *g,
         if (o->progress == MODEL_STALLED) {
             o->history->has_stalled = true;
         }
-        o->rate_milli = o->history != NULL && is_sampled(o) ? rate_milli_of(g, o) : o->rate_milli;
+        if (o->history != NULL && is_sampled(o)) {
+            o->rate_milli = rate_milli_of(g, o);
+            o->write_milli = write_milli_of(o, g->offsets_read_ms);
+        }
     }
     excuse_busy_members(g);
+    member_load_update_trends(draft, g);
     sum_offsets(g);
     group_obstacle_update(draft, g);
     find_longest_wait(g);

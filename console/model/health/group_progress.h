@@ -9,6 +9,8 @@ enum {
     /* A partition with lag is stalled after two and a half commit intervals without a commit, but
      * not before the 30 s default of Kafka Streams' commit.interval.ms has passed. */
     GROUP_MIN_STALL_MS = 35000,
+    /* Between two bursts, the lag of even a slow consumer shrinks, so a trend takes this long. */
+    GROUP_BURST_TREND_MS = 60000,
     /* The limit while the interval is unknown. Kafka Connect commits every 60 s by default. */
     GROUP_DEFAULT_STALL_MS = 75000
 };

@@ -66,8 +66,10 @@ static void describe_blocked_groups(const struct model *m, struct model_cause *o
     for (int i = 0; i < m->group_count; i++) {
         if (is_in_outage(&m->groups[i]) && ++count <= MAX_NAMED) {
             text_add(out->symptoms, "%s%s", count == 1 ? "" : ", ", m->groups[i].group);
+            out->group = count == 1 ? m->groups[i].group : NULL;
         }
     }
+    out->diagnosis = group_diagnosis_name(GROUP_CAUSE_UNAVAILABLE);
     if (count > MAX_NAMED) {
         text_add(out->symptoms, " and %s more", TEXT_COUNT(count - MAX_NAMED));
     }
@@ -1205,6 +1207,22 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "set-aside", .unfiltered = true,
         .count = set_aside_count_kept, .describe = set_aside_describe_cause,
         .no_alert = "The data expires by itself, and is erased when space is needed."},
+    [MODEL_REASON_GROUP_CATCHING_UP] = {
+        .key = "group_catching_up", .severity = MODEL_HEALTH_OK,
+        .what = "groups catching up",
+        .cause = "consumers are working through a backlog",
+        .advice = "see: barnabas group list",
+        .view = "groups", .name = "catching up",
+        .of_group = group_is_catching_up, .describe_each = model_group_causes,
+        .no_alert = "It needs no action."},
+    [MODEL_REASON_GROUP_IDLE] = {
+        .key = "group_idle", .severity = MODEL_HEALTH_OK,
+        .what = "idle groups",
+        .cause = "they have no members, and do not commit",
+        .advice = "see: barnabas group list",
+        .view = "groups", .name = "idle",
+        .of_group = group_is_idle, .describe = model_describe_idle_groups,
+        .no_alert = "It needs no action."},
     [MODEL_REASON_UNREAD] = {
         .key = "not_checked", .severity = MODEL_HEALTH_UNKNOWN,
         .what = "data not read",

@@ -10,6 +10,13 @@ struct commit_position {
     int64_t lag;
 };
 
+/* The ends of the last 15 to 30 seconds, or of the last two intervals between rare positions. */
+struct position_window {
+    struct commit_position oldest;
+    struct commit_position middle;
+    struct commit_position latest; /* Its at_ms is 0 if the window is empty. */
+};
+
 /* The recent commits of a group on one partition. An idle partition has none. All times are 0 until
  * they have a value. */
 struct commit_history {
@@ -33,14 +40,16 @@ struct commit_history {
      */
     int64_t recovery_lag;
     int64_t peak_lag;
-    int64_t fell_ms;     /* The last commit that showed growth. */
-    int64_t lag_grew_ms; /* When the lag last grew without a commit. */
-    int64_t interval_ms; /* The longest recent time between commits. */
-    int64_t least_lag;   /* A lower bound on the lag that the last commit left. */
-    /* The rate and the lag are compared between `oldest` and `latest`. */
-    struct commit_position oldest;
-    struct commit_position middle;
-    struct commit_position latest;
+    int64_t fell_ms;                /* The last commit that showed growth. */
+    int64_t lag_grew_ms;            /* When the lag last grew without a commit. */
+    int64_t interval_ms;            /* The longest recent time between commits. */
+    int64_t least_lag;              /* A lower bound on the lag that the last commit left. */
+    struct position_window commits; /* For the trend of the lag. */
+    /* For the consume rate. It also has the times at which the member committed other partitions.
+     */
+    struct position_window reads;
+    /* For the produce rate: high watermarks just before a write, so that no pause hides bursts. */
+    struct position_window writes;
     uint8_t interval_samples; /* Saturates at the number that makes interval_ms reliable. */
     bool has_committed;       /* The console has seen a commit. */
     bool has_stalled;         /* The current wait has been reported as a stall. */

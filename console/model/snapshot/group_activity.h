@@ -46,3 +46,10 @@ static inline const struct group_activity *group_activity_of(const struct model_
     static const struct group_activity none;
     return g->activity != NULL ? g->activity : &none;
 }
+
+/* Returns the time of the group's last trigger, or 0. */
+static inline int64_t group_activity_rebalanced_ms(const struct model_group *g)
+{
+    const struct group_activity *a = group_activity_of(g);
+    return a->trigger_count == 0 ? 0 : a->triggers[a->trigger_count - 1].at_ms;
+}

@@ -145,6 +145,8 @@ enum model_reason_id {
     MODEL_REASON_PURGE,
     MODEL_REASON_MAINTENANCE,
     MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
+    MODEL_REASON_GROUP_CATCHING_UP,
+    MODEL_REASON_GROUP_IDLE,
     MODEL_REASON_UNREAD,
     MODEL_REASON_COUNT
 };
@@ -397,8 +399,9 @@ struct model_offset {
     /* The offsets from model_position() to end_offset, which is an upper bound on the unread
      * records. For a share group it is the lag that the broker reports (KIP-1226). */
     int64_t lag;
-    int member;         /* Index of the assigned group member, or -1. */
-    int64_t rate_milli; /* The consume rate, in thousandths of a record per second. */
+    int member;          /* Index of the assigned group member, or -1. */
+    int64_t rate_milli;  /* The consume rate, in thousandths of a record per second. */
+    int64_t write_milli; /* The partition's produce rate over a similar time. */
     /* Consumer lag in time: how long ago the high watermark passed the committed offset. */
     int64_t lag_ms;
     /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high

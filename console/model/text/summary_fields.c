@@ -238,6 +238,7 @@ static struct field_table cause_fields = TABLE(
     {DERIVED(list_commands), JSON("commands", VALUES,
         "The shell commands in `remedy`, without connection options. It says when each applies")},
     {MEMBER(group), JSON("group", TEXT, "The affected group, if any")},
+    {MEMBER(diagnosis), JSON("diagnosis", TEXT, "The `diagnosis.cause` of the affected groups")},
 );
 #undef OWNER
 

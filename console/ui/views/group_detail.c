@@ -6,6 +6,7 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/group_obstacle.h"
+#include "console/model/text/causes.h"
 #include "console/model/text/group_rebalance.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/topology.h"
@@ -50,6 +51,8 @@ static void status_value(const struct row *row, struct cell *c)
     const struct model_offset *o = l->offset;
     if (o == NULL) {
         cell_styled(c, STYLE_DIM, "idle");
+    } else if (o->is_unsubscribed) {
+        cell_styled(c, STYLE_DIM, "not subscribed");
     } else if (o->committed == MODEL_NONE && o->progress == MODEL_PROGRESS_UNKNOWN) {
         cell_text(c, group_type_of(row->owner)->has_share_state ? "no start offset" : "no commit");
         c->style = STYLE_NOTICE;
@@ -178,7 +181,7 @@ static bool has_problem(const struct row *row)
     const struct line *l = row->item;
     const struct model_group *g = row->owner;
     const struct model_offset *o = l->offset;
-    return o != NULL &&
+    return o != NULL && !o->is_unsubscribed &&
            (o->progress > MODEL_KEEPS_UP || (o->progress == MODEL_PROGRESS_UNKNOWN &&
                                              g->progress == MODEL_PROGRESS_UNKNOWN && o->lag > 0));
 }
@@ -199,36 +202,41 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
     return true;
 }
 
-/* Explains the group's most serious problem. Returns NULL if it has none. */
-static const char *describe_problem(const struct model_group *g, char out[TEXT_MAX])
+static void explain_unsubscribed(const struct model_group *g, struct view_head *h)
+{
+    const struct model_offset *left =
+        ARRAY_FIND(o, g->offsets, g->offset_count, o->is_unsubscribed);
+    if (left != NULL) {
+        char *text = TEXT_FORMAT("no member subscribes to %s", left->topic);
+        advice_add(text, "; to delete its offsets: barnabas group reset %s none %s",
+                   ADVICE_NAME(g->group), ADVICE_NAME_AFTER(g->group, left->topic));
+        view_head_text(h, STYLE_DIM, text);
+    }
+}
+
+static void explain_status(const struct model_group *g, struct view_head *h)
 {
     struct model_cause cause;
-    bool uncommitted = g->unassigned_records > 0 || ARRAY_ANY(offset, g->offsets, g->offset_count,
-                                                              offset->committed == MODEL_NONE);
-    out[0] = '\0';
+    char text[TEXT_MAX] = "";
+    bool is_problem = group_diagnosis_is_problem(g);
     if (g->obstacle != NULL) {
-        text_add(out, "%s: ", g->member_count > 0 ? "not ready" : "cannot start");
-        return group_obstacle_describe(g->obstacle, out);
+        HEAD_LINE(h, STYLE_NOTICE, "%s: %s", g->member_count > 0 ? "not ready" : "cannot start",
+                  group_obstacle_describe(g->obstacle, text));
+        HEAD_LINE(h, STYLE_NORMAL, "remedy: %s", group_obstacle_remedy(g->obstacle));
+    } else if (!is_problem && group_describe_rebalance(g, text)) {
+        view_head_text(h, STYLE_NOTICE, text);
+    } else if (model_group_cause(g, &cause)) {
+        view_head_text(h, is_problem ? STYLE_NOTICE : STYLE_NORMAL, model_cause_text(&cause, text));
+        view_head_text(h, STYLE_NORMAL, cause.remedy[0] != '\0' ? cause.remedy : NULL);
+    } else if (g->unassigned_records > 0 ||
+               ARRAY_ANY(o, g->offsets, g->offset_count, o->committed == MODEL_NONE)) {
+        view_head_text(
+            h, STYLE_NOTICE,
+            group_type_of(g)->has_share_state
+                ? "some partitions have no start offset or lag until a record is acknowledged"
+                : "some partitions have no committed offset");
     }
-    if (group_describe_rebalance(g, out)) {
-        return out;
-    }
-    if (model_group_cause(g, &cause)) {
-        int count = 0;
-        const struct model_offset *worst = model_worst_offset(g, &count);
-        text_add(out, "%s", cause.what);
-        if (g->progress > MODEL_KEEPS_UP && !g->in_outage && worst != NULL &&
-            count < g->offset_count) {
-            text_add(out, " (%s-%d%s)", worst->topic, (int)worst->partition,
-                     count > 1 ? TEXT_FORMAT(" and %s more", TEXT_COUNT(count - 1)) : "");
-        }
-        advice_add(out, "; %s", cause.remedy);
-        return out;
-    }
-    if (uncommitted && group_type_of(g)->has_share_state) {
-        return "some partitions have no start offset or lag until a record is acknowledged";
-    }
-    return uncommitted ? "some partitions have no committed offset" : NULL;
+    explain_unsubscribed(g, h);
 }
 
 static void summarize(const struct model_group *g, struct cell *line)
@@ -277,10 +285,7 @@ void group_detail_head(const struct view *v, struct view_head *h)
         HEAD_LINE(h, STYLE_WARNING, "data is %s old: waiting for the group coordinator",
                   TEXT_AGE(model_age_ms(v->model, g->offsets_read_ms)));
     } else {
-        view_head_text(h, STYLE_NOTICE, describe_problem(g, TEXT_BUFFER));
-    }
-    if (g->obstacle != NULL) {
-        HEAD_LINE(h, STYLE_NORMAL, "remedy: %s", group_obstacle_remedy(g->obstacle));
+        explain_status(g, h);
     }
 }
 

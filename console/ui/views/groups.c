@@ -15,27 +15,26 @@ DEFINE_CELL(lag_value, struct model_group,
 static void progress_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    enum model_progress progress = model_current_progress(row->owner, g);
-    cell_text(c, model_group_status(row->owner, g, TEXT_BUFFER));
-    cell_sort_by(c, (int64_t)progress);
-    c->style = view_progress_style(progress);
-    /* A rebalance explains why partitions are stalled or have no member. */
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    const char *status = model_group_status(row->owner, g, TEXT_BUFFER);
     char awaited[TEXT_MAX] = "waits for ";
-    if (g->muted) {
-        c->number = -1;
-        c->style = STYLE_DIM;
-    } else if (g->in_outage || g->may_be_stalled) {
-        c->number = progress > MODEL_STALLED ? c->number : MODEL_STALLED;
-        c->style = view_progress_style(MODEL_FALLS_BEHIND);
-    } else if (progress <= MODEL_STALLED &&
-               !model_sample_is_stale(row->owner, g->members_read_ms) &&
-               group_name_awaited(g, awaited) != NULL) {
-        cell_styled(c, STYLE_NOTICE, awaited);
-    }
+    bool shows_wait = !g->muted && !model_sample_is_stale(row->owner, g->members_read_ms) &&
+                      (cause <= GROUP_CAUSE_STUCK || cause == GROUP_CAUSE_AWAITS_MEMBER) &&
+                      group_name_awaited(g, awaited) != NULL;
+    cell_text(c, shows_wait ? awaited : status);
+    cell_sort_by(c, g->muted || group_is_idle(g) ? 0 : group_diagnosis_urgency(g) + 1);
+    c->style = g->muted || group_is_idle(g)                   ? STYLE_DIM
+               : status == NULL                               ? STYLE_NORMAL
+               : group_diagnosis_is_problem(g)                ? STYLE_NOTICE
+               : g->progress == MODEL_KEEPS_UP && !shows_wait ? STYLE_GOOD
+                                                              : STYLE_NORMAL;
 }
 
+DEFINE_STYLE(style_name, struct model_group,
+             it->muted || group_is_idle(it) ? STYLE_DIM : STYLE_NORMAL)
+
 static const struct column columns[] = {
-    {FIELD(group, "group"), 16, 0, TEXT_NAME, 0},
+    {FIELD(group, "group"), 16, 0, TEXT_NAME, 0, style_name},
     {FIELD(group, "state"), 8, 0, TEXT_LEFT, 0},
     {FIELD(group, "type"), 7, 0, TEXT_LEFT, 7},
     {FIELD(group, "protocol"), 8, 24, TEXT_LEFT, 8, protocol_value},
@@ -54,7 +53,9 @@ static const struct column unread_column = {FIELD(group, "unread_records"), 6, 0
 static void load(struct view *v)
 {
     v->table.columns[TYPE_COLUMN].rank = columns[TYPE_COLUMN].rank;
-    FOR_EACH(g, v->model->groups, v->model->group_count) {
+    AUTO_FREE struct ranked_group *ranked = model_rank_groups(v->model);
+    FOR_EACH(entry, ranked, v->model->group_count) {
+        const struct model_group *g = entry->group;
         if (model_reason_of_group(v->scope.reason, g)) {
             table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
         }
@@ -69,9 +70,10 @@ static void load(struct view *v)
 }
 
 DEFINE_ROW_TEST(has_problem, struct model_group,
-                !it->muted && (it->progress > MODEL_KEEPS_UP || it->error != NULL ||
-                               it->members_behind > 0 || it->in_outage ||
-                               (it->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(it) > 0)))
+                !it->muted && !group_is_idle(it) &&
+                    (group_diagnosis_is_problem(it) || it->progress > MODEL_KEEPS_UP ||
+                     it->error != NULL || it->members_behind > 0 || it->in_outage ||
+                     (it->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(it) > 0)))
 
 static const struct model_offset *group_offset(UNUSED const struct view *v, const struct row *row)
 {

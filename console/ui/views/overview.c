@@ -116,7 +116,10 @@ static void rank_objects(const struct view *v, struct overview *o)
         }
     }
     FOR_EACH(g, m->groups, m->group_count) {
-        rank(&o->groups, g, g->muted ? MODEL_UNKNOWN : totals_group_lag(g).number);
+        int64_t urgency = group_diagnosis_urgency(g);
+        if (!group_is_idle(g)) {
+            rank(&o->groups, g, urgency != 0 ? urgency : totals_group_lag(g).number);
+        }
     }
 }
 

@@ -67,7 +67,7 @@ static int draw_in_full(const struct model_cause *c, struct screen *s, struct ar
     int rows = panel_draw_text(s, text_area(area), STYLE_NORMAL, cause_text(c, text));
     struct area below = {area.row + rows, area.column + SEVERITY_CELLS, area.rows - rows,
                          area.columns - SEVERITY_CELLS};
-    if (c->remedy[0] != '\0') {
+    if (c->remedy[0] != '\0' && c->reason != MODEL_REASON_GROUP_IDLE) { /* Enter lists them. */
         text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
         rows += panel_draw_text(s, below, selected ? STYLE_EMPHASIS : STYLE_NORMAL, text);
     }
@@ -114,7 +114,9 @@ static void draw_entry(const struct view *v, const struct entry *e, struct scree
     struct cell since = {0};
     struct model_cause c = *e->cause;
     struct area right = text_area(area);
-    enum style style = view_cause_style(c.severity);
+    enum style style = c.reason == MODEL_REASON_GROUP_IDLE          ? STYLE_DIM
+                       : c.reason == MODEL_REASON_GROUP_CATCHING_UP ? STYLE_NORMAL
+                                                                    : view_cause_style(c.severity);
     bool selected = e->index == v->table.selected;
     if (e->rows == 1) {
         shorten_group_cause(v->model, &c, right.columns);

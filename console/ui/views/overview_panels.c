@@ -4,6 +4,7 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/timeline.h"
+#include "console/model/snapshot/group_diagnosis.h"
 #include "console/model/snapshot/totals.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
@@ -242,8 +243,8 @@ static void group_meter(const struct row *row, struct cell *c)
     const struct model_group *g = row->item;
     cell_meter(c, model_group_lag(g), row->id.number);
     c->style = model_sample_is_stale(row->owner, g->offsets_read_ms) ? STYLE_DIM
-               : g->progress > MODEL_KEEPS_UP ? view_progress_style(g->progress)
-                                              : STYLE_NORMAL;
+               : group_diagnosis_is_problem(g)                       ? STYLE_NOTICE
+                                                                     : STYLE_NORMAL;
 }
 
 /* The health panel names the transaction that blocks a group. */
@@ -270,10 +271,15 @@ void overview_draw_groups(const struct view *v, struct screen *s, struct area ar
         view_column(&view_groups, "behind", 5),
         {"status", 8, 0, TEXT_LEFT, 2, .value = group_status},
     };
+    int64_t largest = 0;
+    FOR_EACH(ranked, o->groups.top, o->groups.count) {
+        const struct model_group *g = ranked->item;
+        largest = g->muted ? largest : MAX(largest, totals_group_lag(g).number);
+    }
     struct list list = {"Consumer lag",
-                        "No groups",
+                        v->model->group_count > 0 ? "No active groups" : "No groups",
                         &o->groups,
-                        o->groups.top[0].score,
+                        largest,
                         1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
                         VIEW_COLUMNS(columns)};
     draw_list(v, &list, s, area, boxed);

@@ -2,6 +2,7 @@
 #include "console/model/snapshot/commit_history.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/group_diagnosis.h"
 #include "console/model/snapshot/group_obstacle.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/lag_history.h"
@@ -54,6 +55,14 @@ static struct field_value list_subscriptions(struct arena *arena, const struct m
         value_append(arena, &topics)->text = g->subscriptions[i].topic;
     }
     return topics;
+}
+
+static const struct group_explanation *explain(const struct field_source *at)
+{
+    struct group_explanation *texts = arena_alloc(at->arena, sizeof *texts);
+    group_diagnosis_explain(at->parent, texts);
+    text_add(texts->what, "%s%s", texts->evidence[0] != '\0' ? ": " : "", texts->evidence);
+    return texts;
 }
 
 static struct field_table history_fields = OPAQUE(struct commit_history);
@@ -172,6 +181,39 @@ static struct field_table obstacle_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct group_diagnosis /* Its parent is a model_group. */
+GETTER(get_diagnosis_cause, group_diagnosis_name(it->cause))
+GETTER(get_diagnosis_description, explain(at)->what)
+GETTER(get_diagnosis_remedy, explain(at)->remedy)
+GETTER(get_diagnosis_client_id, group_diagnosis_client_id(at->parent))
+GETTER(get_diagnosis_topic, it->offset < 0 ? NULL : group_diagnosis_offset(at->parent)->topic)
+GETTER(get_diagnosis_partition,
+       it->offset < 0 ? MODEL_NONE : group_diagnosis_offset(at->parent)->partition)
+static struct field_table diagnosis_fields = TABLE(
+    {0, AT(cause), FIELD_NUMBER, .get = get_diagnosis_cause,
+        JSON("cause", TEXT, "One of [these causes](consumer-lag.md#causes)")},
+    {DERIVED(get_diagnosis_description), JSON("description", TEXT, "The cause with its evidence")},
+    {DERIVED(get_diagnosis_remedy), JSON("remedy", TEXT, "A suggested action")},
+    {DERIVED(get_diagnosis_client_id), JSON("client_id", TEXT, "The member at fault, if any")},
+    {DERIVED(get_diagnosis_topic), JSON("topic", TEXT, "The topic of the worst partition, if any")},
+    {DERIVED(get_diagnosis_partition), JSON("partition", ID, "That partition")},
+    {0, AT(deletion_in_ms), FIELD_NUMBER, JSON("deletion_in_ms", DURATION,
+        "For a problem: the time until retention can delete an unread record, or `null`")},
+    {0, AT(offset), FIELD_NUMBER},
+    {0, AT(member), FIELD_NUMBER},
+    {0, AT(trigger), FIELD_NUMBER},
+    {0, AT(count), FIELD_NUMBER},
+    {0, AT(duration_ms), FIELD_NUMBER},
+    {0, AT(loop), FIELD_NUMBER},
+    {0, AT(read_milli), FIELD_NUMBER},
+    {0, AT(write_milli), FIELD_NUMBER},
+    {0, AT(peer_read_milli), FIELD_NUMBER},
+    {0, AT(needed_members), FIELD_NUMBER},
+    {0, AT(needs_faster_members), FIELD_FLAG},
+    {0, AT(may_skip), FIELD_FLAG},
+);
+#undef OWNER
+
 #define OWNER struct model_offset /* Its parent is a model_group. */
 GETTER(get_offset_lag,
        value_sampled_at(lag_in_offsets(at->parent, it), m, PARENT(model_group)->offsets_read_ms))
@@ -216,6 +258,7 @@ struct field_table offset_fields = TABLE(
         JSON("at_open_transaction", FLAG, "True if an open transaction blocks the next record")},
     {DERIVED(get_offset_transactional_id), JSON("transactional_id", TEXT, "That transaction's id")},
     {5, AT(commit_interval_ms), FIELD_NUMBER},
+    {18, AT(write_milli), FIELD_NUMBER, MODEL_UNKNOWN},
     {7, AT(log_start_offset), FIELD_NUMBER, MODEL_UNKNOWN},
     {8, AT(stable_offset), FIELD_NUMBER, MODEL_UNKNOWN},
     {9, AT(ends_read_ms), FIELD_SAMPLE_TIME},
@@ -262,6 +305,8 @@ struct field_table group_fields = TABLE(
         OUTPUT("coordinator", BROKER, "coordinator", "The coordinator")},
     {20, AT(progress), FIELD_BOUNDED, .max = MODEL_NOT_READY, .get = get_progress,
         JSON("progress", TEXT, "The worst `progress` of any partition, or `not ready`")},
+    {0, AT(diagnosis), FIELD_OPTIONAL, .of = &diagnosis_fields, JSON("diagnosis", OBJECT,
+        "[Why the group is behind](consumer-lag.md), or `null`")},
     {DERIVED(get_lag), OUTPUT("lag", COUNT, "lag",
         "The sum of `consumable_lag`; a lower bound if a partition has records but no commit")},
     {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "unread",

@@ -194,6 +194,8 @@ struct field_table topic_fields = TABLE(
         "Lowest replica count of any partition, excluding replicas that are being added")},
     {6, AT(min_insync), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("min_insync_replicas", COUNT, "min ISR", "The value of `min.insync.replicas`")},
+    {15, AT(retention_ms), FIELD_NUMBER, MODEL_UNKNOWN},
+    {16, AT(retention_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
     {DERIVED(get_topic_size_bytes), .is_exact_in_json = true, OUTPUT("size_bytes", BYTES, "size",
         "Total size of all replicas on the brokers' disks; `null` if any size is unknown")},
     {DERIVED(get_topic_tiering), .of = &topic_fields,

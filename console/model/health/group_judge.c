@@ -1,0 +1,443 @@
+/* The rules run in the order of the table at the end, and the first that applies gives the cause. A
+ * cause precedes its symptoms: the partitions of a group that cannot finish a rebalance look
+ * stalled, but no record is at fault. */
+#include "console/model/health/group_judge.h"
+
+#include <math.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/model/health/group_progress.h"
+#include "console/model/health/member_load.h"
+#include "console/model/snapshot/commit_history.h"
+#include "console/model/snapshot/group_activity.h"
+#include "console/model/snapshot/group_type.h"
+
+enum {
+    SHORT_MEMBERSHIP_MS = 45000,
+    LOOP_WINDOW_MS = 600000, /* Earlier triggers are not part of the same loop. */
+    REJOIN_WINDOW_MS = 120000,
+    REJOIN_ROUND_MS = 5000, /* Within one heartbeat interval, all members may rejoin once. */
+    MAX_COMMIT_INTERVAL_MS = 600000 /* Commits that are further apart are no series. */
+};
+
+static const double HOT_RATIO = 2;     /* Of a hot partition's writes to those of the others. */
+static const double PEER_RATIO = 1.15; /* Of the reads of a member that keeps up to a slow one's. */
+static const double LAGGING_PEER_RATIO = 2;
+static const double HEADROOM_RATIO = 1.1; /* Consumers must also work off the backlog. */
+
+struct facts {
+    const struct model_group *group;
+    const struct group_activity *activity;
+    int64_t now_ms;
+};
+
+const struct model_offset *model_worst_offset(const struct model_group *g, int *count)
+{
+    const struct model_offset *worst = NULL;
+    *count = 0;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->progress == g->progress && !o->is_unsubscribed) {
+            worst = worst == NULL || o->lag > worst->lag ? o : worst;
+            ++*count;
+        }
+    }
+    return worst;
+}
+
+/* Returns `cause`, or none if no partition has the group's status. */
+static enum group_cause blame_worst_offset(const struct facts *f, struct group_diagnosis *d,
+                                           enum group_cause cause)
+{
+    const struct model_offset *o = model_worst_offset(f->group, &d->count);
+    d->offset = o == NULL ? -1 : (int)(o - f->group->offsets);
+    return o == NULL ? GROUP_CAUSE_NONE : cause;
+}
+
+/* Names the oldest unread record among the partitions that have the group's status. */
+static void blame_oldest_record(const struct model_group *g, struct group_diagnosis *d)
+{
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->progress == g->progress && !o->is_unsubscribed &&
+            o->lag_ms > g->offsets[d->offset].lag_ms) {
+            d->offset = (int)(o - g->offsets);
+        }
+    }
+}
+
+static bool is_stable(const struct facts *f)
+{
+    return !model_group_is_rebalancing(f->group) && f->group->members_behind == 0 &&
+           f->now_ms - group_activity_rebalanced_ms(f->group) >= GROUP_RESTART_MS;
+}
+
+/* Rebalances. */
+
+static enum group_cause judge_refusal(const struct facts *f, UNUSED struct group_diagnosis *d)
+{
+    const struct group_activity *a = f->activity;
+    if (a->refused_ms == 0) {
+        return GROUP_CAUSE_NONE;
+    }
+    /* Java's consumer exits on this error, so its group does not repeat the write. A write that
+     * fails for another reason is usually repeated with success. */
+    bool lasts = a->refused_error == KAFKA_MESSAGE_TOO_LARGE
+                     ? f->now_ms - a->refused_ms < GROUP_IDLE_MS
+                     : f->now_ms - a->refused_ms < GROUP_DEFAULT_STALL_MS && !f->group->in_outage &&
+                           f->group->progress == MODEL_STALLED;
+    return lasts ? GROUP_CAUSE_WRITE_REFUSED : GROUP_CAUSE_NONE;
+}
+
+static enum group_cause judge_wait(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    bool looks_stalled = g->progress == MODEL_STALLED || g->may_be_stalled;
+    d->duration_ms = f->now_ms - f->activity->waiting_since_ms;
+    if (f->activity->waiting_since_ms == 0 ||
+        d->duration_ms < (looks_stalled ? GROUP_MIN_OBSERVED_MS : GROUP_RESTART_MS)) {
+        return GROUP_CAUSE_NONE;
+    }
+    for (int i = 0; i < g->member_count; i++) {
+        if (group_waits_for(g, &g->members[i]) && ++d->count == 1) {
+            d->member = i;
+        }
+    }
+    return d->count > 0 || !f->activity->is_reported ? GROUP_CAUSE_AWAITS_MEMBER : GROUP_CAUSE_NONE;
+}
+
+/* Only Java's classic consumer gives the reason. The others leave and return without a restart. */
+static bool is_poll_timeout(const struct rebalance_trigger *t)
+{
+    return (t->kind == TRIGGER_LEFT || t->kind == TRIGGER_REBALANCE_EXPIRED) &&
+           (strstr(t->reason, "poll timeout") != NULL ||
+            (t->returned_ms != 0 && t->rebalance_timeout_ms > 0 &&
+             t->at_ms - t->joined_ms >= (int64_t)t->rebalance_timeout_ms * 9 / 10));
+}
+
+static bool is_short_membership(const struct rebalance_trigger *t)
+{
+    int64_t dead_ms = t->kind == TRIGGER_SESSION_EXPIRED ? GROUP_DEAD_MEMBER_MS : 0;
+    return t->kind >= TRIGGER_LEFT && t->joined_ms != 0 &&
+           (t->at_ms - t->joined_ms < SHORT_MEMBERSHIP_MS + dead_ms || t->returned_ms != 0);
+}
+
+static bool is_rejoin(const struct rebalance_trigger *t)
+{
+    return t->kind == TRIGGER_REJOINED;
+}
+
+/* A deployment has any number of triggers, but only one round: no replacement leaves again. */
+static const struct {
+    bool (*matches)(const struct rebalance_trigger *t);
+    int64_t window_ms;
+    int min_count;
+    int min_rounds;
+} loops[] = {
+    [LOOP_POLL_TIMEOUT] = {is_poll_timeout, LOOP_WINDOW_MS, 2, 1},
+    [LOOP_SHORT_MEMBERSHIP] = {is_short_membership, LOOP_WINDOW_MS, 3, 3},
+    [LOOP_REJOIN] = {is_rejoin, REJOIN_WINDOW_MS, TRIGGERS_KEPT, 4},
+};
+
+static bool find_loop(const struct facts *f, struct group_diagnosis *d)
+{
+    int64_t first_ms = 0;
+    int64_t round_ms = 0;
+    int64_t period_ms = 0;
+    int rounds = 0;
+    d->count = 0;
+    FOR_EACH(t, f->activity->triggers, f->activity->trigger_count) {
+        int64_t timeout_ms = d->loop == LOOP_POLL_TIMEOUT ? t->rebalance_timeout_ms : 0;
+        if (!loops[d->loop].matches(t) ||
+            f->now_ms - t->at_ms > loops[d->loop].window_ms + 2 * timeout_ms) {
+            continue;
+        }
+        first_ms = d->count++ == 0 ? t->at_ms : first_ms;
+        if (d->loop == LOOP_REJOIN ? t->at_ms - round_ms >= REJOIN_ROUND_MS
+                                   : t->joined_ms >= round_ms) {
+            period_ms = rounds++ == 0 ? timeout_ms : t->at_ms - round_ms;
+            round_ms = t->at_ms;
+        }
+        d->trigger = (int)(t - f->activity->triggers);
+    }
+    d->duration_ms = f->now_ms - first_ms;
+    /* In a large group, each round displaces the triggers of the one before. */
+    rounds += d->count >= TRIGGERS_KEPT;
+    return d->count >= loops[d->loop].min_count && rounds >= loops[d->loop].min_rounds &&
+           f->now_ms - f->activity->triggers[d->trigger].at_ms <
+               MAX(period_ms * 5 / 2, GROUP_RESTART_MS);
+}
+
+static enum group_cause judge_loop(const struct facts *f, struct group_diagnosis *d)
+{
+    for (size_t i = 0; i < ARRAY_LENGTH(loops); i++) {
+        d->loop = (enum rebalance_loop)i;
+        if (find_loop(f, d)) {
+            return GROUP_CAUSE_KEEPS_REBALANCING;
+        }
+    }
+    return GROUP_CAUSE_NONE;
+}
+
+/* Groups without members. */
+
+/* The last signs of a group's consumers. Each is 0 if it is unknown. */
+struct last_activity {
+    int64_t consumer_ms; /* A single commit is no such sign, because a reset makes one too. */
+    int64_t commit_ms;
+    int64_t interval_ms; /* Of consumers that assign partitions themselves. */
+};
+
+static struct last_activity find_last_activity(const struct facts *f)
+{
+    struct last_activity last = {.consumer_ms = f->activity->empty_since_ms};
+    FOR_EACH(o, f->group->offsets, f->group->offset_count) {
+        const struct commit_history *h = o->history;
+        bool was_seen = !model_known(o->commit_ms) && h != NULL && h->has_committed;
+        int64_t commit_ms = was_seen ? h->commit_ms : o->commit_ms;
+        int64_t interval_ms = was_seen ? MAX(h->interval_ms, 1) : o->commit_interval_ms;
+        last.commit_ms = MAX(last.commit_ms, commit_ms);
+        if (interval_ms > 0 && interval_ms <= MAX_COMMIT_INTERVAL_MS &&
+            commit_ms - interval_ms > f->activity->empty_since_ms && commit_ms > last.consumer_ms) {
+            last.consumer_ms = commit_ms;
+            last.interval_ms = interval_ms;
+        }
+    }
+    return last;
+}
+
+static enum group_cause judge_absence(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    if (g->member_count > 0 || g->members_state != MODEL_READ || g->progress == MODEL_REWOUND) {
+        return GROUP_CAUSE_NONE;
+    }
+    struct last_activity last = find_last_activity(f);
+    bool has_waiting_records = g->progress == MODEL_STOPPED;
+    /* A sink connector that exists is meant to consume. */
+    bool is_missed = g->connector != NULL && has_waiting_records && g->lag_trend == MODEL_GROWING;
+    if (last.consumer_ms == 0 || f->now_ms - last.consumer_ms >= GROUP_IDLE_MS) {
+        int64_t last_ms = MAX(last.consumer_ms, last.commit_ms);
+        d->duration_ms = last_ms == 0 ? 0 : MAX(f->now_ms - last_ms, 1);
+        return is_missed ? GROUP_CAUSE_MEMBERS_LEFT : GROUP_CAUSE_IDLE;
+    }
+    if (!has_waiting_records) {
+        return GROUP_CAUSE_NONE;
+    }
+    d->duration_ms = MAX(f->now_ms - last.consumer_ms, 1);
+    for (int i = 0; i < f->activity->trigger_count && last.interval_ms == 0; i++) {
+        d->trigger = f->activity->triggers[i].kind >= TRIGGER_LEFT ? i : d->trigger;
+    }
+    bool has_expired =
+        d->trigger >= 0 && f->activity->triggers[d->trigger].kind == TRIGGER_SESSION_EXPIRED;
+    bool is_overdue = d->duration_ms >= MAX(GROUP_RESTART_MS, last.interval_ms * 5 / 2);
+    if (d->trigger >= 0 && is_poll_timeout(&f->activity->triggers[d->trigger])) {
+        d->count = 1; /* The consumer still runs, so starting it is no remedy. */
+        return GROUP_CAUSE_KEEPS_REBALANCING;
+    }
+    return blame_worst_offset(
+        f, d, has_expired || is_overdue ? GROUP_CAUSE_MEMBERS_LEFT : GROUP_CAUSE_NO_MEMBER);
+}
+
+/* Groups that consume too slowly. */
+
+static bool is_faster_peer(const struct member_load *peer, const struct member_load *slow)
+{
+    bool keeps_up =
+        peer->progress == MODEL_KEEPS_UP && peer->read_milli * HEADROOM_RATIO >= peer->write_milli;
+    return peer != slow &&
+           peer->read_milli > slow->read_milli * (keeps_up ? PEER_RATIO : LAGGING_PEER_RATIO);
+}
+
+/* Partitions cannot be split, so the count follows from how many of them one member can read. */
+static void count_needed_members(const struct member_load *slow, const struct member_load *total,
+                                 int member_count, struct group_diagnosis *d)
+{
+    double each_milli = MAX(slow->write_milli / slow->active_partitions, 1);
+    int fitting = MAX((int)(slow->read_milli / (each_milli * HEADROOM_RATIO)), 1);
+    d->needed_members = MAX((total->active_partitions + fitting - 1) / fitting, member_count + 1);
+    d->needs_faster_members = slow->read_milli <= each_milli;
+}
+
+static enum group_cause judge_capacity(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    AUTO_FREE struct member_load *loads = member_load_sum(g);
+    const struct member_load *slow = &loads[member_load_index(g, &g->offsets[d->offset])];
+    if (slow == &loads[g->member_count] || slow->lacks_rates || slow->read_milli == 0 ||
+        slow->write_milli <= slow->read_milli) {
+        return GROUP_CAUSE_FALLS_BEHIND;
+    }
+    struct member_load total = {0};
+    double peer_milli = 0;
+    FOR_EACH(load, loads, g->member_count) {
+        /* A member that has not committed yet is taken to be as fast as the slow one. */
+        total.read_milli +=
+            load->lacks_rates ? MIN(slow->read_milli, load->write_milli) : load->read_milli;
+        total.write_milli += load->write_milli;
+        total.active_partitions += load->active_partitions;
+        peer_milli = is_faster_peer(load, slow) ? MAX(peer_milli, load->read_milli) : peer_milli;
+    }
+    double busiest_milli = (double)slow->busiest->write_milli;
+    int siblings = -1;
+    double sibling_milli = -busiest_milli;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (strcmp(o->topic, slow->busiest->topic) == 0) {
+            siblings++;
+            sibling_milli += (double)MAX(o->write_milli, 0);
+        }
+    }
+    bool is_hot = busiest_milli > MAX(slow->read_milli, peer_milli) &&
+                  busiest_milli * siblings > sibling_milli * HOT_RATIO;
+    const struct member_load *named = is_hot || peer_milli > 0 ? slow : &total;
+    d->read_milli = model_from_double(named->read_milli);
+    d->write_milli = model_from_double(named->write_milli);
+    if (named == slow) {
+        d->member = (int)(slow - loads);
+        d->offset = is_hot ? (int)(slow->busiest - g->offsets) : d->offset;
+        d->peer_read_milli = model_from_double(peer_milli);
+        return is_hot ? GROUP_CAUSE_HOT_PARTITION : GROUP_CAUSE_SLOW_MEMBER;
+    }
+    if (slow->active_partitions == 1 || g->member_count >= g->offset_count) {
+        return GROUP_CAUSE_SLOW_CONSUMERS;
+    }
+    count_needed_members(slow, &total, g->member_count, d);
+    return GROUP_CAUSE_TOO_FEW_CONSUMERS;
+}
+
+static enum group_cause judge_stall(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    blame_oldest_record(g, d);
+    int member = member_load_index(g, &g->offsets[d->offset]);
+    d->member = member < g->member_count ? member : -1;
+    bool is_alive = g->waiting_ms >= GROUP_DEAD_MEMBER_MS ||
+                    ARRAY_ANY(o, g->offsets, g->offset_count,
+                              o->member == member && model_known(o->commit_ms) &&
+                                  f->now_ms - o->commit_ms < GROUP_MIN_OBSERVED_MS);
+    /* A reset of a share group would discard its acknowledgements. */
+    d->may_skip = d->count == 1 && is_alive && is_stable(f) && !group_type_of(g)->has_share_state;
+    return GROUP_CAUSE_STUCK;
+}
+
+static enum group_cause judge_progress(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    if (g->progress <= MODEL_KEEPS_UP && (g->eta_ms > 0 || !g->may_be_stalled)) {
+        return g->eta_ms > 0 ? GROUP_CAUSE_CATCHING_UP : GROUP_CAUSE_NONE;
+    }
+    if (blame_worst_offset(f, d, GROUP_CAUSE_FALLS_BEHIND) == GROUP_CAUSE_NONE) {
+        return GROUP_CAUSE_NONE;
+    }
+    switch ((int)g->progress) {
+    case MODEL_BELOW_START:
+        return GROUP_CAUSE_RECORDS_DELETED;
+    case MODEL_BLOCKED:
+        return GROUP_CAUSE_OPEN_TRANSACTION;
+    case MODEL_STALLED:
+        return judge_stall(f, d);
+    case MODEL_REWOUND:
+        return GROUP_CAUSE_REWOUND;
+    case MODEL_FALLS_BEHIND:
+        return judge_capacity(f, d);
+    case MODEL_STOPPED:
+        return is_stable(f) && g->lag_trend == MODEL_GROWING ? GROUP_CAUSE_UNASSIGNED
+                                                             : GROUP_CAUSE_NO_MEMBER;
+    default:
+        blame_oldest_record(g, d);
+        return GROUP_CAUSE_MAY_BE_STUCK;
+    }
+}
+
+/* Finds the causes that lie in the cluster, and not in the consumers. */
+static enum group_cause judge_cluster(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    if (g->progress == MODEL_BEYOND_END) {
+        return blame_worst_offset(f, d, GROUP_CAUSE_BEYOND_END);
+    }
+    return g->progress == MODEL_NOT_READY                 ? GROUP_CAUSE_NOT_READY
+           : g->in_outage && g->progress <= MODEL_STALLED ? GROUP_CAUSE_UNAVAILABLE
+                                                          : GROUP_CAUSE_NONE;
+}
+
+/* Returns the earliest time, because a broker deletes only whole segments. */
+static double find_deletion_ms(const struct model_offset *o, const struct model_partition *p)
+{
+    double in_ms = INFINITY;
+    double write_milli =
+        (double)MAX(model_known(o->write_milli) ? o->write_milli : p->rate_milli, 0);
+    double read_milli = (double)MAX(o->rate_milli, 0);
+    if (read_milli > 0 && read_milli >= write_milli) {
+        return in_ms;
+    }
+    if (model_known(p->topic->retention_ms) && model_known(o->lag_ms)) {
+        double ageing = read_milli > 0 ? 1 - read_milli / write_milli : 1;
+        in_ms = (double)(p->topic->retention_ms - o->lag_ms) / ageing;
+    }
+    if (model_known(p->topic->retention_bytes) && p->record_bytes > 0 && write_milli > 0) {
+        double room = (double)p->topic->retention_bytes / p->record_bytes - (double)o->lag;
+        in_ms = MIN(in_ms, room * 1e6 / (write_milli - read_milli));
+    }
+    return MAX(in_ms, 0);
+}
+
+static int64_t find_first_deletion_ms(const struct model *m, const struct model_group *g)
+{
+    double first_ms = INFINITY;
+    const struct model_topic *topic = NULL;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        bool waits = o->lag > 0 && o->progress != MODEL_KEEPS_UP && !o->is_unsubscribed;
+        const struct model_partition *p = waits ? model_consumed_partition(m, o, &topic) : NULL;
+        double in_ms = p == NULL ? first_ms : find_deletion_ms(o, p);
+        first_ms = MIN(first_ms, in_ms);
+    }
+    return isinf(first_ms) ? MODEL_NONE : model_from_double(first_ms);
+}
+
+/* A rule returns its cause and fills in the evidence, or returns GROUP_CAUSE_NONE. */
+static enum group_cause (*const rules[])(const struct facts *f, struct group_diagnosis *d) = {
+    judge_cluster, judge_refusal, judge_loop, judge_wait, judge_absence, judge_progress};
+
+struct group_diagnosis group_judge(const struct model *m, const struct model_group *g)
+{
+    /* A group whose coordinator is silent is judged as of its last sample. */
+    int64_t read_ms = MAX(g->offsets_read_ms, g->members_read_ms);
+    const struct facts f = {g, group_activity_of(g), read_ms != 0 ? read_ms : model_now_ms(m)};
+    for (size_t i = 0; i < ARRAY_LENGTH(rules); i++) {
+        struct group_diagnosis d = group_diagnosis_new(GROUP_CAUSE_NONE);
+        d.cause = rules[i](&f, &d);
+        if (d.cause > GROUP_CAUSE_REWOUND && d.cause < GROUP_CAUSE_RECORDS_DELETED) {
+            d.deletion_in_ms = find_first_deletion_ms(m, g);
+        }
+        if (d.cause != GROUP_CAUSE_NONE) {
+            return d;
+        }
+    }
+    return group_diagnosis_new(GROUP_CAUSE_NONE);
+}
+
+void group_judge_all(struct model *draft)
+{
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
+        struct group_diagnosis d = group_judge(draft, g);
+        if (d.cause == GROUP_CAUSE_NONE) {
+            g->diagnosis = NULL;
+            continue;
+        }
+        g->diagnosis = g->diagnosis != NULL ? g->diagnosis : arena_alloc(&draft->arena, sizeof d);
+        *g->diagnosis = d;
+    }
+}
+
+bool group_judge_needs_samples(const struct model_group *g)
+{
+    const struct group_diagnosis *d = group_diagnosis_of(g);
+    if (d->cause == GROUP_CAUSE_STUCK) {
+        return d->count == 1 && !d->may_skip && g->waiting_ms < GROUP_DEAD_MEMBER_MS;
+    }
+    /* Without the times of earlier commits, only the next one shows that a consumer assigns
+     * partitions itself. */
+    bool may_commit = d->cause == GROUP_CAUSE_IDLE && d->duration_ms == 0 && g->is_simple &&
+                      g->lag_trend == MODEL_GROWING;
+    return may_commit ||
+           (!group_diagnosis_is_problem(g) && group_activity_of(g)->waiting_since_ms != 0);
+}

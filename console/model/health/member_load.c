@@ -1,0 +1,149 @@
+#include "console/model/health/member_load.h"
+
+#include "console/model/snapshot/commit_history.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/totals.h"
+
+enum {
+    BACKLOG_MS = 3000, /* A commit that leaves less work shows that the member keeps up. */
+    /* A burst that is older has left the window of the partition's current rate. */
+    OLD_BACKLOG_MS = MODEL_RATE_WINDOW_MS + 2000,
+    MIN_ETA_MS = 1000
+};
+
+/* Rates that are closer than this ratio may be equal. */
+static const double CLEAR_RATIO = 1.1;
+
+/* A member's state at its last commit. */
+struct backlog {
+    int64_t commit_ms;
+    int64_t age_ms;       /* Of the oldest record that the commit left. */
+    bool is_working;      /* It left a backlog also in a partition in which it advanced. */
+    double steady_milli;  /* The writes that arrive continuously. */
+    double lasting_milli; /* The writes without a single burst that has ended. */
+    enum model_trend trend;
+};
+
+int member_load_index(const struct model_group *g, const struct model_offset *o)
+{
+    bool has_member = o->member >= 0 && o->member < g->member_count;
+    return has_member && !group_type_of(g)->has_share_state ? o->member : g->member_count;
+}
+
+static bool is_active(const struct model_offset *o)
+{
+    return !o->is_unsubscribed && o->progress != MODEL_STOPPED &&
+           (o->lag > 0 || o->write_milli > 0 || o->rate_milli > 0);
+}
+
+struct member_load *member_load_sum(const struct model_group *g)
+{
+    struct member_load *loads = mem_array((size_t)g->member_count + 1, sizeof *loads);
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (!is_active(o)) {
+            continue;
+        }
+        struct member_load *load = &loads[member_load_index(g, o)];
+        load->lacks_rates |= !model_known(o->rate_milli) || !model_known(o->write_milli);
+        load->read_milli += (double)MAX(o->rate_milli, 0);
+        load->write_milli += (double)MAX(o->write_milli, 0);
+        load->lag += (double)MAX(o->lag, 0);
+        load->active_partitions++;
+        load->progress = MAX(load->progress, o->progress);
+        if (load->busiest == NULL || o->write_milli > load->busiest->write_milli) {
+            load->busiest = o;
+        }
+    }
+    return loads;
+}
+
+static int64_t age_at_commit_ms(const struct model_group *g, const struct model_offset *o)
+{
+    int64_t commit_ms = o->history->reads.latest.at_ms;
+    if (!model_known(o->lag_ms)) { /* The next record is older than the observation. */
+        return commit_ms - o->history->first_ms;
+    }
+    return o->lag_ms - (commit_ms == 0 ? 0 : g->offsets_read_ms - commit_ms);
+}
+
+static void add_partition(struct backlog *b, const struct model_group *g,
+                          const struct model_offset *o, const struct model_partition *p)
+{
+    const struct commit_history *h = o->history;
+    int64_t age_ms = age_at_commit_ms(g, o);
+    double average = (double)MAX(o->write_milli, 0);
+    double current = p != NULL && model_known(p->rate_milli) ? (double)p->rate_milli : average;
+    b->commit_ms = MAX(b->commit_ms, o->lag > 0 ? h->reads.latest.at_ms : 0);
+    b->age_ms = MAX(b->age_ms, age_ms);
+    b->is_working |= h->has_committed && h->commit_ms > h->reads.latest.at_ms - BACKLOG_MS &&
+                     age_ms >= BACKLOG_MS;
+    b->steady_milli += h->has_bursts ? 0 : MIN(average, current);
+    b->lasting_milli += !h->has_bursts && current < average * 0.7 ? current : average;
+}
+
+/* Sets b->trend. Returns the time until the member has caught up: 0 if it has no backlog, and
+ * MODEL_UNKNOWN if it does not clearly gain. */
+static int64_t evaluate_backlog(struct backlog *b, const struct member_load *load, int64_t now_ms)
+{
+    if (b->age_ms < BACKLOG_MS || load->lag == 0) {
+        return 0;
+    }
+    if (load->lacks_rates || load->read_milli == 0 || load->progress > MODEL_REWOUND) {
+        return MODEL_UNKNOWN;
+    }
+    /* The committed lag is a sawtooth. The records read since the commit remove its teeth. */
+    double since_ms = (double)(now_ms - b->commit_ms);
+    double unread = load->lag - load->read_milli * since_ms / 1e6;
+    double work_ms = (load->lag * 1e6 - b->lasting_milli * since_ms) / load->read_milli;
+    if (load->read_milli > load->write_milli * CLEAR_RATIO) {
+        b->trend = MODEL_SHRINKING;
+    } else if (b->steady_milli > load->read_milli * CLEAR_RATIO && b->is_working &&
+               b->age_ms >= OLD_BACKLOG_MS && work_ms >= OLD_BACKLOG_MS) {
+        b->trend = MODEL_GROWING;
+    }
+    if (load->read_milli <= b->lasting_milli * CLEAR_RATIO) {
+        return work_ms < BACKLOG_MS ? 0 : MODEL_UNKNOWN;
+    }
+    double eta_ms = unread * 1e6 / (load->read_milli - b->lasting_milli);
+    return work_ms < MIN_ETA_MS ? 0 : model_from_double(MAX(eta_ms, MIN_ETA_MS));
+}
+
+static void apply_trend(const struct model_group *g, struct model_offset *o, enum model_trend trend)
+{
+    if (trend == MODEL_SHRINKING && o->progress == MODEL_FALLS_BEHIND) {
+        o->progress = MODEL_KEEPS_UP;
+    } else if (trend == MODEL_GROWING && o->progress <= MODEL_KEEPS_UP &&
+               age_at_commit_ms(g, o) >= BACKLOG_MS) {
+        o->progress = MODEL_FALLS_BEHIND;
+    }
+}
+
+void member_load_update_trends(const struct model *m, struct model_group *g)
+{
+    g->eta_ms = model_group_lag(g) == 0 ? 0 : MODEL_UNKNOWN;
+    if (g->eta_ms == 0) {
+        return;
+    }
+    AUTO_FREE struct member_load *loads = member_load_sum(g);
+    AUTO_FREE struct backlog *backlogs = mem_array((size_t)g->member_count + 1, sizeof *backlogs);
+    const struct model_topic *topic = NULL;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (is_active(o) && o->history != NULL) {
+            add_partition(&backlogs[member_load_index(g, o)], g, o,
+                          model_consumed_partition(m, o, &topic));
+        }
+    }
+    bool all_gain = true;
+    int64_t longest_ms = 0;
+    for (int i = 0; i <= g->member_count; i++) {
+        int64_t eta_ms = evaluate_backlog(&backlogs[i], &loads[i], g->offsets_read_ms);
+        all_gain = all_gain && model_known(eta_ms);
+        longest_ms = MAX(longest_ms, eta_ms);
+    }
+    g->eta_ms = all_gain && longest_ms > 0 ? longest_ms : MODEL_UNKNOWN;
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        if (is_active(o) && o->history != NULL) {
+            apply_trend(g, o, backlogs[member_load_index(g, o)].trend);
+        }
+    }
+}

@@ -1,0 +1,383 @@
+/* Tests the diagnosis of a group: from tables of facts, and from simulated consumers that work
+ * through one partition at a time, as those of Java 4.4.0 and librdkafka do.
+ *
+ * Source: console/docs/consumer-lag.md. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/model/derive.h"
+#include "console/model/health/group_causes.h"
+#include "console/model/rate_and_lag_trends.h"
+#include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/group_activity.h"
+#include "console/model/text/causes.h"
+#include "tests/support/test_main.h"
+
+enum { PARTITIONS = 6, MAX_MEMBERS = 6, START_MS = 1000000000, COMMIT_S = 5, POLL_S = 2 };
+
+#define AGO(seconds) (START_MS - (seconds)*1000)
+
+static struct model_group *add_cluster(struct model *m, int64_t now_ms, int members, int groups)
+{
+    m->taken_ms = now_ms;
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        m->parts[i] = (struct model_part){.state = MODEL_READ, .read_ms = now_ms};
+    }
+    struct model_broker *b = model_set_brokers(m, 1);
+    b->id = 1;
+    b->alive = true;
+    struct model_topic *t = model_set_topics(m, 1);
+    t->name = "orders";
+    model_set_partitions(m, t, PARTITIONS);
+    FOR_EACH_MUTABLE(p, t->partitions, PARTITIONS) {
+        p->partition = (int32_t)(p - t->partitions);
+        p->leader = model_set_replicas(m, p, 1)->broker = 1;
+        p->replicas->in_sync = true;
+        p->log_start_offset = 0;
+        p->high_watermark = 1000;
+        p->sampled_ms = now_ms;
+    }
+    model_set_groups(m, groups);
+    FOR_EACH_MUTABLE(g, m->groups, groups) {
+        g->group = arena_printf(&m->arena, "g%02d", (int)(g - m->groups));
+        g->state = members > 0 ? "Stable" : "Empty";
+        g->members_state = g->offsets_state = MODEL_READ;
+        g->offsets_read_ms = g->members_read_ms = now_ms;
+        g->members = arena_array(&m->arena, MAX_MEMBERS, sizeof *g->members);
+        for (g->member_count = 0; g->member_count < members; g->member_count++) {
+            const char *name = arena_printf(&m->arena, "m%d", g->member_count);
+            g->members[g->member_count] =
+                (struct model_member){.member_id = name, .client_id = name, .host = "/h"};
+        }
+        g->offsets = arena_array(&m->arena, PARTITIONS, sizeof *g->offsets);
+        g->offset_count = PARTITIONS;
+        for (int i = 0; i < PARTITIONS; i++) {
+            g->offsets[i] = model_offset_of("orders", i);
+            g->offsets[i].committed = 900;
+            g->offsets[i].member = members > 0 ? i % members : -1;
+            g->offsets[i].progress = MODEL_KEEPS_UP;
+        }
+    }
+    return m->groups;
+}
+
+static void expect(const char *name, const struct model_group *g, enum group_cause cause,
+                   const char *phrase)
+{
+    struct group_explanation texts = {0};
+    if (g->diagnosis != NULL) {
+        group_diagnosis_explain(g, &texts);
+    }
+    const char *text = TEXT_FORMAT("%s: %s; %s", texts.what, texts.evidence, texts.remedy);
+    if (group_diagnosis_of(g)->cause != cause || strstr(text, phrase) == NULL ||
+        (strstr(text, "group reset") != NULL) != (strstr(phrase, "group reset") != NULL)) {
+        fail_msg("%s: expected cause %d with \"%s\", but got: %s", name, (int)cause, phrase, text);
+    }
+}
+
+/* clang-format off */
+#define TRIGGERS(...) \
+    .triggers = (struct rebalance_trigger[]){__VA_ARGS__}, \
+    .trigger_count = sizeof((struct rebalance_trigger[]){__VA_ARGS__}) / sizeof(struct rebalance_trigger)
+#define TRIGGER(kind, ago, reason, ...) {kind, AGO(ago), "id", "app", "/h", reason, __VA_ARGS__}
+#define LEFT(ago, joined) TRIGGER(TRIGGER_LEFT, ago, "", AGO(joined), 0, 10000)
+#define RETURNED(ago, joined) TRIGGER(TRIGGER_LEFT, ago, "", AGO(joined), AGO((ago) - 1), 10000)
+#define REJOINED(ago) TRIGGER(TRIGGER_REJOINED, ago, "enforced", 0, 0, 0)
+#define JAVA_REASON "consumer poll timeout has expired."
+
+static const struct {
+    const char *name;
+    enum group_cause cause;
+    const char *phrase;
+    int members;
+    enum model_progress progress; /* Of the first partition, and of `more_partitions`. */
+    int more_partitions;
+    struct group_activity activity;
+    int waiting_s;
+    int commit_s; /* The age of the last commit. */
+    int interval_s;
+    int retention_s;
+    bool in_outage;
+} facts[] = {
+    {"healthy", GROUP_CAUSE_NONE, "", 2, .progress = MODEL_KEEPS_UP},
+    {"stuck", GROUP_CAUSE_STUCK, "group reset g00 901 orders:0", 2, MODEL_STALLED, .waiting_s = 50},
+    {"stuck or killed", GROUP_CAUSE_STUCK, "member m0@h", 2, MODEL_STALLED, .waiting_s = 40},
+    {"stuck, and commits", GROUP_CAUSE_STUCK, "group reset", 2, MODEL_STALLED, .waiting_s = 40,
+        .commit_s = 3},
+    {"stuck at several offsets", GROUP_CAUSE_STUCK, "2 more partitions", 1, MODEL_STALLED, 2,
+        .waiting_s = 90},
+    {"stuck after a rebalance", GROUP_CAUSE_STUCK, "", 2, MODEL_STALLED, .waiting_s = 90,
+        .activity = {TRIGGERS(LEFT(5, 9000))}},
+    {"stuck, with retention", GROUP_CAUSE_STUCK, "can delete unread records in 20s", 2,
+        MODEL_STALLED, .waiting_s = 40, .retention_s = 60},
+    {"short rebalance", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
+        .activity = {true, .waiting_since_ms = AGO(20)}},
+    {"long rebalance", GROUP_CAUSE_AWAITS_MEMBER, "remove-member g00 m1", 2, MODEL_STALLED,
+        .waiting_s = 90, .activity = {true, .waiting_since_ms = AGO(80)}},
+    {"long rebalance on Kafka", GROUP_CAUSE_AWAITS_MEMBER, "do not name", 2, MODEL_STALLED,
+        .waiting_s = 90, .activity = {.waiting_since_ms = AGO(12)}},
+    {"poll timeouts", GROUP_CAUSE_KEEPS_REBALANCING, "app@h exceeded max.poll.interval.ms (10s)", 2,
+        MODEL_KEEPS_UP, .activity = {TRIGGERS(RETURNED(20, 31), RETURNED(5, 19))}},
+    {"one poll timeout", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
+        .activity = {TRIGGERS(RETURNED(5, 9000))}},
+    {"poll timeouts have ended", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
+        .activity = {TRIGGERS(RETURNED(75, 86), RETURNED(60, 74))}},
+    {"the last member timed out", GROUP_CAUSE_KEEPS_REBALANCING, "has not returned", 0,
+        MODEL_STOPPED, .activity = {.empty_since_ms = AGO(40),
+        TRIGGERS(TRIGGER(TRIGGER_LEFT, 40, JAVA_REASON, AGO(900), 0, 10000))}},
+    {"crash loop", GROUP_CAUSE_KEEPS_REBALANCING, "left 8s after it joined", 1, MODEL_STALLED,
+        .waiting_s = 90, .activity = {TRIGGERS(LEFT(25, 33), LEFT(15, 23), LEFT(5, 13))}},
+    {"deployment", GROUP_CAUSE_NONE, "", 3, MODEL_KEEPS_UP,
+        .activity = {TRIGGERS(LEFT(25, 900), LEFT(15, 900), LEFT(5, 900))}},
+    {"deployment and rollback", GROUP_CAUSE_NONE, "", 3, MODEL_KEEPS_UP,
+        .activity = {TRIGGERS(LEFT(40, 900), LEFT(35, 900), LEFT(30, 900), LEFT(15, 39),
+                              LEFT(10, 34), LEFT(5, 29))}},
+    {"rejoins", GROUP_CAUSE_KEEPS_REBALANCING, "(\"enforced\")", 2, MODEL_KEEPS_UP,
+        .activity = {TRIGGERS(REJOINED(71), REJOINED(61), REJOINED(51), REJOINED(41), REJOINED(31),
+                              REJOINED(21), REJOINED(11), REJOINED(1))}},
+    {"all members subscribe to a new topic", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
+        .activity = {TRIGGERS(REJOINED(8), REJOINED(7), REJOINED(6), REJOINED(5), REJOINED(4),
+                              REJOINED(3), REJOINED(2), REJOINED(1))}},
+    {"too large", GROUP_CAUSE_WRITE_REFUSED, "max.message.bytes=3145728", 2, MODEL_STALLED,
+        .waiting_s = 90, .activity = {.refused_ms = AGO(2),
+        .refused_error = KAFKA_MESSAGE_TOO_LARGE, .refused_bytes = 1200000}},
+    {"one failed write", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
+        .activity = {.refused_ms = AGO(2), .refused_error = KAFKA_NOT_ENOUGH_REPLICAS}},
+    {"restart", GROUP_CAUSE_NO_MEMBER, "", 0, MODEL_STOPPED,
+        .activity = {.empty_since_ms = AGO(10), TRIGGERS(LEFT(10, 900))}},
+    {"stopped", GROUP_CAUSE_MEMBERS_LEFT, "app@h, left 40s ago", 0, MODEL_STOPPED,
+        .activity = {.empty_since_ms = AGO(40), TRIGGERS(LEFT(40, 900))}},
+    {"killed", GROUP_CAUSE_MEMBERS_LEFT, "session expired", 0, MODEL_STOPPED,
+        .activity = {.empty_since_ms = AGO(2),
+        TRIGGERS(TRIGGER(TRIGGER_SESSION_EXPIRED, 2, "", AGO(900), 0, 0))}},
+    {"retired", GROUP_CAUSE_IDLE, "", 0, MODEL_STOPPED, .activity = {.empty_since_ms = AGO(4000)}},
+    {"retired, and expired", GROUP_CAUSE_IDLE, "", 0, MODEL_BELOW_START, .commit_s = 900000},
+    {"reset", GROUP_CAUSE_IDLE, "", 0, MODEL_STOPPED, .commit_s = 40},
+    {"commits without members", GROUP_CAUSE_NONE, "", 0, MODEL_KEEPS_UP, .commit_s = 3,
+        .interval_s = 5},
+    {"commits rarely", GROUP_CAUSE_NO_MEMBER, "", 0, MODEL_STOPPED, .commit_s = 200,
+        .interval_s = 300},
+    {"commits no more", GROUP_CAUSE_MEMBERS_LEFT, "", 0, MODEL_STOPPED, .commit_s = 200,
+        .interval_s = 5},
+    {"transaction", GROUP_CAUSE_OPEN_TRANSACTION, "orders-0", 2, .progress = MODEL_BLOCKED},
+    {"outage", GROUP_CAUSE_UNAVAILABLE, "", 2, MODEL_STALLED, .waiting_s = 90, .in_outage = true},
+    {"expired", GROUP_CAUSE_RECORDS_DELETED, "group reset g00 earliest", 2,
+        .progress = MODEL_BELOW_START},
+};
+/* clang-format on */
+
+static void test_facts(void **state)
+{
+    (void)state;
+    FOR_EACH(row, facts, ARRAY_LENGTH(facts)) {
+        struct model *m = model_new();
+        struct model_group *g = add_cluster(m, START_MS, row->members, 1);
+        model_derive(m);
+        m->topics->retention_ms = row->retention_s > 0 ? row->retention_s * 1000 : MODEL_NONE;
+        g->activity = arena_dup(&m->arena, &row->activity, sizeof row->activity);
+        g->state = row->activity.waiting_since_ms != 0 ? "PreparingRebalance" : g->state;
+        g->members[1].is_awaited = row->activity.is_reported;
+        g->in_outage = row->in_outage;
+        FOR_EACH_MUTABLE(o, g->offsets, 1 + row->more_partitions) {
+            g->progress = o->progress = row->progress;
+            g->waiting_ms = o->lag_ms = row->waiting_s * 1000;
+            o->commit_ms = row->commit_s > 0 ? AGO(row->commit_s) : MODEL_UNKNOWN;
+            o->commit_interval_ms = row->interval_s * 1000;
+        }
+        model_freeze(m);
+        expect(row->name, g, row->cause, row->phrase);
+        model_unref(m);
+    }
+}
+
+static void test_idle_groups_fold_below_the_most_urgent_ones(void **state)
+{
+    (void)state;
+    enum { IDLE = 30, SLOW = 9, GROUPS = IDLE + SLOW + 1 };
+    static struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = model_new();
+    struct model_group *g = add_cluster(m, START_MS, 1, GROUPS);
+    for (int i = 0; i < GROUPS; i++) {
+        g[i].member_count = i >= IDLE;
+        g[i].lag_ms = i < IDLE + SLOW ? i * 1000 : 1;
+        g[i].progress = g[i].offsets->progress = i < IDLE          ? MODEL_STOPPED
+                                                 : i < IDLE + SLOW ? MODEL_FALLS_BEHIND
+                                                                   : MODEL_STALLED;
+    }
+    model_freeze(m);
+    int count = model_causes(m, causes);
+    const struct model_cause *first = ARRAY_FIND(c, causes, count, c->diagnosis != NULL);
+    assert_string_equal(first[0].what, "group g39 is stalled");
+    assert_string_equal(first[1].what, "group g38 is falling behind");
+    assert_string_equal(first[8].what, "other groups with problems: 2");
+    assert_string_equal(first[9].what, "30 idle groups");
+    model_unref(m);
+}
+
+/* Rates are records per second. Partition i belongs to member i % members. */
+struct workload {
+    const char *name;
+    enum group_cause cause;
+    const char *phrase;
+    int members;
+    int speeds[MAX_MEMBERS];
+    int writes[PARTITIONS];
+};
+
+struct simulation {
+    struct workload load;
+    bool reports_commits;
+    int second;
+    int64_t ends[PARTITIONS];
+    int64_t positions[PARTITIONS];
+    int64_t commits[PARTITIONS];
+    int64_t commit_ms[PARTITIONS];
+    int current[MAX_MEMBERS]; /* The partition that each member reads, up to `fetched`. */
+    int64_t fetched[MAX_MEMBERS];
+    struct trends *trends;
+    const struct model *last;
+};
+
+static void consume(struct simulation *s, int member)
+{
+    int64_t left = s->load.speeds[member];
+    for (int turn = 0; left > 0 && turn <= PARTITIONS; turn++) {
+        int i = s->current[member];
+        int64_t count = i % s->load.members != member ? 0 : s->fetched[member] - s->positions[i];
+        s->positions[i] += MIN(count, left);
+        if (count <= left) {
+            s->current[member] = (i + 1) % PARTITIONS;
+            s->fetched[member] = s->ends[s->current[member]];
+        }
+        left -= count;
+    }
+}
+
+static void take_snapshot(struct simulation *s, int64_t now_ms)
+{
+    struct model *m = s->last == NULL ? model_new() : model_copy(s->last);
+    struct model_group *g = add_cluster(m, now_ms, s->load.members, 1);
+    for (int i = 0; i < PARTITIONS; i++) {
+        m->topics->partitions[i].high_watermark = s->ends[i];
+        g->offsets[i].committed = s->commits[i];
+        g->offsets[i].commit_ms = s->reports_commits ? s->commit_ms[i] : MODEL_UNKNOWN;
+    }
+    model_derive(m);
+    trends_update(s->trends, m);
+    model_freeze(m);
+    trends_keep_snapshot(s->trends, m);
+    model_unref(s->last);
+    s->last = m;
+}
+
+/* Returns the true lag. */
+static int64_t run(struct simulation *s, int seconds)
+{
+    for (int end = s->second + seconds; s->second < end; s->second++) {
+        int64_t now_ms = START_MS + s->second * 1000;
+        for (int i = 0; i < PARTITIONS; i++) {
+            s->ends[i] += s->load.writes[i];
+        }
+        for (int i = 0; i < s->load.members; i++) {
+            consume(s, i);
+        }
+        for (int i = 0; i < PARTITIONS; i++) {
+            if ((s->second + i % s->load.members) % COMMIT_S == 0 &&
+                s->commits[i] != s->positions[i]) {
+                s->commits[i] = s->positions[i];
+                s->commit_ms[i] = now_ms;
+            }
+        }
+        if (s->second % POLL_S == 0) {
+            take_snapshot(s, now_ms);
+        }
+    }
+    return ARRAY_SUM(int64_t, end, s->ends, PARTITIONS, *end - s->positions[end - s->ends]);
+}
+
+/* clang-format off */
+#define EVEN {20, 20, 20, 20, 20, 20}
+static const struct workload workloads[] = {
+    {"healthy", GROUP_CAUSE_NONE, "", 2, {70, 500}, EVEN},
+    {"a hot key that is read", GROUP_CAUSE_NONE, "", 2, {150, 150}, {2, 100, 2, 2, 2, 2}},
+    {"hot key", GROUP_CAUSE_HOT_PARTITION, "orders-1 receives 100", 2, {70, 70}, {2, 100, 2, 2, 2, 2}},
+    {"hot key, one member", GROUP_CAUSE_HOT_PARTITION, "orders-1", 1, {70}, {2, 100, 2, 2, 2, 2}},
+    {"slow member", GROUP_CAUSE_SLOW_MEMBER, "m1@h reads", 3, {500, 20, 500}, EVEN},
+    {"one consumer", GROUP_CAUSE_TOO_FEW_CONSUMERS, "at least 3 consumers", 1, {55}, EVEN},
+    {"two consumers", GROUP_CAUSE_TOO_FEW_CONSUMERS, "at least 6 consumers", 2, {30, 30}, EVEN},
+    {"uneven assignment", GROUP_CAUSE_TOO_FEW_CONSUMERS, "at least 6", 4, {25, 25, 25, 25}, EVEN},
+    {"few and slow", GROUP_CAUSE_TOO_FEW_CONSUMERS, "speed them up", 2, {15, 15}, EVEN},
+    {"all slow", GROUP_CAUSE_SLOW_CONSUMERS, "6 consumers read", 6, {9, 9, 9, 9, 9, 9}, EVEN},
+};
+/* clang-format on */
+
+static void test_workloads_keep_their_diagnosis(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_LENGTH(workloads); i++) {
+        struct simulation s = {workloads[i / 2], i % 2 == 0, .trends = trends_new()};
+        for (run(&s, 60); s.second < 300; run(&s, POLL_S)) {
+            expect(TEXT_FORMAT("%s (%zu) at %d s", s.load.name, i % 2, s.second), s.last->groups,
+                   s.load.cause, s.load.phrase);
+        }
+        model_unref(s.last);
+        trends_free(s.trends);
+    }
+}
+
+static void test_time_left_is_steady(void **state)
+{
+    (void)state;
+    for (int reports_commits = 0; reports_commits < 2; reports_commits++) {
+        struct simulation s = {{.members = 1, {30}, EVEN}, reports_commits, .trends = trends_new()};
+        run(&s, 200);
+        s.load.speeds[0] = 220;
+        for (int64_t lag = run(&s, 30); lag > 2000; lag = run(&s, POLL_S)) {
+            int64_t true_ms = lag * 1000 / (220 - 120);
+            expect(TEXT_FORMAT("at %d s", s.second), s.last->groups, GROUP_CAUSE_CATCHING_UP,
+                   "left");
+            assert_in_range(s.last->groups->eta_ms, true_ms * 2 / 3, true_ms * 4 / 3);
+        }
+        run(&s, 30);
+        expect("at the end", s.last->groups, GROUP_CAUSE_NONE, "");
+        model_unref(s.last);
+        trends_free(s.trends);
+    }
+}
+
+/* The member needs almost a minute for the burst, during which most partitions wait. */
+static void test_single_burst_is_no_problem(void **state)
+{
+    (void)state;
+    for (int phase = 0; phase < 30; phase++) {
+        struct simulation s = {{.members = 1, {300}, EVEN}, phase % 2 == 0, .trends = trends_new()};
+        run(&s, 60 + phase);
+        for (int i = 0; i < PARTITIONS; i++) {
+            s.ends[i] += 1500;
+        }
+        for (; s.second < 200; run(&s, POLL_S)) {
+            if (group_diagnosis_is_problem(s.last->groups)) {
+                expect(TEXT_FORMAT("%d s after burst %d", s.second - 60 - phase, phase),
+                       s.last->groups, GROUP_CAUSE_CATCHING_UP, "");
+            }
+        }
+        model_unref(s.last);
+        trends_free(s.trends);
+    }
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_facts),
+        cmocka_unit_test(test_idle_groups_fold_below_the_most_urgent_ones),
+        cmocka_unit_test(test_workloads_keep_their_diagnosis),
+        cmocka_unit_test(test_time_left_is_steady),
+        cmocka_unit_test(test_single_burst_is_no_problem),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
