@@ -75,7 +75,7 @@ static void move_leader(struct search *s, struct item *it, int to)
 }
 
 /* Returns the weighted excess that `it` causes as a partition of `broker`. If there is none, the
- * result is negative, and lower for a broker with more room. */
+ * result is the distance to the limit, negated. */
 static double cost_on(const struct search *s, const struct item *it, int broker)
 {
     const struct node *n = &s->nodes[broker];
