@@ -277,6 +277,23 @@ static enum clock_state step_often(int64_t interval_ms)
     return clock.state;
 }
 
+/* No peer has a proven time either, so a later time must hold for a day. */
+static void test_a_new_node_proves_no_time_ahead_of_its_clock(void **state UNUSED)
+{
+    for (int64_t leap_ms = -365 * DAY_MS; leap_ms <= 365 * DAY_MS; leap_ms += 365 * DAY_MS) {
+        struct clock_facts facts = {.wall_offset_ms = NOW_MS,
+                                    .delay_ms = DAY_MS,
+                                    .peers = {.vote = MAJORITY, .offset_ms = NOW_MS + leap_ms}};
+        struct trusted_clock clock =
+            trusted_clock_judge(trusted_clock_start(0, NOW_MS, TRUSTED, 0), &facts);
+        struct env env = {.wall_ms = NOW_MS, .trusted_clock = &clock};
+        assert_int_equal(env_expiry_ms(&env), NOW_MS + MIN(leap_ms, 0));
+        facts.elapsed_ms = DAY_MS;
+        clock = trusted_clock_judge(clock, &facts);
+        assert_int_equal(env_expiry_ms(&env), NOW_MS + leap_ms);
+    }
+}
+
 static void test_only_quick_steps_add_up(void **state)
 {
     (void)state;
@@ -294,6 +311,7 @@ TEST_MAIN()
         cmocka_unit_test(test_leaps_must_hold_for_a_day),
         cmocka_unit_test(test_a_new_node_shares_a_pending_leap),
         cmocka_unit_test(test_a_jump_is_ignored_at_once_but_sleep_counts),
+        cmocka_unit_test(test_a_new_node_proves_no_time_ahead_of_its_clock),
         cmocka_unit_test(test_only_quick_steps_add_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
