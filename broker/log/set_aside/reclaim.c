@@ -106,6 +106,17 @@ static bool has_deleted_files(const struct log_dir *dir)
     return dir->space.deleted_bytes > dir->space.removed_bytes;
 }
 
+/* Such a write is refused if the steps end, whatever free space the last of them has measured. */
+static bool has_waiting_write(struct log_dir *dir)
+{
+    FOR_EACH_ON_VOLUME(other, dir) {
+        if (other->space.is_reclaiming && !other->space.was_freed) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void measure_run(struct task *task, struct env_fs *fs)
 {
     struct measure_task *t = CONTAINER_OF(task, struct measure_task, task);
@@ -123,8 +134,8 @@ static void measure_finished(struct task *task)
     dir->set_aside.is_measuring_space = false;
     dir->set_aside.wanted_bytes = 0;
     dir->set_aside.must_erase = false;
-    bool lacks_space =
-        must_erase || t->free_bytes < wanted_bytes + set_aside_margin_bytes(t->total_bytes);
+    bool lacks_space = must_erase || has_waiting_write(dir) ||
+                       t->free_bytes < wanted_bytes + set_aside_margin_bytes(t->total_bytes);
     struct victim victim = choose_victim(dir);
     if (task_handle_write_error(task, "measure the free space of") || !lacks_space) {
         return;
