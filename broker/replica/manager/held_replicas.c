@@ -117,6 +117,24 @@ struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, co
     return found;
 }
 
+/* A log keeps its name until it is held, and the topic may have had several other names by then. */
+static bool has_replica(const struct replica_manager *manager, struct held_topic topic,
+                        int32_t partition)
+{
+    LOCAL_ARENA(arena);
+    const struct uuid id = topic.topic_id;
+    for (int32_t i = 0;
+         held_replicas_find_dir(manager, wire_str_dup(&arena, topic.name), &id, partition) == NULL;
+         i++) {
+        const struct stored_row *former =
+            stored_table_find(manager->image, STORED_FORMER_NAMES, stored_key_of_part(&id, i).text);
+        if (!stored_row_read(former, &arena, &topic)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void held_replicas_report_lost(struct replica_manager *manager, struct arena *arena,
                                struct broker_heartbeat_request *request)
 {
@@ -139,14 +157,13 @@ void held_replicas_report_lost(struct replica_manager *manager, struct arena *ar
             !held_topic_get_state(manager->image, &topic, arena, &state)) {
             continue;
         }
-        const char *name = wire_str_dup(arena, topic.name);
         struct broker_heartbeat_request_lost_topic lost = {.topic_id = topic.topic_id};
         ITEMS_RESERVE(arena, lost.partitions, state.partitions.count);
         for (int32_t i = 0; i < state.partitions.count; i++) {
             const struct held_topic_state_partition *saved = &state.partitions.items[i];
             if (ids_contain((struct image_ids){saved->complete.items, saved->complete.count},
                             manager->config.broker_id) &&
-                held_replicas_find_dir(manager, name, &topic.topic_id, i) == NULL) {
+                !has_replica(manager, topic, i)) {
                 lost.partitions.items[lost.partitions.count++] = i;
             }
         }
