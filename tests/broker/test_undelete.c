@@ -216,6 +216,44 @@ static void test_replaces_a_newer_topic(void **state)
     assert_non_null(image_topic_by_id(image(), &newer));
 }
 
+/* Leaves a directory without a topic id under the name of the held topic, and undeletes that. */
+static void undelete_over_directory_with(const char *file)
+{
+    start(THREE_BROKERS);
+    brokers_reassign(t, "t", (int32_t[]){1}, 1);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 10);
+    const char *path = arena_strdup(&f->arena, replica_log(brokers_replica(t, 1, "t"))->path);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    delete_topic();
+    brokers_kill(t, 1);
+    brokers_run(t, 8000);
+    sim_disk_mkdir(node, path);
+    sim_disk_put(node, arena_printf(&f->arena, "%s/partition.metadata.new", path), "", 0);
+    sim_disk_put(node, arena_printf(&f->arena, "%s/%s", path, file), "", 0);
+    assert_int_equal(ALTER(id), 0);
+    brokers_start(t, 1);
+    brokers_run(t, 5000);
+    assert_int_equal(read_from(0), 10);
+}
+
+static void test_an_unfinished_directory_does_not_replace_a_held_log(void **state UNUSED)
+{
+    undelete_over_directory_with("partition.metadata.tmp.new");
+    assert_int_equal(brokers_stray_files(t, 1, "t"), 0);
+}
+
+static void test_a_log_without_a_topic_id_does_not_replace_a_held_log(void **state UNUSED)
+{
+    undelete_over_directory_with("00000000000000000000.log");
+    assert_true(brokers_stray_files(t, 1, "t") > 0);
+}
+
+static void test_an_empty_topic_id_file_does_not_replace_a_held_log(void **state UNUSED)
+{
+    undelete_over_directory_with("partition.metadata");
+}
+
 static void test_a_broker_that_missed_the_deletion_holds_its_replica(void **state)
 {
     (void)state;
@@ -623,6 +661,22 @@ static void test_a_failed_metadata_write_reclaims_only_its_own_volume(void **sta
     }
 }
 
+/* As with an exhausted quota, the measurement shows enough free space. */
+static void test_a_failed_write_waits_for_the_removal_of_deleted_files(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    brokers_create_topic(t, "u");
+    brokers_produce(t, "u", 1);
+    brokers_produce(t, "t", 10);
+    brokers_set_topic_config(t, "t", RETENTION, "0");
+    delete_topic();
+    sim_disk_hang(node, 1U << SIM_UNLINK, "-delete/", 300000);
+    sim_disk_fail(node, 1U << SIM_WRITE, "/u-0/", 1, ERR_NO_SPACE, false);
+    assert_int_equal(brokers_produce_bytes(t, 1, "u", 500000), 0);
+    assert_int_equal(sim_disk_failed(node), 1);
+}
+
 static void test_keeps_the_state_of_share_groups(void **state)
 {
     (void)state;
@@ -733,6 +787,22 @@ static void test_new_name_waits_until_the_log_has_closed(void **state UNUSED)
     assert_int_equal(undelete_as("u"), 0);
     brokers_run(t, 5000);
     assert_int_equal(count_records("u"), 10);
+}
+
+static void test_a_log_under_a_former_name_is_not_lost(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    delete_topic();
+    assert_int_equal(undelete_as("u"), 0);
+    brokers_produce(t, "u", 10);
+    sim_disk_hang(brokers_get(t, 1)->node, ~0U, "/u-0", 7000000);
+    brokers_delete_topic(t, "u");
+    assert_int_equal(undelete_as("v"), 0);
+    brokers_delete_topic(t, "v");
+    brokers_run(t, 10000);
+    assert_int_equal(list("v")->topics.items->lost_partition_count, 0);
+    assert_int_equal(ALTER(id), 0);
+    assert_int_equal(count_records("v"), 10);
 }
 
 static void test_new_name_survives_a_crash_before_the_rename(void **state UNUSED)
@@ -947,6 +1017,9 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_a_hold_outlasts_the_absence_of_its_only_replica, stop),
         cmocka_unit_test_teardown(test_a_missing_setting_shortens_no_hold, stop),
         cmocka_unit_test_teardown(test_replaces_a_newer_topic, stop),
+        cmocka_unit_test_teardown(test_an_unfinished_directory_does_not_replace_a_held_log, stop),
+        cmocka_unit_test_teardown(test_a_log_without_a_topic_id_does_not_replace_a_held_log, stop),
+        cmocka_unit_test_teardown(test_an_empty_topic_id_file_does_not_replace_a_held_log, stop),
         cmocka_unit_test_teardown(test_a_broker_that_missed_the_deletion_holds_its_replica, stop),
         cmocka_unit_test_teardown(test_only_a_complete_replica_leads, stop),
         cmocka_unit_test_teardown(test_a_short_replica_needs_an_unclean_election, stop),
@@ -965,12 +1038,14 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_a_newer_topic_does_not_stand_in_for_the_held_one, stop),
         cmocka_unit_test_teardown(test_a_failed_metadata_write_reclaims_only_its_own_volume, stop),
         cmocka_unit_test_teardown(test_a_replica_that_restarted_uncleanly_is_not_eligible, stop),
+        cmocka_unit_test_teardown(test_a_failed_write_waits_for_the_removal_of_deleted_files, stop),
         cmocka_unit_test(test_keeps_the_state_of_share_groups),
         cmocka_unit_test(test_a_damaged_topic_id_survives_an_interrupted_undelete),
         cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
         cmocka_unit_test_teardown(test_new_name_keeps_both_topics, stop),
         cmocka_unit_test_teardown(test_new_name_reaches_a_broker_that_was_down, stop),
         cmocka_unit_test_teardown(test_new_name_waits_until_the_log_has_closed, stop),
+        cmocka_unit_test_teardown(test_a_log_under_a_former_name_is_not_lost, stop),
         cmocka_unit_test_teardown(test_new_name_survives_a_crash_before_the_rename, stop),
         cmocka_unit_test_teardown(test_new_name_gets_the_outcome_of_an_open_transaction, stop),
         cmocka_unit_test_teardown(test_new_name_keeps_remote_segments, stop),

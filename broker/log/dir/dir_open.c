@@ -307,8 +307,11 @@ static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
             (void)partition_metadata_parse(t->content.data, t->content.size,
                                            &t->entries[i].topic_id, &ignored);
         } else if (e == ERR_NONE) {
-            /* An interrupted creation or deletion leaves an empty directory. Remove it, so that a
-             * new partition with this name does not inherit its checkpoints. */
+            /* An interrupted creation or deletion leaves at most staged files. Remove the
+             * directory, so that a new partition with this name does not inherit its checkpoints.
+             */
+            AUTO_FREE char *id_path = path_join(path, PARTITION_METADATA_FILE);
+            checked_file_unstage(fs, id_path);
             t->entries[i].gone = env_fs_rmdir(fs, path, NULL) == ERR_NONE;
         }
         if (e == ERR_NONE && !t->entries[i].gone &&

@@ -299,6 +299,7 @@ static struct load *load_new(struct log *log)
     const struct log_config *config = log->config;
     load->id_file.topic_id = log->topic_id;
     load->id_file.is_required = config->needs_topic_id;
+    load->id_file.is_set_aside = held_logs_has_copy(log);
     load->verify = config->verify;
     load->now_ms = env_timestamp_ms(log->env);
     load->facts.traits =

@@ -87,9 +87,11 @@ enum err topic_id_file_check(struct topic_id_file *file, const struct survey *su
                         survey->path, UUID_TEXT(&found), uuid_format(&file->topic_id, expected));
     }
     bool matches = true;
-    if (!file->is_valid && file->has_data && !uuid_is_zero(&file->topic_id)) {
+    if (!file->is_valid && (file->has_data || file->is_set_aside) &&
+        !uuid_is_zero(&file->topic_id)) {
         RETURN_IF_ERROR(topic_id_file_match(survey->fs, survey->path, &file->topic_id,
-                                            file->is_required, &matches, survey->text));
+                                            file->is_required || file->is_set_aside, &matches,
+                                            survey->text));
     }
     if (!matches) {
         return ERR_FAIL(survey->text, ERR_STALE,

@@ -3,11 +3,12 @@
 
 #include "broker/log/load/survey.h"
 
-/* Set the first two fields and zero the rest. The caller frees `content`. */
+/* Set the first three fields and zero the rest. The caller frees `content`. */
 struct topic_id_file {
     struct uuid topic_id; /* the expected id, or zero */
     bool is_required;     /* Records without any trace of an id belong to another topic. */
-    bool lacks_copy;      /* Out: the commit point has replaced the file's checksummed copy. */
+    bool is_set_aside; /* The expected log is elsewhere, so even an empty one needs that trace. */
+    bool lacks_copy;   /* Out: the commit point has replaced the file's checksummed copy. */
     /* The remaining fields are private. */
     enum checked_state state;
     struct bytes content;

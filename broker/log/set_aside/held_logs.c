@@ -462,6 +462,12 @@ static void bring_back_finished(struct task *task)
     }
 }
 
+bool held_logs_has_copy(const struct log *log)
+{
+    return find_held(log->dir, (struct set_aside_key){log->topic_id, log->entry->partition}) !=
+           NULL;
+}
+
 /* The offsets are checkpointed before the rename, because they then exist nowhere else. */
 bool held_logs_delay_open(struct log *log)
 {
