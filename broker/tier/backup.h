@@ -53,7 +53,8 @@ struct description {
     /* `content` is from another history, which may have other records with the same offsets and
      * leader epochs. The next write compares them. */
     bool may_have_loss;
-    struct chain stored; /* That of the newest point. */
+    bool shares_last_epoch; /* The last leader epoch of that history began before the two parted. */
+    struct chain stored;    /* That of the newest point. */
     /* The description as it was last read or written, with a partition count of 0 if there was
      * none. It changes only when a job ends, so the running job may read it. */
     struct backup_partition content;

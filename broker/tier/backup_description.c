@@ -360,7 +360,10 @@ static enum err write_point(struct description_task *task, const struct remote_c
     struct backup_cursor *cursor = &task->description->cursor;
     struct backup_partition *next = &task->content;
     bool is_shared = !task->description->has_loss;
-    if (task->description->may_have_loss) {
+    /* Compaction rewrites and removes batches, so a difference between them would prove no loss. */
+    bool is_compacted = MAX(old->mapped_offset, next->mapped_offset) >= old->end_offset;
+    if (task->description->may_have_loss &&
+        !(is_compacted && task->description->shares_last_epoch)) {
         RETURN_IF_ERROR(timeline_compare_end(call, location, old, next, &is_shared, &task->text));
         old->has_target |= !is_shared; /* As in adopt_content(). */
     }
@@ -512,6 +515,19 @@ static bool has_unknown_end(const struct tiered_partition *partition, const stru
            chain_segment(partition->remote, &chain->items[chain->count - 1]) == NULL;
 }
 
+/* A segment that both histories know is older than the revert. The restart has ended its leader
+ * epoch, so every record of that epoch in this log was also in the other history. */
+static bool shares_last_epoch(const struct tiered_partition *partition,
+                              const struct description_task *task)
+{
+    int32_t epoch = backup_history_last_epoch(&task->content);
+    return log_epoch_at(partition->log, task->content.end_offset - 1) == epoch &&
+           ARRAY_ANY(segment, partition->remote->segments, partition->remote->segment_count,
+                     backup_history_find(task->needed, &(*segment)->id) != NULL &&
+                         (*segment)->epoch_count > 0 &&
+                         (*segment)->epochs[(*segment)->epoch_count - 1].epoch == epoch);
+}
+
 static void adopt_content(struct description *description, struct description_task *task,
                           bool is_foreign)
 {
@@ -535,6 +551,8 @@ static void adopt_content(struct description *description, struct description_ta
     if (is_foreign) {
         description->may_have_loss =
             !description->has_loss && has_unknown_end(description->partition, chain);
+        description->shares_last_epoch =
+            description->may_have_loss && shares_last_epoch(description->partition, task);
         /* The point has the only trace of the lost segments, also of a topic that is only tiered.
          */
         content->has_target |= description->has_loss;

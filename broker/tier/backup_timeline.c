@@ -249,6 +249,13 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
                                         .stamp = STAMP_OF(&last)};
             snprintf(lost->name, sizeof lost->name, "%.*s", name.size, name.data);
         }
+        if (e == ERR_ACCESS) { /* The denial may end, and must not hide a lost topic. */
+            err_wrap(
+                text,
+                "cannot read the backup of a deleted or lost topic; allow the read, or give up "
+                "that backup with `barnabas topic purge %s --unheld`",
+                id);
+        }
         /* A topic without a usable description stays unknown, and is therefore kept. A deleted
          * topic's description may outlast its key pair, which gives ERR_INVALID. */
         e = e == ERR_INVALID || backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;

@@ -1,5 +1,6 @@
 /* All nodes go back to snapshots of their disks, while the object store keeps its contents. Release
  * 0.11.0 then erased the backups of newer topics, and stopped those of the others. */
+#include "broker/log/cleaner/removal.h"
 #include "broker/metadata/backups.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
@@ -180,7 +181,8 @@ static void assert_no_failure(void)
 static void *call(int16_t key, const void *request)
 {
     struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
-    void *response = raw_conn_call(conn, key, 0, request, &arena);
+    void *response =
+        raw_conn_call(conn, key, key == WIRE_ALTER_DELETED_TOPIC ? 1 : 0, request, &arena);
     raw_conn_free(conn);
     return response;
 }
@@ -310,6 +312,61 @@ static void records_that_were_uploaded_after_the_snapshot_are_no_loss(void **sta
     assert_null(find_loss("t"));
 }
 
+static void produce_key(const char *key)
+{
+    struct produce_request *request = new_produce_request(&arena, -1, 1);
+    struct wire_bytes bytes = {(const uint8_t *)key, wire_str(key).size};
+    struct batch_builder builder;
+    LOCAL_BYTES(batch);
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(tier_of(1)->env), bytes, bytes, NULL, 0);
+    assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
+    request->topic_data.items->partition_data.items->records.data = batch.data;
+    request->topic_data.items->partition_data.items->records.size = (int32_t)batch.size;
+    struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
+    const struct produce_response *response = raw_conn_call(conn, WIRE_PRODUCE, 9, request, &arena);
+    assert_int_equal(response->responses.items->partition_responses.items->error_code, KAFKA_NONE);
+    raw_conn_free(conn);
+    batch_builder_free(&builder);
+}
+
+/* The cleaner removes the batch at the last backed-up offset before the backup resumes. */
+static void compaction_is_no_loss_and_hides_none(void **state UNUSED)
+{
+    for (int is_lost = 0; is_lost < 2; is_lost++) {
+        start_cluster(1, ONE_BROKER);
+        create_topic("t", 0);
+        brokers_set_topic_config(t, "t", "cleanup.policy", "compact");
+        brokers_set_topic_config(t, "t", "min.cleanable.dirty.ratio", "0");
+        produce_key("a");
+        brokers_run(t, SETTLE_MS);
+        produce_key("b");
+        assert_int_equal(described("t")->end_offset, 1);
+        take_snapshots();
+        restart(1);
+        if (is_lost) {
+            produce_key("c");
+            brokers_run(t, SETTLE_MS);
+        }
+        int64_t end_offset = described("t")->end_offset;
+        tiered_set_outage(t, true);
+        revert();
+        for (int i = 0; i < 3; i++) {
+            produce_key("b");
+        }
+        struct log *log = brokers_replica(t, 1, "t")->log;
+        log_roll(log);
+        brokers_run(t, RESUME_MS);
+        assert_true(log_mapped_offset(log) > end_offset);
+        tiered_set_outage(t, false);
+        brokers_run(t, 2 * RESUME_MS);
+        assert_no_failure();
+        assert_int_equal(described("t")->timeline, 1);
+        assert_int_equal(find_loss("t") != NULL, is_lost);
+        end_cluster(NULL);
+    }
+}
+
 static void an_unclean_leader_loads_nothing_from_the_lost_history(void **state UNUSED)
 {
     start_cluster(1, ONE_BROKER);
@@ -360,8 +417,8 @@ static void a_topic_that_the_cluster_has_not_described_is_reported(void **state 
     assert_false(backups_keep_deleted(image(), &deleted_id));
 }
 
-/* ERR_INVALID is also the result for a description whose key pair has been retired. */
-static void an_unreadable_left_over_description_does_not_stop_the_backup(void **state UNUSED)
+/* Starts a new writer, whose reads of a deleted topic's description fail. Returns the topic id. */
+static struct uuid leave_unreadable_description(enum err error)
 {
     start_cluster(1, ONE_BROKER);
     create_topic("t", 3);
@@ -374,11 +431,32 @@ static void an_unreadable_left_over_description_does_not_stop_the_backup(void **
     put_objects(left_over);
     sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
                                                          .key_part = folder,
-                                                         .error = ERR_INVALID});
+                                                         .error = error});
     restart(1);
     brokers_run(t, RESUME_MS);
-    assert_no_failure();
     assert_unchanged(left_over);
+    return id;
+}
+
+/* ERR_INVALID is also the result for a description whose key pair has been retired. */
+static void an_unreadable_left_over_description_does_not_stop_the_backup(void **state UNUSED)
+{
+    leave_unreadable_description(ERR_INVALID);
+    assert_no_failure();
+}
+
+static void a_denied_left_over_description_is_reported_until_its_purge(void **state UNUSED)
+{
+    struct uuid id = leave_unreadable_description(ERR_ACCESS);
+    const char *message = tier_status(tier_of(1)).description.message;
+    assert_non_null(message);
+    assert_non_null(strstr(message, arena_printf(&arena, "purge %s --unheld", UUID_TEXT(&id))));
+    const struct alter_deleted_topic_response *response = call(
+        WIRE_ALTER_DELETED_TOPIC, &(struct alter_deleted_topic_request){
+                                      id, .purge = true, .purged_name = wire_str(UUID_TEXT(&id))});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    brokers_run(t, RESUME_MS);
+    assert_no_failure();
 }
 
 static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
@@ -441,6 +519,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(the_backup_goes_on_and_keeps_the_lost_records, end_cluster),
         cmocka_unit_test_teardown(records_that_were_uploaded_after_the_snapshot_are_no_loss,
                                   end_cluster),
+        cmocka_unit_test_teardown(compaction_is_no_loss_and_hides_none, end_cluster),
         cmocka_unit_test_teardown(an_unclean_leader_loads_nothing_from_the_lost_history,
                                   end_cluster),
         cmocka_unit_test_teardown(an_undeleted_topic_outlasts_its_old_deletion, end_cluster),
@@ -449,6 +528,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(an_unreadable_left_over_description_does_not_stop_the_backup,
                                   end_cluster),
         cmocka_unit_test_teardown(a_failed_read_does_not_skip_the_watch, end_cluster),
+        cmocka_unit_test_teardown(a_denied_left_over_description_is_reported_until_its_purge,
+                                  end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
         cmocka_unit_test_teardown(restarts_and_deletions_are_no_other_history, end_cluster),
     };
