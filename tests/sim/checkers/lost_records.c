@@ -436,6 +436,14 @@ bool lost_records_await_replicas(const struct simulation *run)
     return run->losses->late_count > 0;
 }
 
+/* A follower may only have missed an advance of the log start offset. */
+static bool lacks_remote_copy(struct simulation *run, const struct replica *replica)
+{
+    return remote_history_missing_offset(run, replica) >= 0 ||
+           (replica->leader_id == replica->manager->config.broker_id &&
+            remote_history_lacks_start(run, replica));
+}
+
 /* If no replica has a log's first segments, the broker warns and starts the local log after them.
  */
 static bool has_lost_start(struct simulation *run, const struct replica *replica,
@@ -450,7 +458,7 @@ static bool has_lost_start(struct simulation *run, const struct replica *replica
         is_lost = other == NULL || intact >= range->next_offset || intact >= other->high_watermark;
     }
     return is_lost && (log_start(replica->log) >= range->next_offset ||
-                       (run->tiering != NULL && remote_history_missing_offset(run, replica) >= 0));
+                       (run->tiering != NULL && lacks_remote_copy(run, replica)));
 }
 
 /* A tiered log opens without the first segments that a fault has removed. Retention never moves the

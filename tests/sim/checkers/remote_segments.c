@@ -494,6 +494,13 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
     return offset < log_local_start(log) ? offset : -1;
 }
 
+bool remote_history_lacks_start(struct simulation *run, const struct replica *replica)
+{
+    const struct log *log = replica_log(replica);
+    return covered_end(run->tiering->remote, replica, log_start(log), COUNTS_DELETED) <
+           log_local_start(log);
+}
+
 /* A replica whose first local segment was removed has to restore it after the last fault. */
 static void check_coverage(void *ctx, struct replica *replica)
 {

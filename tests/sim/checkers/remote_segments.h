@@ -55,6 +55,9 @@ bool remote_history_set_state(struct simulation *run, const char *key, enum obje
 enum remote_loss remote_history_loss(struct simulation *run, const char *key);
 /* Returns the first offset that the replica has neither locally nor in remote storage, or -1. */
 int64_t remote_history_missing_offset(struct simulation *run, const struct replica *replica);
+/* Returns true if the log has an offset below its local start that was never uploaded, even one
+ * that retention would have been allowed to delete. */
+bool remote_history_lacks_start(struct simulation *run, const struct replica *replica);
 
 /* Returns true if the replica's restore needs remote log metadata that is reported as lost. */
 bool remote_history_blocks_restore(const struct simulation *run, const struct replica *replica);
