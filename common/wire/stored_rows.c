@@ -58,7 +58,9 @@ static bool is_valid_goal(const void *value)
 static bool is_valid_cancelled(const void *value)
 {
     const struct stored_cancelled_move *move = value;
-    return is_goal(move->trigger, move->broker_id);
+    return is_goal(move->trigger, move->broker_id) && move->earlier.count < HEALING_TRIGGER_COUNT &&
+           ARRAY_ALL(goal, move->earlier.items, move->earlier.count,
+                     is_goal(goal->trigger, goal->broker_id));
 }
 
 static bool is_valid_held(const void *value)

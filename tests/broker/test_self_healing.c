@@ -612,6 +612,28 @@ static void test_does_not_repeat_a_cancelled_move(void **state)
     await_empty(2);
 }
 
+static void test_remembers_the_cancelled_move_of_each_goal(void **state UNUSED)
+{
+    start("aaaa", "12", "");
+    kill_broker(2);
+    AWAIT(started_count == 1);
+    reassign(0, NULL);
+    AWAIT(is_blocked(HEALING_REBUILD, 2, "cancelled"));
+    for (int count = 2; count <= 3; count++) {
+        alter(HEALING_START, HEALING_DRAIN, 1);
+        AWAIT(started_count == count);
+        assert_true(ids_contain(image_topic_by_name(image(), "t")->partitions[0]->removing, 1));
+        reassign(0, NULL);
+        expect_no_move_for(15000);
+    }
+    alter(HEALING_CANCEL, HEALING_DRAIN, 1);
+    restart(0);
+    expect_no_move_for(DELAY_MS + 15000);
+    alter(HEALING_START, HEALING_REBUILD, 2);
+    await_empty(2);
+    assert_int_equal(stored_table_count(image(), STORED_CANCELLED_MOVES), 0);
+}
+
 static void test_leaves_an_operators_reassignments_alone(void **state)
 {
     (void)state;
@@ -1291,6 +1313,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_refuses_impossible_requests, stop),
         cmocka_unit_test_teardown(test_cancelling_a_goal_cancels_its_moves, stop),
         cmocka_unit_test_teardown(test_does_not_repeat_a_cancelled_move, stop),
+        cmocka_unit_test_teardown(test_remembers_the_cancelled_move_of_each_goal, stop),
         cmocka_unit_test_teardown(test_leaves_an_operators_reassignments_alone, stop),
         cmocka_unit_test_teardown(test_a_drain_cancels_a_reassignment_to_its_broker, stop),
         cmocka_unit_test_teardown(test_previews_a_disk_relief, stop),

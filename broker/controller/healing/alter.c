@@ -87,16 +87,6 @@ static void check_drain(struct alteration *self)
     }
 }
 
-static void forget_cancelled_moves(struct alteration *self)
-{
-    FOR_EACH_ROW(row, self->image, STORED_CANCELLED_MOVES, "") {
-        if (row_yields_to_request(self->image, row, (enum healing_trigger)self->request->trigger,
-                                  self->brokers)) {
-            stored_table_delete(self->records, STORED_CANCELLED_MOVES, row->key);
-        }
-    }
-}
-
 static void check_start(struct alteration *self, struct goal_id id, const struct goal *goal,
                         const struct healing_broker *broker)
 {
@@ -298,7 +288,9 @@ void alter_self_healing_handle(struct controller *controller, struct api_call *c
     }
     if (request->operation == HEALING_START && !is_refused(&self)) {
         if (!self.only_changes_rate) {
-            forget_cancelled_moves(&self);
+            rows_forget_cancellations(self.image, (enum healing_trigger)request->trigger,
+                                      self.brokers, records);
+            self.healing->plan.is_outdated |= !request->validate_only;
         }
         if (request->trigger == HEALING_DRAIN) {
             check_drain(&self);

@@ -262,13 +262,16 @@ bool row_is_goal_unreadable(const struct image *image, struct goal_id id);
 void row_write_goal(const struct image *image, struct goal_id id, const struct goal_row *row,
                     struct record_list *records);
 bool row_has_maintenance(const struct image *image, int32_t broker_id);
-/* Returns true if a cancelled move keeps `trigger` from moving the partition. Any thread. */
+/* Adds the record that remembers a cancelled move of goal `id`, beside those of other triggers. */
+void row_add_cancellation(const struct image *image, struct partition_id partition,
+                          struct goal_id id, struct record_list *records);
+/* Returns true if a cancelled move keeps `trigger` from moving the partition, even after a request
+ * for `previewed`, which may be NULL. Any thread. */
 bool row_pins_partition(const struct image *image, struct partition_id partition,
-                        enum healing_trigger trigger);
-/* Returns true if a request for `trigger` and `brokers` deletes this row of STORED_CANCELLED_MOVES,
- * which may be NULL. Any thread. */
-bool row_yields_to_request(const struct image *image, const struct stored_row *row,
-                           enum healing_trigger trigger, struct image_ids brokers);
+                        enum healing_trigger trigger, const struct goal_id *previewed);
+/* Adds the records that remove the cancellations which could block this request. */
+void rows_forget_cancellations(const struct image *image, enum healing_trigger trigger,
+                               struct image_ids brokers, struct record_list *records);
 /* Deletes a bounded number of rows that describe something that is gone. */
 void rows_sweep(struct healing *healing);
 

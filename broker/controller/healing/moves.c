@@ -12,7 +12,6 @@
  * - The controller fails. A move's row is in the batch that starts it, so the next one takes over.
  */
 #include "broker/controller/healing/healing_internal.h"
-#include "common/wire/messages/stored_values.h"
 
 enum {
     RUNNING_MAX = 2000,
@@ -202,7 +201,7 @@ static bool delays_rebuild(const struct healing *healing, const struct move *mov
         is_awaited |= goal != NULL && goal->action == ACTION_MOVE;
     }
     return is_awaited && ids_contain(partition->isr, partition->removing.ids[0]) &&
-           !row_pins_partition(image, move->partition, HEALING_REBUILD);
+           !row_pins_partition(image, move->partition, HEALING_REBUILD, NULL);
 }
 
 /* Returns why a running move no longer helps, or NULL. */
@@ -314,10 +313,9 @@ static void account_for_end(struct healing *healing, const struct move *move,
                      topic->name, move->row.partition, explain_goal(move->goal).text);
     if (*pin_room > 0) {
         --*pin_room;
-        stored_table_put(
-            &healing->records, healing->controller->image, STORED_CANCELLED_MOVES,
-            stored_key_of_partition(&topic->id, move->row.partition).text,
-            &(struct stored_cancelled_move){(int8_t)move->goal.trigger, move->goal.broker_id});
+        row_add_cancellation(healing->controller->image,
+                             (struct partition_id){topic->id, move->row.partition}, move->goal,
+                             &healing->records);
     } else {
         stored_table_put_number(&healing->records, healing->controller->image, STORED_CLUSTER,
                                 STORED_KEY_PAUSED, env_timestamp_ms(healing->controller->env));
@@ -427,7 +425,7 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
         trigger_vacates(goal->id.trigger) && !ids_contain(partition->isr, move->source)
             ? 0
             : 100 - healing->config.disk_threshold_percent;
-    if (is_source_back || row_pins_partition(image, move->partition, goal->id.trigger) ||
+    if (is_source_back || row_pins_partition(image, move->partition, goal->id.trigger, NULL) ||
         lacks_space(usage, NULL, bytes, DISK_START_PERCENT) ||
         lacks_space(usage, NULL, 0, free_percent)) {
         return VERDICT_DISCARD;

@@ -151,16 +151,6 @@ static void load_cluster(struct plan_job *job)
     job->cluster.partitions = job->partitions;
 }
 
-static bool is_unpinned_by_preview(const struct plan_job *job, struct partition_id id)
-{
-    return job->previewed != NULL &&
-           row_yields_to_request(
-               job->image,
-               stored_table_find(job->image, STORED_CANCELLED_MOVES,
-                                 stored_key_of_partition(&id.topic_id, id.index).text),
-               job->preview.goal.trigger, (struct image_ids){&job->preview.goal.broker_id, 1});
-}
-
 /* Sets the planner's inputs that depend on the goals. */
 static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
 {
@@ -173,8 +163,8 @@ static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
                 : 0;
         bool is_at_limit = move_count >= origin->partition->replicas.count;
         job->partitions[i].pinned =
-            is_at_limit || (row_pins_partition(job->image, origin->id, trigger) &&
-                            !is_unpinned_by_preview(job, origin->id));
+            is_at_limit || row_pins_partition(job->image, origin->id, trigger,
+                                              job->previewed != NULL ? &job->preview.goal : NULL);
         for (int32_t k = 0; k < origin->partition->replicas.count; k++) {
             struct placement_replica *replica = &origin->replicas[k];
             replica->lost = false;

@@ -32,6 +32,9 @@ data stored_goal versions 0 flexible 0- key 20010
 data stored_cancelled_move versions 0 flexible 0- key 20011
   trigger int8 0-
   broker_id int32 0-
+  earlier []goal 0- tag 10000 0-  # The partition's earlier cancellations, one for each other trigger.
+    trigger int8 0-
+    broker_id int32 0-
 
 data stored_block versions 0 flexible 0- key 20012
   blocked_ms int64 0-
