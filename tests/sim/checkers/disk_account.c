@@ -110,15 +110,22 @@ static bool matches_disk(const struct server *server, struct log_dir *checked,
             sim_disk_walk(server->node, log_dir_path(*dir), add_file, &files);
         }
     }
+    /* A directory that refuses writes reports none of its reserved space as free. */
+    int64_t used_bytes = sim_disk_used(server->node);
+    if (log_dir_full(checked) &&
+        account.total_bytes - used_bytes <
+            log_reserved_bytes(account.total_bytes) + FREE_TOLERANCE_BYTES) {
+        used_bytes = account.total_bytes;
+    }
     const struct {
         const char *name;
         int64_t counted, actual, tolerance;
-    } parts[] = {{"live", account.live_bytes, files.live_bytes, 0},
-                 {"set-aside and reclaimable", account.set_aside_bytes + account.reclaimable_bytes,
-                  files.unused_bytes, 0},
-                 {"promised", account.promised_bytes, 0, 0},
-                 {"used", account.total_bytes - account.free_bytes, sim_disk_used(server->node),
-                  FREE_TOLERANCE_BYTES}};
+    } parts[] = {
+        {"live", account.live_bytes, files.live_bytes, 0},
+        {"set-aside and reclaimable", account.set_aside_bytes + account.reclaimable_bytes,
+         files.unused_bytes, 0},
+        {"promised", account.promised_bytes, 0, 0},
+        {"used", account.total_bytes - account.free_bytes, used_bytes, FREE_TOLERANCE_BYTES}};
     for (size_t i = 0; i < ARRAY_LENGTH(parts); i++) {
         if (llabs(parts[i].counted - parts[i].actual) > parts[i].tolerance) {
             return ERR_FAIL(text, false,
