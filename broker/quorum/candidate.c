@@ -93,7 +93,7 @@ static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t d
 void quorum_begin_restart_wait(struct quorum *quorum)
 {
     quorum->candidate.awaits_offline_voters = true;
-    quorum->candidate.restart_wait.began_ms = env_now_ms(quorum->env);
+    quorum->candidate.restart_wait.began_ms = -1;
     quorum->candidate.unanimous_until_ms = env_now_ms(quorum->env) + quorum->config.restart_wait_ms;
 }
 

@@ -95,12 +95,32 @@ static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, e
     }
 }
 
+/* A node without a leader asks every voter at least once in a round of timeouts. */
+static bool reaches_majority(const struct quorum *quorum)
+{
+    const struct quorum_config *config = &quorum->config;
+    int64_t round_ms = config->fetch_timeout_ms + 2 * (int64_t)config->election_timeout_ms +
+                       config->election_backoff_max_ms;
+    int64_t since_ms = MAX(env_now_ms(quorum->env) - round_ms, 0);
+    int32_t count = 0;
+    FOR_EACH_VOTER(quorum, i) {
+        count += quorum->peers[i].voter.id == config->node_id ||
+                 quorum->peers[i].last_response_ms >= since_ms;
+    }
+    return count > quorum->voter_count / 2;
+}
+
 static void note_response(struct quorum *quorum, struct quorum_peer *peer)
 {
-    if (peer->is_voter && peer->last_response_ms < 0 && quorum->candidate.awaits_offline_voters) {
-        quorum->candidate.restart_wait.began_ms = env_now_ms(quorum->env);
-    }
+    /* Without a majority, the cluster is still down, and waits for no particular voter. */
+    bool restarts_wait =
+        quorum->candidate.awaits_offline_voters &&
+        ((peer->is_voter && peer->last_response_ms < 0) || !reaches_majority(quorum));
     peer->last_response_ms = env_now_ms(quorum->env);
+    if (restarts_wait) {
+        quorum->candidate.restart_wait.began_ms =
+            reaches_majority(quorum) ? peer->last_response_ms : -1;
+    }
     if (quorum_suspects(quorum, peer)) {
         quorum->follower.suspect_until_ms = 0;
     }

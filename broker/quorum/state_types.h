@@ -253,7 +253,7 @@ struct quorum_candidate {
     bool awaits_offline_voters;
     /* That wait, from the last first response of a voter, and the log end offset at its end. */
     struct {
-        int64_t began_ms;
+        int64_t began_ms; /* -1 without a majority; the wait begins again when one returns. */
         int64_t ended_ms;
         int64_t end_offset;
     } restart_wait;

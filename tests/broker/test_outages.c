@@ -205,6 +205,49 @@ static void test_cold_start_waits_once_for_an_absent_node(void **state)
     }
 }
 
+/* Separate waits would take 15 seconds. The nodes may first wait for the quorum's old leader. */
+static void test_nodes_that_start_together_wait_once(void **state UNUSED)
+{
+    for (int32_t absent = 1; absent <= THREE_BROKERS; absent++) {
+        struct three_brokers *t = start_cluster(THREE_BROKERS);
+        for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+            brokers_kill(t, id);
+        }
+        brokers_start_async(t, absent % THREE_BROKERS + 1);
+        brokers_start_async(t, (absent + 1) % THREE_BROKERS + 1);
+        brokers_run(t, 13000);
+        assert_int_equal(brokers_produce_at(t, brokers_leader(t, "t"), "t"), KAFKA_NONE);
+        three_brokers_free(t);
+    }
+}
+
+/* Two nodes meet briefly, so the time until they meet again is no wait for the third. */
+static void test_cold_start_counts_no_wait_without_a_majority(void **state UNUSED)
+{
+    for (int32_t absent = 1; absent <= THREE_BROKERS; absent++) {
+        struct three_brokers *t = start_cluster(THREE_BROKERS);
+        int32_t first = absent % THREE_BROKERS + 1;
+        int32_t second = first % THREE_BROKERS + 1;
+        for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+            brokers_kill(t, id);
+        }
+        brokers_start_async(t, first);
+        brokers_start_async(t, second);
+        brokers_run(t, 4500);
+        assert_true(quorum_last_response_ms(brokers_get(t, first)->broker->quorum, second) >= 0);
+        assert_false(quorum_has_live_leader(brokers_get(t, first)->broker->quorum));
+        brokers_kill(t, second);
+        brokers_run(t, 30000);
+        brokers_start_async(t, second);
+        brokers_run(t, 9500);
+        assert_int_equal(brokers_produce_at(t, brokers_leader(t, "t"), "t"),
+                         KAFKA_NOT_LEADER_OR_FOLLOWER);
+        brokers_run(t, 1500);
+        brokers_produce(t, "t", 1);
+        three_brokers_free(t);
+    }
+}
+
 static void set_log_dirs(struct three_brokers *t, const char *assignment)
 {
     assert_int_equal(broker_settings_set(brokers_get(t, 1)->settings, assignment, NULL), ERR_NONE);
@@ -316,6 +359,8 @@ TEST_MAIN()
         cmocka_unit_test(test_unclean_election_counts_delayed_writes),
         cmocka_unit_test(test_unsynced_default_writes_no_marker),
         cmocka_unit_test(test_cold_start_waits_once_for_an_absent_node),
+        cmocka_unit_test(test_nodes_that_start_together_wait_once),
+        cmocka_unit_test(test_cold_start_counts_no_wait_without_a_majority),
         cmocka_unit_test(test_added_and_removed_directories_are_no_loss),
         cmocka_unit_test(test_lost_directory_affects_only_its_replicas),
         cmocka_unit_test(test_crash_affects_only_the_topics_that_were_unsynced),

@@ -520,6 +520,7 @@ static bool has_ended(const struct simulation *run)
 static bool check_invariants(void *ctx)
 {
     struct simulation *run = ctx;
+    decisions_step(run);
     lost_records_step(run);
     election_checker_find_losses(run);
     if (excused_losses_end_run(run)) {

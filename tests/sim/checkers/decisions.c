@@ -4,8 +4,10 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/coordinator/group/modern/modern_group.h"
 #include "broker/metadata/stored_tables.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/server/server_internal.h"
 
 __typeof__(replica_classify_failure) __real_replica_classify_failure,
     __wrap_replica_classify_failure;
@@ -14,10 +16,63 @@ __typeof__(modern_heartbeat_respond) __real_modern_heartbeat_respond,
     __wrap_modern_heartbeat_respond;
 
 static struct simulation *observed;
+/* When a majority of the voters had first run beside a server's process, by that server's clock. */
+static struct first_majority {
+    int incarnation;
+    unsigned seen_servers;
+    int64_t time_ms;
+} majorities[SERVERS_MAX];
 
 void decisions_observe(struct simulation *run)
 {
     observed = run;
+    FOR_EACH_MUTABLE(majority, majorities, SERVERS_MAX) {
+        majority->incarnation = -1;
+    }
+}
+
+static void watch_majority(const struct server *server)
+{
+    struct first_majority *majority = &majorities[server->id - 1];
+    if (majority->incarnation != server->incarnation) {
+        *majority = (struct first_majority){server->incarnation, 0, INT64_MAX};
+    }
+    if (majority->time_ms < INT64_MAX || server->broker == NULL || server->broker->quorum == NULL) {
+        return;
+    }
+    int margin = 0;
+    FOR_EACH(other, server->simulation->servers, server->simulation->server_count) {
+        if (other->broker != NULL || other->substitute != NULL) {
+            majority->seen_servers |= 1U << other->id;
+        }
+        if (quorum_is_voter(server->broker->quorum, other->id)) {
+            margin += (majority->seen_servers & (1U << other->id)) != 0 ? 1 : -1;
+        }
+    }
+    if (margin > 0) {
+        majority->time_ms = env_now_ms(server->broker->env);
+    }
+}
+
+void decisions_step(const struct simulation *run)
+{
+    FOR_EACH(server, run->servers, run->broker_count) {
+        watch_majority(server);
+    }
+}
+
+int64_t decisions_waited_ms(const struct leader_recovery *recovery,
+                            const struct recovery_peer *peer)
+{
+    const struct replica_manager *manager = recovery->replica->manager;
+    const struct image_broker *broker = replicas_broker(manager, peer->id);
+    int64_t since_ms = recovery->started_ms;
+    if (peer->absent_since_ms >= 0 && broker != NULL && broker->epoch == peer->absent_epoch) {
+        int64_t absent_ms =
+            MAX(peer->absent_since_ms, majorities[manager->config.broker_id - 1].time_ms);
+        since_ms = MIN(since_ms, absent_ms);
+    }
+    return env_now_ms(manager->env) - since_ms;
 }
 
 /* A replica that is taken for corrupt is reported as lost, and replaced. */
@@ -79,9 +134,7 @@ void __wrap_replica_begin_leading(struct replica *replica)
     bool gives_up = observed != NULL && recovery != NULL && replica->role == REPLICA_COMPARING;
     for (int32_t i = 0; gives_up && i < recovery->peer_count; i++) {
         const struct recovery_peer *peer = &recovery->peers[i];
-        int64_t waited_ms =
-            env_now_ms(manager->env) -
-            (peer->absent_since_ms >= 0 ? peer->absent_since_ms : recovery->started_ms);
+        int64_t waited_ms = decisions_waited_ms(recovery, peer);
         if (peer->state == PEER_UNKNOWN && replicas_broker(manager, peer->id) != NULL &&
             ids_contain(replica_metadata(replica)->replicas, peer->id) &&
             waited_ms < manager->config.replication.leader_recovery_timeout_ms) {

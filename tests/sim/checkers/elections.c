@@ -202,7 +202,7 @@ static void check_loss_event(struct election_checker *self, const struct server 
                      (event->partition < 0 || event->partition == log->partition) &&
                      excused_losses_affect(self->run, log->topic, log->partition);
     }
-    if (!has_cause) {
+    if (!has_cause && !exempt(EXEMPT_LATE_REPLICAS, lost_records_explain_event(self->run, event))) {
         report_violation(&self->status,
                          "server %d reports a loss without an unclean election: %.*s", server->id,
                          event->text.size, event->text.data);

@@ -28,6 +28,7 @@ struct excused_losses {
     struct lost_range *items;
     size_t count;
     size_t capacity;
+    bool has_operator;
 };
 
 void excused_losses_begin(struct simulation *run)
@@ -85,6 +86,15 @@ static void start_operator(void *run)
     simulation_add_actor(run, loss_operator_new(run));
 }
 
+void excused_losses_start_operator(struct simulation *run)
+{
+    if (!run->excused->has_operator) {
+        sim_at(run->sim, sim_now_us(run->sim), start_operator, run);
+    }
+    run->excused->has_operator = true;
+    run->has_excused_loss = true;
+}
+
 void excused_losses_add(struct simulation *run, int tracked, int64_t first, int64_t next)
 {
     struct excused_losses *self = run->excused;
@@ -95,12 +105,9 @@ void excused_losses_add(struct simulation *run, int tracked, int64_t first, int6
     }
     sim_note(run->sim, "the loss of the offsets [%lld, %lld) of %s is excused", (long long)first,
              (long long)next, log->name);
-    if (self->count == 0) {
-        sim_at(run->sim, sim_now_us(run->sim), start_operator, run);
-    }
+    excused_losses_start_operator(run);
     *MEM_PUSH(self->items, self->count, self->capacity) =
         (struct lost_range){log->topic, log->partition, first, next};
-    run->has_excused_loss = true;
     checker_on_loss(run->checker, tracked);
     history_on_loss(run->history, log->name, first, next);
     if (run->transactions != NULL) {

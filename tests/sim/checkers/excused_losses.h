@@ -14,6 +14,8 @@
 
 void excused_losses_begin(struct simulation *run);
 void excused_losses_free(struct simulation *run);
+/* Counts the run as one with an excused loss, and starts the operator unless it is running. */
+void excused_losses_start_operator(struct simulation *run);
 /* Excuses the loss of the offsets [first, next) of a tracked log, and starts the operator. */
 void excused_losses_add(struct simulation *run, int tracked, int64_t first, int64_t next);
 /* Returns true after a loss in __remote_log_metadata. Any tiered partition may depend on the lost

@@ -14,13 +14,16 @@
  * operator acts only on a reported conflict, so an unreported one keeps the ISR from filling. */
 #include "tests/sim/checkers/lost_records.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "broker/history/summary.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/follower/follower.h"
 #include "broker/replica/partition/leader_recovery.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/decisions.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
@@ -45,6 +48,7 @@ struct late_replicas {
 struct early_leader {
     struct replica_key key;
     struct late_replicas late;
+    char conflict_topic[256]; /* Empty until a replica reports a conflict. */
 };
 
 struct loss_checker {
@@ -273,6 +277,15 @@ bool lost_records_were_late_after(const struct simulation *run, const struct uui
                          uuid_equal(&item->key.topic_id, topic_id));
 }
 
+bool lost_records_explain_event(const struct simulation *run,
+                                const struct history_stored_event *event)
+{
+    return ARRAY_ANY(item, run->losses->early_leaders, run->losses->early_count,
+                     item->conflict_topic[0] != '\0' &&
+                         event_summary_covers(event, wire_str(item->conflict_topic)) &&
+                         (event->partition < 0 || event->partition == item->key.partition));
+}
+
 static struct late_replicas late_replicas_of(const struct simulation *run,
                                              const struct replica *leader)
 {
@@ -287,17 +300,16 @@ static struct late_replicas late_replicas_of(const struct simulation *run,
 static void check_restored_leader(struct loss_checker *self, const struct leader_recovery *recovery)
 {
     const struct replica *replica = recovery->replica;
-    const struct replica_manager *manager = replica->manager;
-    if (replica->role != REPLICA_LEADER ||
-        env_now_ms(manager->env) - recovery->started_ms <
-            manager->config.replication.leader_recovery_timeout_ms) {
+    int64_t timeout_ms = replica->manager->config.replication.leader_recovery_timeout_ms;
+    if (replica->role != REPLICA_LEADER) {
         return;
     }
     int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
     bool lacks_answer = false;
     for (int32_t i = 0; i < recovery->peer_count; i++) {
         const struct recovery_peer *peer = &recovery->peers[i];
-        if (peer->state == PEER_KNOWN && peer->position.high_watermark > replica->epoch_start) {
+        if (peer->state == PEER_KNOWN ? peer->position.high_watermark > replica->epoch_start
+                                      : decisions_waited_ms(recovery, peer) < timeout_ms) {
             return;
         }
         lacks_answer |= peer->state != PEER_KNOWN;
@@ -306,7 +318,8 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
         !lost_records_were_late_after(self->run, &replica->key.topic_id, replica->key.partition,
                                       replica->leader_epoch - 1)) {
         *MEM_PUSH(self->early_leaders, self->early_count, self->early_capacity) =
-            (struct early_leader){replica->key, late_replicas_of(self->run, replica)};
+            (struct early_leader){.key = replica->key,
+                                  .late = late_replicas_of(self->run, replica)};
     }
     if (!lacks_answer || tracked < 0 || self->late[tracked].since_us > 0 ||
         checker_high_watermark(self->run->checker, tracked) <= log_assigned_end(replica->log)) {
@@ -379,6 +392,10 @@ static void check_untracked_replicas(struct simulation *run, struct early_leader
         bool must_keep = replica != NULL && replica_log(replica) != NULL &&
                          !is_loss_accepted(replica, late->missing_epochs[i]);
         watch_late_replica(late, i, must_keep ? replica : NULL);
+        if (must_keep && replica_statistics(replica).conflict_offset >= 0) {
+            snprintf(leader->conflict_topic, sizeof leader->conflict_topic, "%s", replica->topic);
+            excused_losses_start_operator(run);
+        }
         if (must_keep && late->objection.text[0] != '\0') {
             report_violation(&run->status,
                              "the restored leader of %s-%d lacks the committed offset %lld, and %s",

@@ -3,6 +3,7 @@
 
 #include "tests/sim/simulation.h"
 
+struct history_stored_event;
 struct log_damage;
 
 void lost_records_begin(struct simulation *run);
@@ -27,3 +28,6 @@ void lost_records_free(struct simulation *run);
 /* Returns true if `leader`, which may be NULL, has to copy a range that its source reports as lost.
  */
 bool lost_records_block_leader(const struct simulation *run, const struct replica *leader);
+/* Returns true if the event concerns an untracked partition with a late replica in conflict. */
+bool lost_records_explain_event(const struct simulation *run,
+                                const struct history_stored_event *event);
