@@ -39,6 +39,10 @@ const struct setting_def table_log[] = {
         "serves consumers and followers that are at the log end. A value of 0 disables the cache."),
     NUMBER("log.cleaner.backoff.ms", LONG, "15000", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the log cleaner sleeps when no log needs compaction."),
+    NUMBER("log.cleaner.coordinator.min.bytes", LONG, "1048576", 1, INT64_MAX, "bytes", IMPLEMENTED,
+           OURS | UNLISTED,
+           "The cleaner rolls and compacts the active segment of __consumer_offsets or "
+           "__transaction_state once it exceeds both this size and the rest of its partition."),
     NUMBER("log.cleaner.dedupe.buffer.size", LONG, "134217728", 1048576, INT64_MAX, "bytes",
            IMPLEMENTED, CLUSTER,
            "The amount of memory for the offset map, which the log cleaner uses to find the latest "

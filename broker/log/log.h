@@ -191,6 +191,8 @@ struct log_config {
     enum batch_codec codec; /* compression.type, if recompress is set */
     int compression_level;  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
 
+    /* If positive, the cleaner may roll a segment of more than this size in order to compact it. */
+    int64_t early_roll_min_bytes;
     int64_t producer_id_expiration_ms;
     int64_t set_aside_retention_ms; /* log.set.aside.retention.ms */
     int32_t epoch_limit; /* On open, every leader epoch is below this one. 0 if unknown. */

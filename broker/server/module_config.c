@@ -74,6 +74,10 @@ void module_config_topic(void *ctx, const char *topic, const struct uuid *hosted
         out->log.flush_messages =
             durability_flush_messages(broker, hosted_id, settings.flush_messages);
     }
+    if (internal_topic_by_name(topic) != NULL) {
+        out->log.early_roll_min_bytes =
+            settings_long(broker->settings->values, "log.cleaner.coordinator.min.bytes");
+    }
     out->log.set_aside_retention_ms =
         settings_long(broker->settings->values, "log.set.aside.retention.ms");
     out->log.producer_id_expiration_ms =

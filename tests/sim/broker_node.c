@@ -227,6 +227,8 @@ static void set_transactions(struct server *server)
     set_number(server, "log.cleaner.backoff.ms", 100 + random_below(run, 900));
     set_number(server, "log.cleaner.threads", 1 + (int64_t)(run->seed / 3 % 4));
     set(server, "log.cleaner.min.cleanable.ratio", "0.05");
+    set_number(server, "log.cleaner.coordinator.min.bytes",
+               (int64_t[]){1, 300, 2000}[(run->seed / 3 + (uint64_t)server->id) % 3]);
     /* These times are short enough for an ordinary outage to exceed them. */
     set_number(server, "log.cleaner.delete.retention.ms", random_below(run, 1000));
     if (run->config.compaction_timeout_ms >= 0) {

@@ -6,7 +6,9 @@
  * fails. A segment swap cannot be cancelled, so truncation and deletion wait for it.
  *
  * The active segment, records at or above the last stable offset, and records younger than
- * min.compaction.lag.ms are never compacted.
+ * min.compaction.lag.ms are never compacted. A coordinator replays its whole log at a failover, so
+ * the cleaner rolls the active segment of such a log early, at most once per
+ * log.cleaner.backoff.ms.
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
  * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
@@ -19,7 +21,7 @@
 
 /* A log that has waited for this many other compactions goes before dirtier logs. */
 enum { OVERTAKEN_MAX = 8 };
-enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10 };
+enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10, ROLLED_BACKOFF_MS = 1000 };
 
 struct log_cleaner_config log_cleaner_config_default(void)
 {
@@ -483,11 +485,20 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed,
     return best;
 }
 
+/* A rolled segment becomes cleanable once it is flushed, committed and released by the journal. */
+static void schedule_search(struct log_dir *dir)
+{
+    int64_t delay_ms =
+        dir->cleaner.has_rolled ? MIN(pause_ms(dir), ROLLED_BACKOFF_MS) : pause_ms(dir);
+    env_timer_after(dir->env, &dir->cleaner.timer,
+                    dir->cleaner.removals > 0 ? MIN_BACKOFF_MS : delay_ms);
+}
+
 static void cleaner_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.timer);
     struct cleanable_range d = {0};
-    env_timer_after(dir->env, timer, dir->cleaner.removals > 0 ? MIN_BACKOFF_MS : pause_ms(dir));
+    schedule_search(dir);
     struct log *log = select_log(dir, false, &d);
     while (log != NULL &&
            log->segments[d.segments - 1]->end_offset <= log->entry->checkpointed_recovery_point) {
@@ -497,6 +508,29 @@ static void cleaner_due(struct env_timer *timer)
     if (log != NULL && dir->cleaner.checkpoint == 0) {
         dir->cleaner.checkpoint =
             dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
+    }
+}
+
+static void roll_early(struct env_timer *timer)
+{
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.roll_timer);
+    env_timer_after(dir->env, timer, pause_ms(dir));
+    dir->cleaner.has_rolled = false;
+    for (size_t k = 0; k < dir->stored_count && !dir->space.full; k++) {
+        struct log *log = dir->stored[k]->log;
+        if (log == NULL || !may_be_cleaned(log)) {
+            continue;
+        }
+        struct log_view view = log_view_of(log);
+        if (policy_should_roll_early(&view)) {
+            log_report(log, LOGGER_DEBUG, "rolling %s early for compaction", log->name);
+            log_roll(log);
+            dir->cleaner.has_rolled = true;
+        }
+    }
+    if (dir->cleaner.has_rolled) {
+        journal_request_checkpoint(dir);
+        env_timer_after(dir->env, &dir->cleaner.timer, 0);
     }
 }
 
@@ -519,15 +553,19 @@ void cleaner_on_checkpoint(struct log_dir *dir)
 void cleaner_start(struct log_dir *dir)
 {
     dir->cleaner.timer.fire = cleaner_due;
+    dir->cleaner.roll_timer.fire = roll_early;
     if (dir->cleaner.config.enabled) {
         env_timer_after(dir->env, &dir->cleaner.timer, pause_ms(dir));
+        env_timer_after(dir->env, &dir->cleaner.roll_timer, pause_ms(dir));
     } else {
+        env_timer_cancel(dir->env, &dir->cleaner.roll_timer);
         env_timer_cancel(dir->env, &dir->cleaner.timer);
     }
 }
 
 void cleaner_stop(struct log_dir *dir)
 {
+    env_timer_cancel(dir->env, &dir->cleaner.roll_timer);
     env_timer_cancel(dir->env, &dir->cleaner.timer);
     LIST_FOREACH_ENTRY(cleaning, &dir->cleaner.compactions, struct log_cleaning, node) {
         env_timer_cancel(dir->env, &cleaning->step_timer);

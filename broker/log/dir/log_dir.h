@@ -163,6 +163,8 @@ struct dir_cleaner {
     struct list compactions; /* struct log_cleaning of the logs being compacted */
     int removals;            /* the jobs that are removing the files of an aborted compaction */
     struct env_timer timer;  /* armed while the cleaner is enabled and running */
+    struct env_timer roll_timer;
+    bool has_rolled;              /* the last run of roll_timer rolled a segment */
     struct token_bucket throttle; /* in bytes read and written */
     uint64_t started;             /* the number of compactions */
     /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */

@@ -35,6 +35,18 @@ bool policy_should_roll(const struct log_config *config, const struct segment *a
     return waited > policy_roll_after_ms(config, active);
 }
 
+/* A segment that is larger than the rest of the log exceeds the default min.cleanable.dirty.ratio.
+ * While compaction is blocked, as by an open transaction, the log doubles between two rolls. */
+bool policy_should_roll_early(const struct log_view *log)
+{
+    if (log->config->early_roll_min_bytes <= 0 || log->segment_count == 0) {
+        return false;
+    }
+    int64_t active_bytes = log->segments[log->segment_count - 1]->size;
+    return active_bytes > log->config->early_roll_min_bytes &&
+           active_bytes > log->size_bytes - active_bytes;
+}
+
 /* Returns the offset at which segment `i` ends. This is the next segment's base offset if there is
  * one, because a compacted segment may end with an offset gap. */
 static int64_t end_of(const struct log_view *log, size_t i)

@@ -81,6 +81,9 @@ static void shorten_segments(struct txn_admin *admin, struct call *call, const c
     ALLOC_ITEMS(&call->arena, resource->configs, 1);
     resource->configs.items->name = wire_str("segment.ms");
     resource->configs.items->value = random_segment_ms(admin, call);
+    if (admin->actor.simulation->seed / 3 % 5 >= 3) {
+        resource->configs.items->value = wire_str("604800000"); /* Only the cleaner rolls. */
+    }
 }
 
 static void set_feature(struct txn_admin *admin, struct call *call, const char *name)

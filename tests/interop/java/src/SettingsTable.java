@@ -79,6 +79,8 @@ public class SettingsTable {
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
+        // Kafka compacts a coordinator's segment only once it is full or old.
+        intend("extra", "log.cleaner.coordinator.min.bytes");
         intend("extra", "log.set.aside.retention.ms");
         // Kafka leaves the caching of remote records to its plug-in.
         intend("extra", "remote.log.reader.cache.bytes");
