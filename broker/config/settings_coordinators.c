@@ -248,9 +248,9 @@ const struct setting_def table_group[] = {
     NUMBER("offsets.retention.minutes", INT, "10080", 1, INT32_MAX, "minutes", IMPLEMENTED, 0,
            "Specifies how long committed offsets are kept after a classic group becomes empty. For "
            "other groups without members, the time counts from the last commit."),
-    NUMBER("offsets.topic.compression.codec", INT, "0", 0, 0, "", IGNORED, 0,
-           "The numeric id of the compression codec for the __consumer_offsets topic. A value of 0 "
-           "means no compression."),
+    NUMBER("offsets.topic.compression.codec", INT, "0", 0, 4, "", IMPLEMENTED, 0,
+           "The compression codec for the __consumer_offsets topic: 0 (none), 1 (gzip), 2 "
+           "(snappy), 3 (lz4) or 4 (zstd). max.message.bytes applies after compression."),
     NUMBER("offsets.topic.num.partitions", INT, "50", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The number of partitions with which the __consumer_offsets topic is created."),
     NUMBER("offsets.topic.replication.factor", SHORT, "3", 1, INT16_MAX, "", IMPLEMENTED, 0,
@@ -281,9 +281,9 @@ const struct setting_def table_group[] = {
     NUMBER("share.coordinator.snapshot.update.records.per.snapshot", INT, "500", 0, 500, "",
            IMPLEMENTED, 0,
            "The number of share-group state updates that are written between two snapshots."),
-    NUMBER("share.coordinator.state.topic.compression.codec", INT, "0", 0, 0, "", IGNORED, 0,
-           "The numeric id of the compression codec for the __share_group_state topic. A value of "
-           "0 means no compression."),
+    NUMBER("share.coordinator.state.topic.compression.codec", INT, "0", 0, 4, "", IMPLEMENTED, 0,
+           "The compression codec for the __share_group_state topic: 0 (none), 1 (gzip), 2 "
+           "(snappy), 3 (lz4) or 4 (zstd). max.message.bytes applies after compression."),
     NUMBER("share.coordinator.state.topic.min.isr", SHORT, "2", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The minimum number of in-sync replicas that is required for a write to the "
            "__share_group_state topic."),

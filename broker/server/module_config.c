@@ -216,6 +216,8 @@ struct share_coordinator_config module_config_share_coordinator(const struct bro
         .prune_interval_ms =
             settings_int(values, "share.coordinator.state.topic.prune.interval.ms"),
         .write_timeout_ms = settings_int(values, "share.coordinator.write.timeout.ms"),
+        .codec = (enum batch_codec)settings_int(values,
+                                                "share.coordinator.state.topic.compression.codec"),
         .load_buffer_bytes = (int32_t)memory_plan_value(broker->settings, PLANNED_SHARE_LOAD)};
 }
 
@@ -297,6 +299,7 @@ struct groups_config module_config_groups(struct broker *broker)
     config.offsets_check_interval_ms = settings_long(values, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(values, "offsets.commit.timeout.ms");
     config.load_buffer_bytes = (int32_t)memory_plan_value(broker->settings, PLANNED_GROUP_LOAD);
+    config.codec = (enum batch_codec)settings_int(values, "offsets.topic.compression.codec");
     config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
     config.consumer = consumer_groups_config(broker);
     config.share = (struct share_groups_config){

@@ -517,7 +517,7 @@ static enum kafka_error check_metadata_size(struct group_shard *shard,
                                             const struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
-    int64_t limit = (int64_t)coordinator_max_batch_bytes(&shard->base);
+    int64_t limit = (int64_t)coordinator_max_uncompressed_bytes(&shard->base);
     int64_t total = 0;
     bool fits = true;
     FOR_EACH_ITEM(protocol, request->protocols) {

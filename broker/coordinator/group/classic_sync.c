@@ -111,7 +111,7 @@ static bool admit_assignment(struct classic_group *group, const struct coordinat
         int32_t size = request->assignments.items[i].assignment.size;
         bytes += size > 0 ? size : 0;
     }
-    if (bytes > (int64_t)coordinator_max_batch_bytes(&group->shard->base)) {
+    if (bytes > (int64_t)coordinator_max_uncompressed_bytes(&group->shard->base)) {
         return true; /* The write fails at once, which discards the assignment. */
     }
     LIST_FOREACH(node, &group->members) {

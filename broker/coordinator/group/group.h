@@ -57,6 +57,7 @@ struct groups_config {
     int64_t offsets_check_interval_ms;  /* offsets.retention.check.interval.ms */
     int32_t commit_timeout_ms;          /* offsets.commit.timeout.ms */
     int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
+    enum batch_codec codec;             /* offsets.topic.compression.codec */
     int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost, for all protocols */
     struct consumer_groups_config consumer;
     struct share_groups_config share;

@@ -109,6 +109,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
                                                .machine = &machine,
                                                .ctx = groups,
                                                .commit_timeout_ms = config->commit_timeout_ms,
+                                               .codec = config->codec,
                                                .load_buffer_bytes = config->load_buffer_bytes};
     return groups;
 }

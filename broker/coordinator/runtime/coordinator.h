@@ -71,6 +71,7 @@ struct coordinator {
     void *ctx;
     int32_t commit_timeout_ms;
     int32_t load_buffer_bytes;
+    enum batch_codec codec;
     int32_t partition_count;          /* 0 while the topic does not exist. */
     struct coordinator_shard *shards; /* Keyed by partition. Iterate with hh.next. */
     /* Private to the runtime. */
@@ -175,6 +176,8 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
                            const void *value);
 /* Returns the topic's max.message.bytes. */
 size_t coordinator_max_batch_bytes(const struct coordinator_shard *shard);
+/* Returns the limit on a batch before compression. With a codec, it exceeds max.message.bytes. */
+size_t coordinator_max_uncompressed_bytes(const struct coordinator_shard *shard);
 /* Returns true if a change that need not be atomic should continue in another batch. */
 bool coordinator_batch_is_full(const struct coordinator_batch *batch);
 /* Drops the records, and leaves the batch empty. */

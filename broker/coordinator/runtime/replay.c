@@ -4,8 +4,6 @@
 #include "broker/memory/account.h"
 #include "common/wire/record_iterator.h"
 
-enum { DECOMPRESSED_BATCH_MAX_BYTES = 64 << 20 };
-
 bool coordinator_record_key(struct coordinator_record *record, const struct wire_message *schema,
                             void *out)
 {

@@ -6,6 +6,8 @@
 /* The record header that holds a memory_owner_id(), as an int64. Kafka's coordinators ignore it. */
 #define OWNER_HEADER "owner"
 
+enum { DECOMPRESSED_BATCH_MAX_BYTES = 64 << 20 };
+
 void shard_load_start(struct coordinator_shard *shard);
 /* Frees the loader, and cancels the load if it has not finished. */
 void shard_load_free(struct coordinator_shard *shard);

@@ -44,6 +44,17 @@ size_t coordinator_max_batch_bytes(const struct coordinator_shard *shard)
     return log != NULL ? (size_t)log_configuration(log)->max_message_bytes : FULL_BATCH_BYTES;
 }
 
+/* The ratio bounds the time that one request can make the event loop spend on compression. */
+size_t coordinator_max_uncompressed_bytes(const struct coordinator_shard *shard)
+{
+    enum { COMPRESSION_RATIO_MAX = 16 };
+    size_t bytes = coordinator_max_batch_bytes(shard);
+    if (shard->coordinator->codec == BATCH_NONE || bytes >= DECOMPRESSED_BATCH_MAX_BYTES) {
+        return bytes;
+    }
+    return MIN(bytes * COMPRESSION_RATIO_MAX, DECOMPRESSED_BATCH_MAX_BYTES);
+}
+
 /* Most batches then fit without the buffer growing five times. */
 static void allocate_initial_buffer(struct bytes *buffer)
 {
@@ -60,7 +71,7 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
     /* Every record repeats its group ID, so the records can be far larger than their request. A
      * batch stops growing once the log is certain to reject it. */
     if (batch->builder.count > 0 &&
-        batch_builder_size(&batch->builder) > coordinator_max_batch_bytes(batch->shard)) {
+        batch_builder_size(&batch->builder) > coordinator_max_uncompressed_bytes(batch->shard)) {
         batch->encoding_failed = true;
         return;
     }
@@ -220,7 +231,12 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         return KAFKA_NOT_COORDINATOR;
     }
     bytes->size = 0;
-    if (batch->encoding_failed || batch_build(&batch->builder, bytes, NULL) != ERR_NONE) {
+    size_t size = batch_builder_size(&batch->builder);
+    /* A load would not decompress a larger batch. */
+    batch->builder.codec =
+        size <= DECOMPRESSED_BATCH_MAX_BYTES ? shard->coordinator->codec : BATCH_NONE;
+    if (batch->encoding_failed || size > coordinator_max_uncompressed_bytes(shard) ||
+        batch_build(&batch->builder, bytes, NULL) != ERR_NONE) {
         return KAFKA_MESSAGE_TOO_LARGE;
     }
     struct buf *buf = buf_copy(bytes->data, bytes->size);

@@ -106,6 +106,7 @@ struct share_coordinator *share_coordinator_new(struct env *env,
                                             .machine = &machine,
                                             .ctx = service,
                                             .commit_timeout_ms = config->write_timeout_ms,
+                                            .codec = config->codec,
                                             .load_buffer_bytes = config->load_buffer_bytes};
     return service;
 }

@@ -21,6 +21,7 @@ struct share_coordinator_config {
     int32_t prune_interval_ms;    /* state.topic.prune.interval.ms */
     int32_t write_timeout_ms;     /* write.timeout.ms */
     int32_t load_buffer_bytes;    /* load.buffer.size */
+    enum batch_codec codec;       /* state.topic.compression.codec */
 };
 
 /* Creates a coordinator that leads no partitions. `config` is copied. */

@@ -114,6 +114,7 @@ public class SettingsTable {
             "group.min.session.timeout.ms", "internal.segment.bytes", "log.cleaner.dedupe.buffer.size",
             "log.cleaner.threads", "log.flush.interval.ms", "log.flush.scheduler.interval.ms", "log.roll.jitter.ms",
             "log.roll.ms", "metadata.log.segment.ms", "offset.metadata.max.bytes",
+            "offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec",
             "offsets.topic.segment.bytes", "replica.high.watermark.checkpoint.interval.ms", "replica.lag.time.max.ms",
             "replica.socket.timeout.ms", "sasl.oauthbearer.clock.skew.seconds", "sasl.server.max.receive.size");
     }
