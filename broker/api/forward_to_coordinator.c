@@ -46,6 +46,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->arena = &request->arena;
     call->client_id = request->header.client_id;
     call->client_host = request->context.peer.host;
+    call->client_port = request->context.peer.port;
     call->principal = request->context.principal->text;
     call->client = request->client;
     call->account = request->context.account;

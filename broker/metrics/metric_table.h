@@ -514,6 +514,11 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "Partitions with new records but no progress in 10 minutes. Absent at full detail.")         \
     X(METRIC_GROUP_MEMBERS, "kafka_consumergroup_members", "gauge", "consumergroup",               \
       "The group's members.")                                                                      \
+    X(METRIC_GROUP_REBALANCES, "barnabas_consumergroup_rebalances_total", "counter",               \
+      "consumergroup",                                                                             \
+      "The group's rebalances since this broker loaded it. Absent before the first.")              \
+    X(METRIC_GROUP_REFUSED_WRITES, "barnabas_consumergroup_refused_writes_total", "counter", "",   \
+      "Offset commits and group metadata that were too large, or lacked replicas or a disk.")      \
     X(METRIC_UNKNOWN_LAGS, "barnabas_consumergroup_unknown_lags", "gauge", "",                     \
       "Committed offsets whose lag this scrape could not determine.")                              \
     X(METRIC_CONSUMER_GROUPS,                                                                      \

@@ -29,6 +29,7 @@ static const struct history_kind_info kinds[HISTORY_KINDS] = {
     [HISTORY_CLIENT_PROBLEM] = {"client_problem", HISTORY_CLASS_CLIENTS, HISTORY_INFO},
     [HISTORY_REPLICAS_REPLACED] = {"replicas_replaced", HISTORY_CLASS_PARTITIONS, HISTORY_INFO},
     [HISTORY_UNREADABLE] = {"history_unreadable", HISTORY_CLASS_NODES, HISTORY_WARNING},
+    [HISTORY_GROUP_REBALANCED] = {"group_rebalanced", HISTORY_CLASS_CLIENTS, HISTORY_INFO},
 };
 
 const struct history_kind_info *history_kind_info(int kind)

@@ -56,6 +56,7 @@ enum history_kind {
     HISTORY_CLIENT_PROBLEM,
     HISTORY_REPLICAS_REPLACED, /* The node's last replica outside an ISR was reassigned. */
     HISTORY_UNREADABLE,        /* The history's file, and any reports of losses in it. */
+    HISTORY_GROUP_REBALANCED,
     HISTORY_KINDS
 };
 

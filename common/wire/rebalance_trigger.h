@@ -1,6 +1,8 @@
 /* The events that make a group rebalance, as DescribeStatistics reports them. */
 #pragma once
 
+#include "common/base/prelude.h"
+
 /* These values are on the wire and in recordings. An unknown value is read as TRIGGER_OTHER. */
 enum rebalance_trigger_kind {
     TRIGGER_OTHER,
@@ -16,3 +18,19 @@ enum rebalance_trigger_kind {
 
 /* A coordinator keeps this many departures of a group, and as many other triggers. */
 enum { TRIGGERS_KEPT = 8 };
+/* The limits of a trigger's strings, and of the awaited members in a report. */
+enum { TRIGGER_TEXT_MAX_BYTES = 255, AWAITED_MEMBERS_MAX = 256 };
+
+static inline bool trigger_is_departure(enum rebalance_trigger_kind kind)
+{
+    return kind >= TRIGGER_LEFT;
+}
+
+/* Returns a static string, which is stable in JSON. */
+static inline const char *trigger_kind_name(enum rebalance_trigger_kind kind)
+{
+    static const char *const names[TRIGGER_KIND_COUNT] = {
+        "other", "topics changed",  "joined",           "rejoined",
+        "left",  "session timeout", "rebalance timeout"};
+    return names[kind];
+}

@@ -22,6 +22,7 @@ static struct group_summary summarize(const struct group *base)
         .protocol_type = group->protocol_type != NULL ? group->protocol_type : "",
         .member_count = group->member_count,
         .empty = empty,
+        .emptied_ms = group->protocol_type != NULL ? group->state_timestamp_ms : 0,
         .retention_start_ms = idle && group->protocol_type != NULL   ? group->state_timestamp_ms
                               : idle || group->state == GROUP_STABLE ? 0
                                                                      : INT64_MAX};
@@ -102,6 +103,7 @@ static void on_loaded(struct group *base)
         member_renew_session(CONTAINER_OF(node, struct member, node));
     }
     if (group->member_count > group->shard->service->config.max_size) {
+        group_events_add(base, (struct group_trigger){.kind = TRIGGER_OTHER});
         group_rebalance(group, "the group has more members than group.max.size");
     }
 }
@@ -160,6 +162,18 @@ static void describe_members(const struct group *base, struct coordinator_call *
     }
 }
 
+static void report_awaited(const struct group *base, struct activity_report *report)
+{
+    const struct classic_group *group = base->membership;
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
+        if ((group->state == GROUP_PREPARING_REBALANCE && !member->joining) ||
+            (group->state == GROUP_COMPLETING_REBALANCE && !member->synced &&
+             str_equal(member->id, group->leader_id))) {
+            group_events_report_awaited(report, member->id, group->state_since_ms);
+        }
+    }
+}
+
 /* Only the subscriptions of consumers say which offsets are in use. */
 static enum kafka_error check_offset_delete(const struct group *base)
 {
@@ -181,6 +195,7 @@ const struct group_type classic_group_type = {.name = "classic",
                                               .add_tombstones = group_add_metadata_tombstone,
                                               .replay = replay,
                                               .describe_members = describe_members,
+                                              .report_awaited = report_awaited,
                                               .check_offset_delete = check_offset_delete,
                                               .list_subscriptions = list_subscriptions,
                                               .loaded = on_loaded,

@@ -27,6 +27,8 @@ struct member {
     char *instance_id; /* NULL for a dynamic member (KIP-345). */
     char *client_id;
     char *client_host;
+    int32_t client_port; /* Of the last JoinGroup request, or 0. */
+    int64_t joined_ms;   /* Monotonic, or 0 if the member was loaded. */
     int32_t session_timeout_ms;
     int32_t rebalance_timeout_ms;
     struct member_protocol *protocols;
@@ -68,6 +70,7 @@ struct classic_group {
     char *protocol_name;
     char *leader_id;
     int64_t state_timestamp_ms;
+    int64_t state_since_ms; /* Monotonic, or 0 if the state was loaded. */
     struct list members;
     struct member *members_by_id;       /* The group's members, keyed by member ID. */
     struct member *members_by_instance; /* The static members, keyed by group.instance.id. */

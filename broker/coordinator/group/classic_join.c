@@ -22,7 +22,7 @@
 #include "common/base/utf8.h"
 #include "common/wire/messages/join_group.h"
 
-enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000, WARNING_INTERVAL_MS = 10000 };
+enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000 };
 /* The group's record holds only the selected protocol. Kafka Connect's workers offer three. */
 enum { FULL_SIZE_PROTOCOLS_MAX = 4 };
 
@@ -56,6 +56,7 @@ void group_set_state(struct classic_group *group, enum group_state state)
            (state == GROUP_EMPTY) == (group->member_count == 0));
     ASSERT(!group->storing_assignment && !group->delaying_first_join);
     group->state = state;
+    group->state_since_ms = env_now_ms(group->shard->service->env);
     group->state_timestamp_ms = env_retention_start_ms(group->shard->service->env);
     classic_group_recharge(group);
 }
@@ -164,6 +165,7 @@ void group_rebalance(struct classic_group *group, const char *reason)
     }
     env_info(service->env, "group %s: preparing to rebalance generation %d: %s", group->id,
              group->generation, reason);
+    group->base->events.rebalance_count++;
     group_set_state(group, GROUP_PREPARING_REBALANCE);
     if (was_empty && service->config.initial_rebalance_delay_ms > 0) {
         group->delaying_first_join = true;
@@ -216,6 +218,7 @@ static void remove_absent_members(struct classic_group *group)
                 group->shard->service->env,
                 "group %s: removing member %s, which did not rejoin within the rebalance timeout",
                 group->id, member->id);
+            member_add_trigger(member, TRIGGER_REBALANCE_EXPIRED, WIRE_STR_NULL);
             group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
             member_free(member);
         }
@@ -288,6 +291,7 @@ static void expire_pending_syncs(struct classic_group *group)
     bool removed = false;
     LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         if (!member->synced) {
+            member_add_trigger(member, TRIGGER_REBALANCE_EXPIRED, WIRE_STR_NULL);
             group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
             member_free(member);
             removed = true;
@@ -337,14 +341,20 @@ static void update_member(struct member *member, struct coordinator_call *call)
     mem_free(member->client_id);
     member->client_id = coordinator_strdup(call->client_id);
     set_text(&member->client_host, arena_printf(call->arena, "/%s", call->client_host));
+    member->client_port = call->client_port;
     member_set_protocols(member, request);
 }
 
 /* Adds the member to the rebalance and delays its JoinGroup response. */
-static void join_and_wait(struct member *member, struct coordinator_call *call, const char *reason)
+static void join_and_wait(struct member *member, struct coordinator_call *call,
+                          enum rebalance_trigger_kind kind, const char *reason)
 {
+    const struct join_group_request *request = call->request;
     struct classic_group *group = member->group;
     update_member(member, call);
+    if (kind == TRIGGER_JOINED || group->state != GROUP_PREPARING_REBALANCE) {
+        member_add_trigger(member, kind, request->reason);
+    }
     /* If the member already has a JoinGroup request waiting, fail that one. */
     group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
     member->joining = true;
@@ -359,7 +369,8 @@ static void join_and_wait(struct member *member, struct coordinator_call *call, 
     if (group->delaying_first_join) {
         group->joined_during_delay = true;
     }
-    group_rebalance(group, reason);
+    group_rebalance(group, arena_printf(call->arena, "%s (%s)%s", reason, member->id,
+                                        group_events_format_reason(call->arena, request->reason)));
 }
 
 static char *new_member_id(struct groups *service, struct coordinator_call *call,
@@ -386,7 +397,8 @@ static void add_member(struct classic_group *group, struct coordinator_call *cal
         set_text(&group->protocol_type, wire_str_dup(call->arena, request->protocol_type));
     }
     struct member *member = member_add(group, member_id, instance_id);
-    join_and_wait(member, call, "a member joined");
+    member->joined_ms = env_now_ms(group->shard->service->env);
+    join_and_wait(member, call, TRIGGER_JOINED, "a member joined");
 }
 
 /* Sends the JoinGroup response to a restarted static member, now that the write of its new member
@@ -417,13 +429,14 @@ static void replace_static(struct classic_group *group, struct member *member,
     bool was_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
     struct wire_str old_leader = coordinator_call_str(call, group->leader_id);
     member_rename(member, new_id);
+    member->joined_ms = env_now_ms(group->shard->service->env);
     if (was_leader) {
         set_text(&group->leader_id, new_id);
     }
     update_member(member, call);
     if (group->state != GROUP_STABLE ||
         strcmp(group_choose_protocol(group), group->protocol_name) != 0) {
-        join_and_wait(member, call, "a static member rejoined");
+        join_and_wait(member, call, TRIGGER_JOINED, "a static member rejoined");
         return;
     }
     member_renew_session(member);
@@ -493,7 +506,8 @@ static void join_known(struct classic_group *group, struct coordinator_call *cal
         group_respond_join(member, KAFKA_NONE); /* Resend the response that the member missed. */
         return;
     }
-    join_and_wait(member, call, is_leader ? "the leader rejoined" : "a member rejoined");
+    join_and_wait(member, call, TRIGGER_REJOINED,
+                  is_leader ? "the leader rejoined" : "a member rejoined");
 }
 
 static enum kafka_error check_join(struct groups *service, const struct join_group_request *request)
@@ -525,14 +539,10 @@ static enum kafka_error check_metadata_size(struct group_shard *shard,
         total += size;
         fits = fits && size <= limit && total <= FULL_SIZE_PROTOCOLS_MAX * limit;
     }
-    struct env *env = shard->service->env;
-    if (!fits && logger_limit_is_first(&shard->service->size_warnings, env_now_ms(env),
-                                       WARNING_INTERVAL_MS)) {
-        env_warn(env,
-                 "group %.*s: rejected a member at %s, whose %lld bytes of protocol metadata are "
-                 "too large to store; raise max.message.bytes of __consumer_offsets",
-                 request->group_id.size, request->group_id.data, call->client_host,
-                 (long long)total);
+    if (!fits) {
+        group_events_refuse(
+            &shard->base, group_find(shard, request->group_id), request->group_id,
+            (struct refused_write){WRITE_MEMBERSHIP, KAFKA_MESSAGE_TOO_LARGE, .bytes = total});
     }
     return fits ? KAFKA_NONE : KAFKA_MESSAGE_TOO_LARGE;
 }
@@ -651,6 +661,7 @@ void group_join(struct groups *service, struct coordinator_call *call)
     if (group != NULL && is_full(group, call)) {
         struct member *surplus = member_find(group, request->member_id);
         if (surplus != NULL) {
+            member_add_trigger(surplus, TRIGGER_LEFT, WIRE_STR_NULL);
             group_remove_member(group, surplus, "a member exceeded group.max.size");
         }
         reject_new_member(group, call, KAFKA_GROUP_MAX_SIZE_REACHED);

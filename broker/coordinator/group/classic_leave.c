@@ -41,7 +41,7 @@ static void finish_leave(struct classic_group *group, bool any_left)
 }
 
 static enum kafka_error leave_one(struct classic_group *group, struct wire_str member_id,
-                                  struct wire_str instance_id)
+                                  struct wire_str instance_id, struct wire_str reason)
 {
     if (group == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
@@ -59,8 +59,10 @@ static enum kafka_error leave_one(struct classic_group *group, struct wire_str m
     if (instance_id.size >= 0 && member_id.size > 0 && !wire_str_is(member_id, member->id)) {
         return KAFKA_FENCED_INSTANCE_ID;
     }
-    env_info(group->shard->service->env, "group %s: member %s left the group", group->id,
-             member->id);
+    LOCAL_ARENA(arena);
+    env_info(group->shard->service->env, "group %s: member %s left the group%s", group->id,
+             member->id, group_events_format_reason(&arena, reason));
+    member_add_trigger(member, TRIGGER_LEFT, reason);
     drop_member(group, member);
     return KAFKA_NONE;
 }
@@ -83,7 +85,7 @@ void group_leave(struct groups *service, struct coordinator_call *call)
     }
     struct classic_group *group = classic_group_find(shard, request->group_id);
     if (call->api_version <= 2) {
-        response->error_code = leave_one(group, request->member_id, WIRE_STR_NULL);
+        response->error_code = leave_one(group, request->member_id, WIRE_STR_NULL, WIRE_STR_NULL);
         finish_leave(group, response->error_code == KAFKA_NONE);
         coordinator_call_done(call);
         return;
@@ -102,7 +104,8 @@ void group_leave(struct groups *service, struct coordinator_call *call)
         struct wire_str instance_id = request->members.items[i].group_instance_id;
         response->members.items[i].member_id = member_id;
         response->members.items[i].group_instance_id = instance_id;
-        response->members.items[i].error_code = leave_one(group, member_id, instance_id);
+        response->members.items[i].error_code =
+            leave_one(group, member_id, instance_id, request->members.items[i].reason);
         any_left = any_left || response->members.items[i].error_code == KAFKA_NONE;
     }
     finish_leave(group, any_left);

@@ -76,6 +76,20 @@ struct member *member_find_instance(struct classic_group *group, struct wire_str
     return member;
 }
 
+void member_add_trigger(const struct member *member, enum rebalance_trigger_kind kind,
+                        struct wire_str reason)
+{
+    struct group_trigger trigger = {.kind = kind,
+                                    .member_id = wire_str(member->id),
+                                    .client_id = wire_str(member->client_id),
+                                    .host = wire_str(member->client_host),
+                                    .reason = reason,
+                                    .port = member->client_port,
+                                    .rebalance_timeout_ms = member->rebalance_timeout_ms,
+                                    .joined_ms = member->joined_ms};
+    group_events_add(member->group->base, trigger);
+}
+
 static bool on_session_expired(struct coordinator_timer *timer)
 {
     struct member *member = CONTAINER_OF(timer, struct member, session);
@@ -91,6 +105,7 @@ static bool on_session_expired(struct coordinator_timer *timer)
         group->shard->service->env,
         "group %s: removing member %s, which sent no heartbeat within its session timeout of %d ms",
         group->id, member->id, member->session_timeout_ms);
+    member_add_trigger(member, TRIGGER_SESSION_EXPIRED, WIRE_STR_NULL);
     group_remove_member(group, member, "a member's session expired");
     return true;
 }

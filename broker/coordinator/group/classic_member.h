@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
+#include "common/wire/rebalance_trigger.h"
 #include "common/wire/wire.h"
 
 struct classic_group;
@@ -27,6 +28,9 @@ bool member_protocols_equal(const struct member *member, const struct join_group
 const struct member_protocol *member_protocol(const struct member *member, const char *name);
 void member_set_assignment(struct member *member, const uint8_t *data, int32_t size);
 void member_renew_session(struct member *member);
+/* Adds a trigger to the events of the group. `reason` is the client's, and may be null. */
+void member_add_trigger(const struct member *member, enum rebalance_trigger_kind kind,
+                        struct wire_str reason);
 struct pending_member *pending_find(struct classic_group *group, struct wire_str id);
 void pending_add(struct classic_group *group, const char *id, int32_t timeout_ms);
 void pending_free(struct pending_member *pending);

@@ -73,7 +73,8 @@ void group_store_state(struct classic_group *group, void (*done)(struct group_wr
     batch.already_applied = true;
     batch.account = group->base->membership_charge.owned.account;
     add_group_record(group, &batch);
-    enum kafka_error error = coordinator_append(&batch);
+    enum kafka_error error =
+        group_events_append(&batch, group->base, wire_str(group->id), WRITE_MEMBERSHIP);
     if (error != KAFKA_NONE) {
         on_stored(&write->wait, error);
     } else {

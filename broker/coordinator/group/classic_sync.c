@@ -60,6 +60,7 @@ static void fail_assignment(struct classic_group *group, enum kafka_error error)
     LIST_FOREACH(node, &group->members) {
         group_respond_sync(CONTAINER_OF(node, struct member, node), error);
     }
+    group_events_add(group->base, (struct group_trigger){.kind = TRIGGER_OTHER});
     group_rebalance(group, "the assignment could not be stored");
 }
 
@@ -81,8 +82,11 @@ static void on_assignment_stored(struct group_write *write, enum kafka_error err
         }
         return;
     }
-    env_warn(shard->service->env, "group %s: cannot write the assignment to __consumer_offsets: %s",
-             group->id, kafka_error_name(error));
+    if (error != KAFKA_UNKNOWN_SERVER_ERROR) { /* An oversized record is already logged. */
+        env_warn(shard->service->env,
+                 "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
+                 kafka_error_name(error));
+    }
     fail_assignment(group, error);
 }
 

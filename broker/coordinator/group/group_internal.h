@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/coordinator/group/group.h"
+#include "broker/coordinator/group/group_events.h"
 #include "broker/coordinator/group/offset_store.h"
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/runtime/string_set.h"
@@ -66,7 +67,8 @@ struct groups {
     int64_t visible_topics_offset;
     struct pattern_matcher patterns;
     struct resolution_queue *resolutions; /* Keyed by group ID. */
-    struct logger_limit size_warnings;
+    struct logger_limit refusal_warnings;
+    int64_t refused_write_count;
     struct logger_limit share_state_warnings;
     uint64_t last_serial;   /* See mark_visited. */
     int64_t rename_version; /* Changes when a topic may have been undeleted under another name. */
@@ -116,10 +118,11 @@ struct group {
     bool was_dropped; /* group_drop_membership has kept the group only because it was pinned. */
     int64_t membership_version;
     int64_t created_version; /* The first membership_version, which no other group has had. */
+    struct group_events events;
     struct group_offsets offsets;
     int64_t restored_end_offset;      /* After the last record of held_offsets_restore. */
     int64_t restored_version;         /* The rename_version at its last completion. */
-    struct coordinator_charge charge; /* For this struct and the ID. */
+    struct coordinator_charge charge; /* For this struct, the ID and the events. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
     UT_hash_handle hh;
 };
@@ -132,6 +135,7 @@ struct group_summary {
     /* The Unix time from which offset retention counts at the earliest. 0 means that only the
      * commit time matters, and INT64_MAX suspends the expiry of the group and its offsets. */
     int64_t retention_start_ms;
+    int64_t emptied_ms; /* If `empty`, the Unix time when the last member left, or 0. */
 };
 
 /* The sender of an OffsetCommit or TxnOffsetCommit request. */
@@ -186,6 +190,8 @@ struct group_type {
     /* Adds the members and the protocol to a DescribeGroups response. */
     void (*describe_members)(const struct group *group, struct coordinator_call *call,
                              struct describe_groups_response_group *out);
+    /* Calls group_events_report_awaited for each member that holds up a rebalance. */
+    void (*report_awaited)(const struct group *group, struct activity_report *report);
     enum kafka_error (*check_offset_delete)(const struct group *group);
     /* Runs for each partition after check_commit. An error fails the whole request. */
     enum kafka_error (*check_commit_partition)(struct group *group,

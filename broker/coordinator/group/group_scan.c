@@ -54,6 +54,12 @@ enum group_scan_step group_scan_next(struct groups *groups, struct group_scan *s
     scan->type = group->type->name;
     scan->state = summary.state;
     scan->member_count = summary.member_count;
+    scan->rebalance_count = group->events.rebalance_count;
     scan->topic_name.size = 0;
     return GROUP_SCAN_GROUP;
+}
+
+int64_t group_scan_refused_writes(const struct groups *groups)
+{
+    return groups->refused_write_count;
 }

@@ -17,6 +17,7 @@ struct group_scan {
     const char *type;
     const char *state;
     int32_t member_count;
+    int64_t rebalance_count;
     /* These fields are set by GROUP_SCAN_OFFSET, for the last group. Offsets are sorted by topic.
      */
     const struct image_topic *topic;
@@ -28,3 +29,5 @@ struct group_scan {
 };
 
 enum group_scan_step group_scan_next(struct groups *groups, struct group_scan *scan);
+/* Returns the refused writes of all groups since the broker started. */
+int64_t group_scan_refused_writes(const struct groups *groups);

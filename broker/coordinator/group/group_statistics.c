@@ -4,6 +4,7 @@
 #include "broker/coordinator/group/held_offsets.h"
 
 enum { OFFSETS_PER_STEP = 128 };
+enum { TEXT_BYTES_PER_ENTRY = 32 }; /* Text counts towards the size limit of a response. */
 
 struct deleted_group {
     struct list node; /* Entry in group_changes.deleted. */
@@ -55,6 +56,7 @@ void group_mark_membership_changed(struct group *group)
 {
     struct group_changes *changes = &group->shard->service->changes;
     group->membership_version = ++changes->last_version;
+    group->events.changed_at = changes->table.clock;
     change_table_mark(&changes->table, group->offsets.change_slot);
 }
 
@@ -147,6 +149,19 @@ bool group_reader_begin(struct group_reader *reader)
     return begins && reader->cursor->since == 0;
 }
 
+static struct describe_statistics_response_activity *
+report_activity(struct group_reader *reader, const struct group *group, int64_t emptied_ms)
+{
+    const struct env *env = reader->groups->env;
+    struct activity_report report = {.out = arena_alloc(reader->arena, sizeof *report.out),
+                                     .arena = reader->arena,
+                                     .now_ms = env_now_ms(env)};
+    group_events_report(group, &report);
+    report.out->empty_age_ms = emptied_ms > 0 ? MAX(env_timestamp_ms(env) - emptied_ms, 0) : -1;
+    reader->entry_count += (int32_t)(report.text_bytes / TEXT_BYTES_PER_ENTRY);
+    return report.out;
+}
+
 static void begin_group(struct group_reader *reader, const struct group *group)
 {
     struct describe_statistics_response_group *out =
@@ -164,6 +179,9 @@ static void begin_group(struct group_reader *reader, const struct group *group)
     out->member_count = summary.member_count;
     out->membership_version = group->membership_version;
     out->has_all_offsets = group->offsets.removed_at > reader->cursor->since;
+    if (group->events.changed_at > reader->cursor->since) {
+        out->activity = report_activity(reader, group, summary.empty ? summary.emptied_ms : 0);
+    }
     reader->is_in_group = true;
     reader->is_in_topic = false;
     reader->slot = group->offsets.change_slot;

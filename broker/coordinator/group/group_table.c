@@ -101,6 +101,7 @@ struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
         group->id = coordinator_strdup(id);
         group->shard = shard;
         group->type = &simple_group_type;
+        list_init(&group->events.triggers);
         HASH_ADD_KEYPTR(hh, shard->groups, group->id, (unsigned)id.size, group);
         coordinator_charge_init(&group->charge, &shard->base, MEMORY_GROUPS);
         coordinator_charge_init(&group->membership_charge, &shard->base, MEMORY_MEMBERS);
@@ -160,6 +161,7 @@ void group_free(struct group *group, enum kafka_error error)
     ASSERT(group->pin_count == 0);
     group_removal_end(group);
     offsets_free(&group->offsets);
+    group_events_free(group);
     group_mark_freed(group);
     coordinator_charge_end(&group->membership_charge);
     coordinator_charge_add(&group->charge, -group_bytes(group->hh.keylen));

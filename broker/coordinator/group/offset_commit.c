@@ -218,6 +218,7 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
                                                        : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
     if (commit->error != KAFKA_NONE) {
+        commit->batch.omitted_count++;
         return KAFKA_NONE;
     }
     metadata = metadata.size > 0 ? metadata : wire_str("");
@@ -263,8 +264,9 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
         coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
                                  commit->account);
     }
-    if (error == KAFKA_NONE) {
-        error = coordinator_append(&commit->batch);
+    if (error == KAFKA_NONE ||
+        (error == KAFKA_MESSAGE_TOO_LARGE && commit->batch.encoding_failed)) {
+        error = group_events_append(&commit->batch, commit->group, commit->group_id, WRITE_COMMIT);
     }
     if (error == KAFKA_NONE && commit->reset_count > 0) {
         record_resets(commit, call);

@@ -26,7 +26,8 @@ struct coordinator_record {
     int16_t type;
     bool tombstone;
     int64_t log_offset;
-    int64_t producer_id; /* -1 unless the record belongs to a transaction. */
+    int64_t timestamp_ms; /* Unix time. Valid only while the shard is loading. */
+    int64_t producer_id;  /* -1 unless the record belongs to a transaction. */
     struct wire_in key;
     struct wire_in value;
     struct arena *arena;
@@ -101,6 +102,9 @@ struct coordinator_shard {
     int32_t replay_epoch; /* That batch's leader epoch while loading, and then INT32_MAX. */
     struct coordinator_shard *next_unloading;
     enum kafka_error unload_error;
+    /* After a failed coordinator_append: the replica's own error, and the size of the batch. */
+    enum kafka_error append_error;
+    int64_t append_bytes;
     UT_hash_handle hh;
 };
 
@@ -160,6 +164,7 @@ struct coordinator_batch {
      * it before adding records, because each one names its owner. */
     struct memory_account *account;
     bool encoding_failed;
+    int32_t omitted_count; /* The records that were not encoded, because the batch is too large. */
     struct wire_out scratch;
 };
 
@@ -248,7 +253,8 @@ struct coordinator_call {
     struct arena *arena;
     struct wire_str client_id;
     const char *client_host; /* An IP address, without Kafka's leading "/". */
-    const char *principal;   /* For log messages. */
+    int32_t client_port;
+    const char *principal; /* For log messages. */
     /* The client that is charged for slices and jobs, or NULL. Take a reference to keep it. */
     struct scheduler_client *client;
     struct memory_account *account; /* The client's memory, or NULL for the broker's own calls. */

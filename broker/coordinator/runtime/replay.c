@@ -36,6 +36,7 @@ static bool replay_record(struct coordinator_shard *shard, const struct batch *b
     struct coordinator_record record = {
         .tombstone = from->value.size < 0,
         .log_offset = from->offset,
+        .timestamp_ms = batch->max_timestamp,
         .producer_id = (batch->attributes & BATCH_TRANSACTIONAL) ? batch->producer_id : -1,
         .key = wire_in_of(from->key.data, (size_t)from->key.size),
         .value = wire_in_of(from->value.data, from->value.size > 0 ? (size_t)from->value.size : 0),

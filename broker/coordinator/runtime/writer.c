@@ -73,6 +73,7 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
     if (batch->builder.count > 0 &&
         batch_builder_size(&batch->builder) > coordinator_max_uncompressed_bytes(batch->shard)) {
         batch->encoding_failed = true;
+        batch->omitted_count++;
         return;
     }
     struct wire_out *out = &batch->scratch;
@@ -223,12 +224,20 @@ static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct
     return KAFKA_NONE;
 }
 
+static enum kafka_error fail_append(const struct coordinator_batch *batch, enum kafka_error error,
+                                    size_t size)
+{
+    batch->shard->append_error = error;
+    batch->shard->append_bytes = (int64_t)size;
+    return coordinator_error(error);
+}
+
 static enum kafka_error append_and_replay(struct coordinator_batch *batch)
 {
     struct coordinator_shard *shard = batch->shard;
     struct bytes *bytes = &batch->scratch.bytes;
     if (shard->state != SHARD_ACTIVE) {
-        return KAFKA_NOT_COORDINATOR;
+        return fail_append(batch, KAFKA_NOT_COORDINATOR, 0);
     }
     bytes->size = 0;
     size_t size = batch_builder_size(&batch->builder);
@@ -237,7 +246,9 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         size <= DECOMPRESSED_BATCH_MAX_BYTES ? shard->coordinator->codec : BATCH_NONE;
     if (batch->encoding_failed || size > coordinator_max_uncompressed_bytes(shard) ||
         batch_build(&batch->builder, bytes, NULL) != ERR_NONE) {
-        return KAFKA_MESSAGE_TOO_LARGE;
+        /* Omitted records are taken to have the average size of the others. */
+        size += size * (size_t)batch->omitted_count / (size_t)MAX(batch->builder.count, 1);
+        return fail_append(batch, KAFKA_MESSAGE_TOO_LARGE, size);
     }
     struct buf *buf = buf_copy(bytes->data, bytes->size);
     enum kafka_error error =
@@ -251,7 +262,7 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         shard->replay_account = outer;
     }
     buf_unref(buf);
-    return coordinator_error(error);
+    return error == KAFKA_NONE ? KAFKA_NONE : fail_append(batch, error, bytes->size);
 }
 
 enum kafka_error coordinator_append(struct coordinator_batch *batch)

@@ -111,6 +111,11 @@ static void add_group(struct scrape *scrape, const struct group_scan *group)
         samples_add(scrape->samples, METRIC_GROUP_MEMBERS, scrape->groups.labels,
                     group->member_count);
     }
+    if (group->rebalance_count > 0 &&
+        scrape_admit(scrape, SECTION_GROUPS, scrape->groups.labels, 1, group->rebalance_count)) {
+        samples_add(scrape->samples, METRIC_GROUP_REBALANCES, scrape->groups.labels,
+                    group->rebalance_count);
+    }
     if (strcmp(group->type, "classic") != 0) {
         scrape->totals[METRIC_CONSUMER_GROUPS] += strcmp(group->type, "consumer") == 0;
         scrape->totals[METRIC_SHARE_GROUPS] += strcmp(group->type, "share") == 0;
@@ -164,6 +169,8 @@ bool scrape_group_lag(struct scrape *scrape)
 {
     struct consumed_topic *topic = scrape->groups.consumed;
     if (topic == NULL) {
+        samples_add(scrape->samples, METRIC_GROUP_REFUSED_WRITES, NULL,
+                    group_scan_refused_writes(scrape->broker->groups));
         scrape_add_totals(scrape, METRIC_UNKNOWN_LAGS, METRIC_OFFSETS);
         return false;
     }

@@ -220,6 +220,26 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         committed_offset int64 0-
         commit_time_ms int64 0-  # Unix time.
         commit_interval_ms int32 0-  # Since the partition's commit before that one, or -1.
+    # Null if it is unchanged, and from release 0.11.0. An age is -1 if the event is unknown.
+    activity activity 0- null 0- tag 10830 0- default null
+      rebalance_count int64 0-  # Since this broker loaded the group.
+      empty_age_ms int64 0-  # Since the last member left.
+      wait_age_ms int64 0-  # The longest wait for a member that holds up the rebalance.
+      awaited_members []string 0-  # Their ids, up to AWAITED_MEMBERS_MAX.
+      triggers []trigger 0-  # Oldest first. Long strings are truncated.
+        kind int8 0-  # See common/wire/rebalance_trigger.h.
+        age_ms int64 0-
+        member_id string 0-
+        client_id string 0-
+        host string 0-
+        reason string 0-  # The client's own (KIP-800).
+        join_age_ms int64 0-  # These three are for departures.
+        return_age_ms int64 0-  # Since a join with the same member id, or on the same connection.
+        rebalance_timeout_ms int32 0-
+      refusal_age_ms int64 0-  # Since the log refused a write, unless one of its kind has succeeded.
+      refused_commit bool 0-  # Otherwise the write was of the membership.
+      refused_error int16 0-
+      refused_bytes int64 0-
 
   # Section 8. Null unless it is requested and the caller has DESCRIBE on the cluster. It comes from
   # two bounded tables, so it is not paged and ignores the cursor. An entry replaces any earlier one

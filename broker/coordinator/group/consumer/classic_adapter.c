@@ -81,8 +81,8 @@ static enum kafka_error join(struct modern_group *group, struct coordinator_call
                                       call->arena, &metadata, &owned)) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    enum kafka_error error = consumer_member_store(group->base->shard, request->group_id,
-                                                   call->account, id, &metadata, &member);
+    enum kafka_error error =
+        consumer_member_store(group->base->shard, request->group_id, call, id, &metadata, &member);
     if (error == KAFKA_NONE) {
         error = modern_group_update_target(group, call->client);
     }
@@ -242,8 +242,11 @@ void consumer_group_classic_leave(struct modern_group *group, struct coordinator
         out->error_code = select_leaving(group, out->member_id, out->group_instance_id, &leaving);
     }
     if (response->error_code == KAFKA_NONE) {
-        response->error_code =
-            modern_group_remove_members(group, &leaving, "was named in a LeaveGroup request");
+        /* Clients give all members of a request the same reason. */
+        struct wire_str reason =
+            request->members.count > 0 ? request->members.items[0].reason : WIRE_STR_NULL;
+        response->error_code = modern_group_remove_members(
+            group, &leaving, TRIGGER_LEFT, "was named in a LeaveGroup request", reason);
     }
     modern_member_set_free(&leaving);
     coordinator_call_await(call, shard, &response->error_code);

@@ -80,6 +80,7 @@ const struct modern_protocol consumer_protocol = {
              .replay = modern_record_replay,
              .check_commit_partition = check_commit_partition,
              .check_fetch = modern_group_check_fetch,
+             .report_awaited = modern_group_report_awaited,
              .list_subscriptions = modern_group_list_subscriptions,
              .loaded = modern_group_start_timers,
              .free = modern_group_free},

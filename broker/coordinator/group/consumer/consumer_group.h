@@ -75,7 +75,7 @@ const char *consumer_member_id_for(struct groups *service, struct coordinator_ca
                                    struct wire_str requested);
 /* Like modern_member_store. */
 enum kafka_error consumer_member_store(struct group_shard *shard, struct wire_str group_id,
-                                       struct memory_account *account, const char *member_id,
+                                       const struct coordinator_call *call, const char *member_id,
                                        const member_metadata *metadata,
                                        struct modern_member **member);
 /* Functions of consumer_protocol. */

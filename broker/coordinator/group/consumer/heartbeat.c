@@ -91,8 +91,7 @@ static enum kafka_error store_member(struct heartbeat *h)
     }
     const char *id = consumer_member_id_for(h->service, h->base.call, r->member_id);
     h->response->member_id = wire_str(id);
-    return consumer_member_store(h->base.shard, r->group_id, h->base.call->account, id, &m,
-                                 &h->base.member);
+    return consumer_member_store(h->base.shard, r->group_id, h->base.call, id, &m, &h->base.member);
 }
 
 static void fill_response(struct heartbeat *h, bool assignment_changed)

@@ -153,7 +153,7 @@ static enum member_change compare(const struct modern_group *group, const struct
 }
 
 enum kafka_error consumer_member_store(struct group_shard *shard, struct wire_str group_id,
-                                       struct memory_account *account, const char *member_id,
+                                       const struct coordinator_call *call, const char *member_id,
                                        const member_metadata *metadata,
                                        struct modern_member **member)
 {
@@ -163,8 +163,9 @@ enum kafka_error consumer_member_store(struct group_shard *shard, struct wire_st
     const struct modern_group *group = consumer_group_find(shard, group_id);
     group = group != NULL ? group : &blank.base;
     struct member_update update = {member_id, metadata, compare(group, *member, metadata),
-                                   index_bytes(consumer_group_of(group), metadata)};
-    struct modern_batch batch = modern_batch_for(&consumer_protocol, shard, group_id, account);
+                                   index_bytes(consumer_group_of(group), metadata), call};
+    struct modern_batch batch =
+        modern_batch_for(&consumer_protocol, shard, group_id, call->account);
     if (*member != NULL && !wire_str_equal(consumer_metadata(*member)->subscribed_topic_regex,
                                            metadata->subscribed_topic_regex)) {
         struct multiset *dropped = NULL;

@@ -216,6 +216,7 @@ enum kafka_error consumer_regex_store(struct modern_member *member, struct coord
     }
     bool changed =
         old == NULL ? count > 0 : !topic_names_equal(old->topics, (struct name_list){names, count});
+    bool is_trigger = changed && old != NULL;
     struct consumer_group_regular_expression_value value = {
         {names, count}, r->version, env_timestamp_ms(group->service->env)};
     struct modern_batch batch = modern_batch_of(group);
@@ -225,5 +226,8 @@ enum kafka_error consumer_regex_store(struct modern_member *member, struct coord
         modern_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
     }
     RETURN_IF_ERROR(modern_append(&batch));
+    if (is_trigger) {
+        group_events_add(group->base, (struct group_trigger){.kind = TRIGGER_TOPICS_CHANGED});
+    }
     return modern_group_check_topics(group, changed);
 }

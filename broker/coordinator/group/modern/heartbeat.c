@@ -93,6 +93,8 @@ static enum kafka_error leave_temporarily(struct modern_member *member)
     enum kafka_error error = modern_append(&batch);
     if (error == KAFKA_NONE) {
         coordinator_timer_cancel(&member->rebalance);
+        LOCAL_ARENA(arena);
+        group_events_add(member->group->base, modern_member_trigger(member, TRIGGER_LEFT, &arena));
     }
     return error;
 }
@@ -110,8 +112,9 @@ enum kafka_error modern_heartbeat_identify(struct modern_heartbeat *h)
 
 enum kafka_error modern_heartbeat_leave(struct modern_heartbeat *h)
 {
-    return h->member_epoch == EPOCH_LEAVE ? modern_member_remove(h->member, "left the group")
-                                          : leave_temporarily(h->member);
+    return h->member_epoch == EPOCH_LEAVE
+               ? modern_member_remove(h->member, TRIGGER_LEFT, "left the group")
+               : leave_temporarily(h->member);
 }
 
 struct wire_str *modern_heartbeat_names(struct coordinator_call *call, const struct wire_str *names,

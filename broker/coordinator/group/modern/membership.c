@@ -1,6 +1,7 @@
 /* Adds, updates and removes the members of groups. A change that calls for a new
  * assignment raises the group epoch in the same batch. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/messages/join_group.h"
 
 static enum member_change compare_profiles(const struct member_profile *a,
                                            const struct member_profile *b)
@@ -30,6 +31,60 @@ static void write_member(struct modern_batch *batch, const struct modern_member 
     }
 }
 
+struct group_trigger modern_member_trigger(const struct modern_member *member,
+                                           enum rebalance_trigger_kind kind, struct arena *arena)
+{
+    return (struct group_trigger){
+        .kind = kind,
+        .member_id = wire_str(arena_strdup(arena, member->id)),
+        .client_id = wire_str(wire_str_dup(arena, member->profile.client_id)),
+        .host = wire_str(wire_str_dup(arena, member->profile.client_host)),
+        .port = member->client_port,
+        .rebalance_timeout_ms = MAX(member->profile.rebalance_timeout_ms, 0),
+        .joined_ms = member->joined_ms};
+}
+
+static void add_join_trigger(struct modern_member *member, enum rebalance_trigger_kind kind,
+                             const struct coordinator_call *call)
+{
+    const struct modern_group *group = member->group;
+    struct group_trigger trigger = modern_member_trigger(member, kind, call->arena);
+    if (call->api_key == WIRE_JOIN_GROUP) {
+        trigger.reason = ((const struct join_group_request *)call->request)->reason;
+    }
+    if (kind == TRIGGER_JOINED) {
+        member->joined_ms = env_now_ms(group->service->env);
+    }
+    env_info(group->service->env, "group %s: member %s %s at group epoch %d%s", group->base->id,
+             member->id, trigger_kind_name(kind), group->epoch,
+             group_events_format_reason(call->arena, trigger.reason));
+    group_events_add(group->base, trigger);
+}
+
+/* The facts from before a member was stored that explain a new group epoch. */
+struct store_context {
+    int32_t epoch;
+    int64_t metadata_hash;
+    bool joins;
+    bool changes_member;
+};
+
+static void add_store_trigger(struct modern_member *member, const struct store_context *before,
+                              const struct coordinator_call *call)
+{
+    const struct modern_group *group = member->group;
+    bool is_new_epoch = group->epoch != before->epoch;
+    member->client_port = call->client_port;
+    if (before->joins || (is_new_epoch && before->changes_member)) {
+        add_join_trigger(member, before->joins ? TRIGGER_JOINED : TRIGGER_REJOINED, call);
+    } else if (is_new_epoch) {
+        bool is_new_hash = group->metadata_hash != before->metadata_hash;
+        group_events_add(
+            group->base,
+            (struct group_trigger){.kind = is_new_hash ? TRIGGER_TOPICS_CHANGED : TRIGGER_OTHER});
+    }
+}
+
 enum kafka_error modern_member_store(struct modern_batch *batch, const struct member_update *update,
                                      struct modern_member **member)
 {
@@ -47,6 +102,10 @@ enum kafka_error modern_member_store(struct modern_batch *batch, const struct me
     bool raises_epoch = change == MEMBER_NEEDS_ASSIGNMENT;
     bool is_new = old == NULL || strcmp(old->id, update->member_id) != 0;
     int32_t plan_slot = old != NULL ? old->plan_slot : 0;
+    struct store_context context = {.epoch = group != NULL ? group->epoch : EPOCH_INITIAL,
+                                    .metadata_hash = group != NULL ? group->metadata_hash : 0,
+                                    .joins = is_new || old->current.epoch == EPOCH_STATIC_LEAVE,
+                                    .changes_member = change != MEMBER_UNCHANGED};
 
     if (is_new || change != MEMBER_UNCHANGED) {
         enum kafka_error refusal = modern_admit_member(batch, old, update);
@@ -57,8 +116,7 @@ enum kafka_error modern_member_store(struct modern_batch *batch, const struct me
         write_member(batch, old, update);
     }
     if (raises_epoch) {
-        modern_write_epoch(batch, (group != NULL ? group->epoch : EPOCH_INITIAL) + 1,
-                           group != NULL ? group->metadata_hash : 0);
+        modern_write_epoch(batch, context.epoch + 1, context.metadata_hash);
     }
     RETURN_IF_ERROR(modern_append(batch));
     group = modern_group_find(protocol, shard, batch->group_id);
@@ -68,10 +126,7 @@ enum kafka_error modern_member_store(struct modern_batch *batch, const struct me
     }
     /* A replacement does not raise the epoch, so a job in progress must assign to the successor. */
     (*member)->plan_slot = plan_slot;
-    if (is_new) {
-        env_info(shard->service->env, "group %s: member %s joined at group epoch %d",
-                 group->base->id, update->member_id, group->epoch);
-    }
+    add_store_trigger(*member, &context, update->call);
     coordinator_charge_adopt(&group->base->membership_charge, &shard->base, account);
     modern_member_renew_session(*member);
     return modern_group_check_topics(group, raises_epoch);
@@ -94,6 +149,7 @@ static enum kafka_error remove_members(struct modern_group *group,
     }
     enum kafka_error error = modern_append(&batch);
     if (error == KAFKA_NONE) {
+        group->base->events.rebalance_count += group->members == NULL; /* No target follows. */
         (void)modern_group_check_topics(group, true); /* The next heartbeat retries a failure. */
     }
     return error;
@@ -116,31 +172,38 @@ void modern_member_set_free(struct modern_member_set *set)
 
 enum kafka_error modern_group_remove_members(struct modern_group *group,
                                              const struct modern_member_set *leaving,
-                                             const char *reason)
+                                             enum rebalance_trigger_kind kind, const char *reason,
+                                             struct wire_str client_reason)
 {
     const struct logger *logger = env_logger(group->service->env);
     LOCAL_ARENA(arena);
-    const char *group_id = arena_strdup(&arena, group->base->id);
-    const char **removed = arena_array(&arena, leaving->count, sizeof *removed);
+    struct group *base = group->base; /* It outlasts a conversion. */
+    struct group_trigger *removed = arena_array(&arena, leaving->count, sizeof *removed);
     for (size_t i = 0; i < leaving->count; i++) {
-        removed[i] = arena_strdup(&arena, leaving->members[i]->id);
+        removed[i] = modern_member_trigger(leaving->members[i], kind, &arena);
+        removed[i].reason = client_reason;
     }
     /* The members must be removed even if the conversion fails. */
-    bool done =
-        leaving->count == 0 || (group->protocol->convert_on_removal != NULL &&
-                                group->protocol->convert_on_removal(group, leaving, removed[0]));
+    bool done = leaving->count == 0 ||
+                (group->protocol->convert_on_removal != NULL &&
+                 group->protocol->convert_on_removal(group, leaving, removed[0].member_id.data));
     enum kafka_error error = done ? KAFKA_NONE : remove_members(group, leaving);
     for (size_t i = 0; error == KAFKA_NONE && i < leaving->count; i++) {
-        logger_info(logger, "group %s: removed member %s, which %s", group_id, removed[i], reason);
+        logger_info(logger, "group %s: removed member %s, which %s%s", base->id,
+                    removed[i].member_id.data, reason,
+                    group_events_format_reason(&arena, client_reason));
+        group_events_add(base, removed[i]);
     }
     return error;
 }
 
-enum kafka_error modern_member_remove(struct modern_member *member, const char *reason)
+enum kafka_error modern_member_remove(struct modern_member *member,
+                                      enum rebalance_trigger_kind kind, const char *reason)
 {
     struct modern_member_set leaving = {0};
     modern_member_set_add(&leaving, member);
-    enum kafka_error error = modern_group_remove_members(member->group, &leaving, reason);
+    enum kafka_error error =
+        modern_group_remove_members(member->group, &leaving, kind, reason, WIRE_STR_NULL);
     modern_member_set_free(&leaving);
     return error;
 }
@@ -148,8 +211,8 @@ enum kafka_error modern_member_remove(struct modern_member *member, const char *
 static bool on_session_timeout(struct coordinator_timer *timer)
 {
     struct modern_member *member = CONTAINER_OF(timer, struct modern_member, session);
-    return modern_member_remove(member, "sent no heartbeat within its session timeout") ==
-           KAFKA_NONE;
+    return modern_member_remove(member, TRIGGER_SESSION_EXPIRED,
+                                "sent no heartbeat within its session timeout") == KAFKA_NONE;
 }
 
 void modern_member_renew_session(struct modern_member *member)
@@ -168,7 +231,7 @@ static bool on_rebalance_timeout(struct coordinator_timer *timer)
     const char *reason = member->profile.is_classic
                              ? "did not rejoin within its rebalance timeout"
                              : "did not revoke partitions within its rebalance timeout";
-    return modern_member_remove(member, reason) == KAFKA_NONE;
+    return modern_member_remove(member, TRIGGER_REBALANCE_EXPIRED, reason) == KAFKA_NONE;
 }
 
 void modern_member_start_rebalance_timer(struct modern_member *member)

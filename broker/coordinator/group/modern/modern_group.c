@@ -63,7 +63,9 @@ struct group_summary modern_group_summarize(const struct group *base)
     return (struct group_summary){.state = state,
                                   .protocol_type = base->type->name,
                                   .member_count = (int32_t)HASH_COUNT(group->members),
-                                  .empty = group->members == NULL};
+                                  .empty = group->members == NULL,
+                                  .emptied_ms =
+                                      group->epoch > EPOCH_INITIAL ? group->epoch_timestamp_ms : 0};
 }
 
 enum kafka_error modern_wrong_epoch_error(const struct modern_member *member)
@@ -106,6 +108,16 @@ bool modern_group_list_subscriptions(const struct group *base, struct string_set
         string_set_add(topics, wire_str(topic->key));
     }
     return true;
+}
+
+void modern_group_report_awaited(const struct group *base, struct activity_report *report)
+{
+    const struct modern_group *group = base->membership;
+    for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
+        if (m->awaited_since_ms != 0) {
+            group_events_report_awaited(report, m->id, m->awaited_since_ms);
+        }
+    }
 }
 
 void modern_group_start_timers(struct group *base)

@@ -74,6 +74,9 @@ struct modern_member {
     bool arena_in_plan;
     int32_t plan_slot;
     int64_t charged_bytes;
+    int32_t client_port;      /* Of the last heartbeat, or 0. */
+    int64_t joined_ms;        /* Monotonic, or 0 if the member was loaded. */
+    int64_t awaited_since_ms; /* Monotonic, or 0 unless the member has partitions to revoke. */
     struct coordinator_timer session;
     /* Limits a revocation, or a classic member's wait before its next JoinGroup or SyncGroup. */
     struct coordinator_timer rebalance;
@@ -86,6 +89,7 @@ struct modern_group {
     struct groups *service;
     const struct modern_protocol *protocol;
     int32_t epoch;
+    int64_t epoch_timestamp_ms; /* The Unix time of the last replayed epoch record. */
     int64_t metadata_hash;
     int32_t assignment_epoch;
     int64_t assignment_timestamp_ms;
@@ -230,6 +234,7 @@ enum kafka_error modern_group_check_fetch(struct group *base, struct wire_str me
                                           int32_t member_epoch);
 bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics);
 void modern_group_start_timers(struct group *base);
+void modern_group_report_awaited(const struct group *base, struct activity_report *report);
 /* Returns the broker's settings for the group's protocol, with the group's overrides. */
 struct group_timing modern_group_timing(const struct modern_group *group);
 
@@ -255,7 +260,7 @@ struct modern_batch modern_batch_of(const struct modern_group *group);
 struct modern_batch modern_batch_for(const struct modern_protocol *protocol,
                                      struct group_shard *shard, struct wire_str group_id,
                                      struct memory_account *account);
-/* Like coordinator_append, but logs an oversized batch and reports it as UNKNOWN_SERVER_ERROR. */
+/* Like group_events_append, but reports an oversized batch as UNKNOWN_SERVER_ERROR. */
 enum kafka_error modern_append(struct modern_batch *batch);
 /* Adds a record, or a tombstone if `value` is NULL. `name` follows the group ID in the key, unless
  * it is null. */
@@ -332,6 +337,7 @@ struct member_update {
      * stored, and a change of the profile's topics raises the group epoch. */
     enum member_change change;
     int64_t extra_bytes; /* Memory to admit with a changed member, such as for index_member. */
+    const struct coordinator_call *call; /* The member's request. */
 };
 
 /* Stores a member's metadata if it has changed, creating the group if necessary. `batch` is from
@@ -344,12 +350,17 @@ enum kafka_error modern_member_store(struct modern_batch *batch, const struct me
 /* Does nothing if the set already contains the member. */
 void modern_member_set_add(struct modern_member_set *set, const struct modern_member *member);
 void modern_member_set_free(struct modern_member_set *set);
-/* Removes and frees the members, and logs `reason`. The protocol's convert_on_removal may free
- * `group`. */
+/* Returns a trigger with copies of the member's strings in `arena`. */
+struct group_trigger modern_member_trigger(const struct modern_member *member,
+                                           enum rebalance_trigger_kind kind, struct arena *arena);
+/* Removes and frees the members, and logs `reason` and `client_reason`, which may be null. The
+ * protocol's convert_on_removal may free `group`. */
 enum kafka_error modern_group_remove_members(struct modern_group *group,
                                              const struct modern_member_set *leaving,
-                                             const char *reason);
-enum kafka_error modern_member_remove(struct modern_member *member, const char *reason);
+                                             enum rebalance_trigger_kind kind, const char *reason,
+                                             struct wire_str client_reason);
+enum kafka_error modern_member_remove(struct modern_member *member,
+                                      enum rebalance_trigger_kind kind, const char *reason);
 void modern_member_renew_session(struct modern_member *member);
 void modern_member_start_rebalance_timer(struct modern_member *member);
 

@@ -10,8 +10,6 @@
 #include "common/wire/messages/consumer_group_target_assignment_member_value.h"
 #include "common/wire/messages/consumer_group_target_assignment_metadata_value.h"
 
-enum { WARNING_INTERVAL_MS = 10000 };
-
 struct modern_batch modern_batch_for(const struct modern_protocol *protocol,
                                      struct group_shard *shard, struct wire_str group_id,
                                      struct memory_account *account)
@@ -30,19 +28,10 @@ struct modern_batch modern_batch_of(const struct modern_group *group)
 
 enum kafka_error modern_append(struct modern_batch *batch)
 {
-    struct groups *service = group_shard_of(batch->records.shard)->service;
-    enum kafka_error error = coordinator_append(&batch->records);
-    if (error != KAFKA_MESSAGE_TOO_LARGE) {
-        return error;
-    }
-    if (logger_limit_is_first(&service->size_warnings, env_now_ms(service->env),
-                              WARNING_INTERVAL_MS)) {
-        env_warn(service->env,
-                 "group %.*s: a subscription or assignment is too large to store; raise "
-                 "max.message.bytes of __consumer_offsets",
-                 batch->group_id.size, batch->group_id.data);
-    }
-    return KAFKA_UNKNOWN_SERVER_ERROR;
+    struct group *group = group_find(group_shard_of(batch->records.shard), batch->group_id);
+    enum kafka_error error =
+        group_events_append(&batch->records, group, batch->group_id, WRITE_MEMBERSHIP);
+    return error == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : error;
 }
 
 void modern_write_record(struct modern_batch *batch, struct modern_record record,

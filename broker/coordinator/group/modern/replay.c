@@ -63,12 +63,28 @@ static void index_current(struct modern_member *member, const struct current_ass
     index_partitions(member, &current->revoking, delta);
 }
 
+/* A member with partitions to revoke is awaited even before a heartbeat has told it so. */
+static void update_awaited(struct modern_member *member)
+{
+    const struct partition_set *assigned = &member->current.assigned;
+    if (member->current.revoking.count == 0 &&
+        partition_set_overlap(assigned, &member->target) == assigned->count) {
+        member->awaited_since_ms = 0;
+    } else if (member->awaited_since_ms == 0) {
+        member->awaited_since_ms = env_now_ms(member->group->service->env);
+    }
+}
+
 static void replace_current(struct modern_member *member, struct current_assignment current)
 {
     index_current(member, &current, 1);
     index_current(member, &member->current, -1);
+    if (member->current.revoking.count > 0) {
+        member->awaited_since_ms = 0; /* The next revocation is a new wait. */
+    }
     current_assignment_free(&member->current);
     member->current = current;
+    update_awaited(member);
 }
 
 static void free_member(struct modern_group *group, struct modern_member *member)
@@ -159,6 +175,7 @@ void modern_member_take_target(struct modern_member *member, struct partition_se
     partition_set_free(&member->target);
     member->target = *target;
     *target = (struct partition_set){0};
+    update_awaited(member);
 }
 
 /* `name` is a member ID, or belongs to the protocol's own record. `arena` holds the value. */
@@ -237,6 +254,11 @@ static bool replay_record(const struct modern_protocol *protocol, struct group_s
         }
         group = get_or_create_group(protocol, shard, key.group_id);
         apply_value(group, record.type, key.member_id, value, &arena);
+        if (record.type == protocol->epoch_record.type) {
+            group->epoch_timestamp_ms = shard->base.state == SHARD_LOADING
+                                            ? record.timestamp_ms
+                                            : env_timestamp_ms(shard->service->env);
+        }
     }
     modern_group_recharge(group);
     group_mark_membership_changed(group->base);

@@ -65,14 +65,16 @@ enum kafka_error modern_group_check_topics(struct modern_group *group, bool epoc
     }
     struct modern_batch batch = modern_batch_of(group);
     int64_t hash = hash_topics(group);
+    bool is_trigger = hash != group->metadata_hash && !epoch_raised;
     if (hash != group->metadata_hash) {
         modern_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
     }
-    enum kafka_error error = modern_append(&batch);
-    if (error == KAFKA_NONE) {
-        group->hashed_version = group->service->topics_version;
+    RETURN_IF_ERROR(modern_append(&batch));
+    group->hashed_version = group->service->topics_version;
+    if (is_trigger) {
+        group_events_add(group->base, (struct group_trigger){.kind = TRIGGER_TOPICS_CHANGED});
     }
-    return error;
+    return KAFKA_NONE;
 }
 
 /* Returns NULL if the member has joined since the snapshot, or keeps its target. */
@@ -134,6 +136,10 @@ static enum kafka_error install(struct modern_group *group, struct assignment_pl
             modern_member_take_target(m, &planned->target);
         }
     }
+    if (raise) {
+        group_events_add(group->base, (struct group_trigger){.kind = TRIGGER_TOPICS_CHANGED});
+    }
+    group->base->events.rebalance_count++;
     group->epoch += raise;
     group->metadata_hash = plan->metadata_hash;
     group->assignment_epoch = snapshot_epoch + raise;

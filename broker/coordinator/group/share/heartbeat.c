@@ -51,8 +51,8 @@ static enum kafka_error store_member(struct modern_heartbeat *h)
         m.subscribed_topic_names.items = modern_heartbeat_names(
             h->call, r->subscribed_topic_names.items, &m.subscribed_topic_names.count);
     }
-    struct member_update update = {.member_id = wire_str_dup(h->call->arena, r->member_id),
-                                   .metadata = &m};
+    struct member_update update = {
+        .member_id = wire_str_dup(h->call->arena, r->member_id), .metadata = &m, .call = h->call};
     struct modern_batch batch =
         modern_batch_for(&share_protocol, h->shard, h->group_id, h->call->account);
     return modern_member_store(&batch, &update, &h->member);

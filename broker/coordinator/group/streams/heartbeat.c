@@ -236,6 +236,7 @@ static enum kafka_error store_member(struct heartbeat *h, bool *endpoint_changed
     *endpoint_changed = !has_same_endpoint(old, &metadata);
     struct member_update update = {.member_id = wire_str_dup(h->arena, h->request->member_id),
                                    .metadata = &metadata,
+                                   .call = h->base.call,
                                    .change = has_moved || *endpoint_changed ? MEMBER_CHANGED
                                                                             : MEMBER_UNCHANGED};
     struct modern_batch batch = modern_batch_for(&streams_protocol, h->base.shard,

@@ -333,6 +333,7 @@ const struct modern_protocol streams_protocol = {
              .replay = modern_record_replay,
              .check_commit_partition = check_commit_partition,
              .check_fetch = modern_group_check_fetch,
+             .report_awaited = modern_group_report_awaited,
              .list_subscriptions = list_subscriptions,
              .loaded = on_loaded,
              .free = modern_group_free},
