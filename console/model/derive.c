@@ -50,7 +50,7 @@ static void derive_group(const struct model *m, struct model_group *g)
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         const struct model_topic *previous_topic = topic;
         const struct model_partition *p = model_consumed_partition(m, o, &topic);
-        if (topic != previous_topic) {
+        if (topic != previous_topic && !o->is_unsubscribed) {
             value_add(&unassigned, value_number(totals_unassigned_records(g, topic)));
         }
         /* A poll may refresh high watermarks but not committed offsets. Keep the high watermark

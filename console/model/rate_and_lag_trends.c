@@ -14,6 +14,7 @@
 #include "console/model/change_events.h"
 #include "console/model/health/group_judge.h"
 #include "console/model/health/group_progress.h"
+#include "console/model/observed_activity.h"
 #include "console/model/prediction/leader_traffic.h"
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/backup_health.h"
@@ -538,6 +539,9 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
     const struct model_offset *largest = NULL;
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         update_time_lag(h, draft, o);
+        if (o->is_unsubscribed) {
+            continue;
+        }
         g->lag_ms = MAX(o->lag_ms, g->lag_ms);
         largest = largest == NULL || o->lag > largest->lag ? o : largest;
     }
@@ -562,6 +566,7 @@ static void update_groups(struct trends *h, struct model *draft)
 {
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
+        observed_activity_update(draft, g, h->last);
         if ((g->offsets_state == MODEL_READ && g->offsets_read_ms >= since_ms) ||
             g->offset_count == 0) {
             update_group(h, draft, g);

@@ -422,6 +422,20 @@ static void add_rows(struct planner *pl)
     }
 }
 
+/* The coordinator allows this while the group has members (KIP-496). */
+static bool deletes_only_unsubscribed(const struct planner *pl)
+{
+    const struct model_group *g = pl->group;
+    FOR_EACH(row, pl->plan->rows, pl->plan->row_count) {
+        const struct model_offset *o =
+            model_find_offset(g, g->offset_count, row->topic, row->partition);
+        if (row->after != MODEL_NONE || (o != NULL && !o->is_unsubscribed)) {
+            return false;
+        }
+    }
+    return pl->plan->row_count > 0;
+}
+
 static void validate(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
@@ -436,7 +450,7 @@ static void validate(const struct planner *pl)
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
                  g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
-    } else if (g->member_count > 0) {
+    } else if (g->member_count > 0 && !deletes_only_unsubscribed(pl)) {
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, text_plural(g->member_count));
@@ -499,7 +513,10 @@ static void warn_about_state(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
     bool moves_offset = ARRAY_ANY(row, plan->rows, plan->row_count, row->before != row->after);
-    if (pl->type->has_share_state) {
+    if (pl->group->member_count > 0) {
+        PLAN_NOTE(plan, "No member subscribes to these topics, so the group keeps running. An undo "
+                        "requires stopping its consumers.");
+    } else if (pl->type->has_share_state) {
         PLAN_NOTE(plan,
                   "Acknowledgements and delivery counts are discarded, and no undo restores them: "
                   "every record from the start offset on is delivered again.");
@@ -745,6 +762,8 @@ const char *reset_offsets_advice(enum kafka_error code)
     case KAFKA_ILLEGAL_GENERATION:
     case KAFKA_NON_EMPTY_GROUP:
         return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
+    case KAFKA_GROUP_SUBSCRIBED_TO_TOPIC:
+        return "A member has subscribed to the topic. Stop that consumer and retry.";
     case KAFKA_GROUP_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
         return "Resetting offsets requires the READ permission on the group and its topics, and "

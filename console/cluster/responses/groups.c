@@ -14,6 +14,7 @@
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/share_group_describe.h"
 #include "common/wire/reflection.h"
+#include "console/cluster/responses/reported_activity.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/group_type.h"
@@ -22,6 +23,8 @@
 
 enum {
     TOPIC_MAX_BYTES = 249,
+    SUBSCRIPTIONS_MAX = 1 << 18, /* Of all members of a group together. */
+    ALLOCATION_OVERHEAD_BYTES = 16,
     /* These divide the snapshot's budget. Only small groups may use its second half. */
     SMALL_GROUP_DIVISOR = 4096,
     LARGE_GROUP_DIVISOR = 64
@@ -108,6 +111,20 @@ static void set_error(struct model *draft, struct model_group *g, const char *wh
         arena_printf(&draft->arena, "%s %s: %s", what, g->group, kafka_error_name(error_code));
 }
 
+DEFINE_ORDER(by_topic, struct model_subscription, strcmp(a->topic, b->topic));
+
+static void flag_unsubscribed(struct model_group *g)
+{
+    /* The offsets of a share group cannot be deleted while it has members. */
+    bool is_known = g->subscription_count > 0 && !group_type_of(g)->has_share_state;
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        o->is_unsubscribed =
+            is_known && o->member < 0 &&
+            bsearch(&(struct model_subscription){o->topic}, g->subscriptions,
+                    (size_t)g->subscription_count, sizeof *g->subscriptions, by_topic) == NULL;
+    }
+}
+
 void group_update_merge(struct model *draft, struct model_group *g)
 {
     int assigned = ARRAY_SUM(int, member, g->members, g->member_count, member->partition_count);
@@ -146,6 +163,8 @@ void group_update_merge(struct model *draft, struct model_group *g)
             g->offsets[g->offset_count++] = *o;
         }
     }
+    flag_unsubscribed(g);
+    reported_activity_flag_members(g);
 }
 
 /* Returns true if one group may add `size` bytes. A group may always consume the whole cluster,
@@ -220,6 +239,102 @@ const char *group_update_topic(struct model *draft, struct wire_str name)
         return topic->name;
     }
     return text[strspn(text, TOPIC_CHARACTERS)] == '\0' ? arena_strdup(&draft->arena, text) : NULL;
+}
+
+/* The topics of a group's members, with repetitions. The names refer to the response. */
+struct topic_names {
+    struct wire_str *items;
+    size_t count;
+    size_t capacity;
+    bool is_incomplete;
+};
+
+static void add_name(struct topic_names *names, struct wire_str name)
+{
+    names->is_incomplete |= names->count == SUBSCRIPTIONS_MAX;
+    if (!names->is_incomplete && name.size > 0) {
+        *MEM_PUSH(names->items, names->count, names->capacity) = name;
+    }
+}
+
+DEFINE_ORDER(by_text, struct wire_str, memcmp(a->data, b->data, (size_t)MIN(a->size, b->size)),
+             COMPARE(a->size, b->size));
+
+/* Lists each topic once, or none if some are unknown or they are too large. Frees the names. */
+static void set_subscriptions(struct model *draft, struct model_group *g, struct topic_names *names)
+{
+    size_t count = 0;
+    size_t size = 0;
+    ARRAY_SORT(names->items, names->count, by_text);
+    FOR_EACH_ITEM(name, *names) {
+        if (count == 0 || !wire_str_equal(*name, names->items[count - 1])) {
+            size += sizeof *g->subscriptions + (size_t)name->size + ALLOCATION_OVERHEAD_BYTES;
+            names->items[count++] = *name;
+        }
+    }
+    count = !names->is_incomplete && has_room(draft, size) ? count : 0;
+    g->subscriptions = arena_array(&draft->arena, count + 1, sizeof *g->subscriptions);
+    g->subscription_count = 0;
+    FOR_EACH(name, names->items, count) {
+        const char *topic = group_update_topic(draft, *name);
+        g->subscriptions[g->subscription_count].topic = topic;
+        g->subscription_count += topic != NULL;
+    }
+    mem_free(names->items);
+}
+
+/* Every version of a ConsumerProtocolSubscription starts with the version and the topics. A
+ * rebalancing group does not report them, so it keeps its previous subscriptions. */
+static void read_classic_subscriptions(struct model *draft, struct model_group *g,
+                                       const struct describe_groups_response_group *from)
+{
+    if (model_group_is_rebalancing(g) && g->member_count > 0) {
+        return;
+    }
+    struct topic_names names = {.is_incomplete = !wire_str_is(from->protocol_type, "consumer")};
+    FOR_EACH_ITEM(m, from->members) {
+        struct wire_in in =
+            wire_in_of(m->member_metadata.data, (size_t)MAX(m->member_metadata.size, 0));
+        wire_get_i16(&in);
+        for (int32_t left = wire_get_i32(&in); left > 0 && in.error == ERR_NONE; left--) {
+            uint16_t size = (uint16_t)wire_get_i16(&in);
+            const char *name = (const char *)wire_get_raw(&in, size);
+            add_name(&names, (struct wire_str){name, name != NULL ? size : 0});
+        }
+        names.is_incomplete |= in.error != ERR_NONE;
+    }
+    set_subscriptions(draft, g, &names);
+}
+
+/* The matches of a regular expression are known only from the target assignment, and only once the
+ * coordinator has resolved it. A member that has partitions by that expression alone proves this.
+ */
+static void read_consumer_subscriptions(struct model *draft, struct model_group *g,
+                                        const struct consumer_group_describe_response_group *from)
+{
+    const struct consumer_group_describe_response_member *resolved =
+        ARRAY_FIND(m, from->members.items, from->members.count,
+                   m->subscribed_topic_regex.size > 0 && m->subscribed_topic_names.count <= 0 &&
+                       m->target_assignment.topic_partitions.count > 0);
+    if (from->group_epoch != from->assignment_epoch &&
+        ARRAY_ANY(m, from->members.items, from->members.count,
+                  m->subscribed_topic_regex.size > 0)) {
+        return; /* The target is outdated, so the previous subscriptions stay. */
+    }
+    struct topic_names names = {0};
+    FOR_EACH_ITEM(m, from->members) {
+        FOR_EACH_ITEM(name, m->subscribed_topic_names) {
+            add_name(&names, *name);
+        }
+        FOR_EACH_ITEM(t, m->target_assignment.topic_partitions) {
+            add_name(&names, t->topic_name);
+        }
+        names.is_incomplete |=
+            m->subscribed_topic_regex.size > 0 &&
+            (resolved == NULL ||
+             !wire_str_equal(m->subscribed_topic_regex, resolved->subscribed_topic_regex));
+    }
+    set_subscriptions(draft, g, &names);
 }
 
 /* Decodes a ConsumerProtocolAssignment: an int16 version, then the body. Newer versions only append
@@ -301,6 +416,7 @@ static void read_members(struct model *draft, struct model_group *g,
             g->members[i].host = group_update_text(draft, m->client_host);
             read_assignment(draft, &g->members[i], &assignments[i]);
         }
+        read_classic_subscriptions(draft, g, from);
         group_update_merge(draft, g);
     }
 }
@@ -322,7 +438,12 @@ struct model_group *group_update_begin(struct model *draft, const char *api, str
         g->members_changed = false;
         g->error = NULL;
         g->epoch = g->assigned_epoch = 0;
+        int subscription_count = group_type_of(g)->has_topology ? 0 : g->subscription_count;
         forget_members(g);
+        g->subscription_count = subscription_count; /* A response in a rebalance may lack them. */
+        if (g->reporter != g->coordinator) {
+            reported_activity_forget(g);
+        }
     }
     return g;
 }
@@ -389,6 +510,7 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
             g->members[j].reconciling = is_behind(&from->members.items[j], from->assignment_epoch);
             g->members_behind += g->members[j].reconciling;
         }
+        read_consumer_subscriptions(draft, g, from);
         group_update_merge(draft, g);
     }
 }
@@ -505,28 +627,16 @@ static struct model_member share_member_of(struct model *draft,
     return to;
 }
 
-DEFINE_ORDER(by_topic, struct model_subscription, strcmp(a->topic, b->topic));
-
-/* Lists each topic that any member subscribes to once. */
-static void read_subscriptions(struct model *draft, struct model_group *g,
-                               const struct share_group_describe_response_group *from)
+static void read_share_subscriptions(struct model *draft, struct model_group *g,
+                                     const struct share_group_describe_response_group *from)
 {
-    size_t count = COUNT_NESTED(from->members, subscribed_topic_names);
-    struct model_subscription *all = arena_array(&draft->arena, count + 1, sizeof *all);
-    count = 0;
+    struct topic_names names = {0};
     FOR_EACH_ITEM(m, from->members) {
-        for (int32_t j = 0; j < m->subscribed_topic_names.count; j++) {
-            all[count].topic = group_update_topic(draft, m->subscribed_topic_names.items[j]);
-            count += all[count].topic != NULL;
+        FOR_EACH_ITEM(name, m->subscribed_topic_names) {
+            add_name(&names, *name);
         }
     }
-    ARRAY_SORT(all, count, by_topic);
-    g->subscriptions = all;
-    for (size_t i = 0; i < count; i++) {
-        if (i == 0 || by_topic(&all[i], &all[g->subscription_count - 1]) != 0) {
-            all[g->subscription_count++] = all[i];
-        }
-    }
+    set_subscriptions(draft, g, &names);
 }
 
 void apply_share_groups(struct model *draft, const struct share_group_describe_response *r,
@@ -549,7 +659,7 @@ void apply_share_groups(struct model *draft, const struct share_group_describe_r
             }
             g->epoch = from->group_epoch;
             g->assigned_epoch = from->assignment_epoch;
-            read_subscriptions(draft, g, from);
+            read_share_subscriptions(draft, g, from);
             group_update_merge(draft, g);
         }
     }
@@ -695,10 +805,16 @@ void apply_group_statistics(struct model *draft, int32_t broker,
         g->members_changed = g->members_changed || g->reporter != broker ||
                              g->membership_version != from->membership_version ||
                              from->error_code != KAFKA_NONE;
+        if (g->reporter != broker || from->error_code != KAFKA_NONE) {
+            reported_activity_forget(g);
+        }
         g->membership_version = from->membership_version;
         g->reporter = g->coordinator = broker;
         g->state = text_or_null(&draft->arena, from->state);
         g->type = text_or_null(&draft->arena, from->group_type);
+        if (from->activity != NULL) {
+            reported_activity_apply(draft, g, from->activity, now_ms);
+        }
         if (from->error_code == KAFKA_NONE && !group_type_of(g)->has_share_state &&
             (from->has_all_offsets || !update_commits(draft, g, from, r, now_ms))) {
             replace_commits(draft, g, from, r, now_ms);

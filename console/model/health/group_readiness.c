@@ -1,6 +1,7 @@
 #include "console/model/health/group_readiness.h"
 
 #include "console/model/health/group_progress.h"
+#include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/topology.h"
 
 /* Keeps the first topic of the first kind, and counts the topics of that kind. */
@@ -76,7 +77,7 @@ void group_obstacle_update(struct model *draft, struct model_group *g)
     bool has_topics = draft->parts[MODEL_CLUSTER].read_ms != 0;
     if (has_topics && g->topology != NULL) {
         check_topology(draft, g, &o);
-    } else if (has_topics && g->offsets_state == MODEL_READ) {
+    } else if (has_topics && group_type_of(g)->has_share_state && g->offsets_state == MODEL_READ) {
         check_subscriptions(draft, g, &o);
     }
     g->obstacle = NULL;

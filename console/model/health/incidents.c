@@ -63,6 +63,7 @@ static const struct rule {
     {HISTORY_CHANGE, .role = ROLE_ALONE},
     {HISTORY_CONFIG_CHANGE, .role = ROLE_ALONE},
     {HISTORY_CLIENT_PROBLEM, .role = ROLE_ALONE},
+    {HISTORY_GROUP_REBALANCED, .role = ROLE_ALONE},
     {HISTORY_KINDS, .role = ROLE_JOINS},
 };
 

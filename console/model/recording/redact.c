@@ -63,7 +63,7 @@ static void redact_struct(const struct redactor *r, const struct field_table *t,
                 redact_topic(r, text);
             } else if (f->redaction == REDACT_NAME) {
                 redact_name(r, f->prefix, text);
-            } else if (f->redaction == REDACT_TEXT && *text != NULL) {
+            } else if (f->redaction == REDACT_TEXT && *text != NULL && (*text)[0] != '\0') {
                 *text = "(redacted)";
             }
         }

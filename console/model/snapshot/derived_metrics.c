@@ -1,6 +1,7 @@
 /* The functions of model.h that compute a value from one snapshot: lags, faults and counts. */
 
 #include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/model.h"
 
@@ -211,6 +212,9 @@ const char *model_fault_name(enum model_fault fault)
  * rebalance only when no member has an old epoch. */
 bool group_waits_for(const struct model_group *g, const struct model_member *member)
 {
+    if (group_activity_of(g)->is_reported) {
+        return member->is_awaited;
+    }
     if (!member->reconciling || member->epoch != g->assigned_epoch) {
         return member->reconciling;
     }

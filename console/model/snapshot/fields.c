@@ -28,6 +28,8 @@ void field_set_number(const struct field *f, void *at, int64_t value)
         *(int64_t *)at = value;
     } else if (f->size == sizeof(int32_t)) {
         *(int32_t *)at = (int32_t)value;
+    } else if (f->size == sizeof(int16_t)) {
+        *(int16_t *)at = (int16_t)value;
     } else {
         ASSERT(f->size == 1);
         *(uint8_t *)at = (uint8_t)value;

@@ -135,6 +135,7 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
 {
     return f->size == sizeof(int64_t)   ? *(const int64_t *)at
            : f->size == sizeof(int32_t) ? *(const int32_t *)at
+           : f->size == sizeof(int16_t) ? *(const int16_t *)at
                                         : *(const uint8_t *)at;
 }
 void field_set_number(const struct field *f, void *at, int64_t value);

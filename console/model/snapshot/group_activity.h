@@ -23,15 +23,22 @@ struct rebalance_trigger {
     int32_t rebalance_timeout_ms; /* A consumer's max.poll.interval.ms, or 0. */
 };
 
+struct awaited_member {
+    const char *member_id;
+};
+
 struct group_activity {
     bool is_reported; /* It comes from the coordinator. */
-    int64_t
-        rebalance_count; /* Since the coordinator loaded the group, or the console first saw it. */
+    /* Since the coordinator loaded the group, or the console first saw it. */
+    int64_t rebalance_count;
     /* Since when the group has waited for the member that it has awaited longest, or 0. */
     int64_t waiting_since_ms;
     int64_t empty_since_ms;             /* When the last member left; 0 while there are members. */
     struct rebalance_trigger *triggers; /* Oldest first. */
     int trigger_count;
+    struct awaited_member
+        *awaited; /* Sorted. The source of model_member.is_awaited; not recorded. */
+    int awaited_count;
     /* The last write that the coordinator could not store. refused_ms is 0 if there is none, or a
      * write of the same kind has succeeded since. */
     int64_t refused_ms;

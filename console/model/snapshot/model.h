@@ -440,7 +440,7 @@ struct model_group {
     int64_t unassigned_records; /* The sum of totals_unassigned_records() over its topics. */
     /* No member has ever joined: its consumers, if it has any, assign partitions themselves. */
     bool is_simple;
-    struct model_subscription *subscriptions; /* The topics of a share group's members. */
+    struct model_subscription *subscriptions; /* Its members' topics, sorted; none if unknown. */
     int subscription_count;
     struct model_topology *topology;   /* Of a streams group (topology.h); otherwise NULL. */
     struct lag_history *lag_history;   /* See lag_history.h. May be NULL. */
@@ -831,8 +831,8 @@ struct model_group *model_find_group(const struct model *m, const char *group);
 bool model_group_is_current(const struct model_group *g);
 /* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
 bool model_group_is_rebalancing(const struct model_group *g);
-/* Returns true if a KIP-848 rebalance cannot finish until this member acts. The result is always
- * false in a classic group, because DescribeGroups does not say which members have rejoined. */
+/* Returns true if a rebalance cannot finish until this member acts. In a classic group, that is
+ * known only if the coordinator reports it. */
 bool group_waits_for(const struct model_group *g, const struct model_member *member);
 /* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
 const char *model_progress_name(enum model_progress progress);

@@ -61,7 +61,8 @@ struct field_value totals_group_lag(const struct model_group *g)
 {
     struct field_value lag = begin_total(g);
     for (int i = 0; i < g->offset_count; i++) {
-        value_add(&lag, totals_offset_lag(&g->offsets[i]));
+        const struct model_offset *o = &g->offsets[i];
+        value_add(&lag, o->is_unsubscribed ? value_number(0) : totals_offset_lag(o));
     }
     lag.is_lower_bound = lag.is_lower_bound || g->unassigned_records != 0;
     return lag;

@@ -1,5 +1,7 @@
 /* The members of one group, with their partitions or tasks. */
 
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/topology.h"
 #include "console/model/snapshot/totals.h"
@@ -111,7 +113,37 @@ static void load(struct view *v)
 static bool is_reconciling(const struct row *row)
 {
     const struct model_member *member = member_of(row);
-    return member->reconciling;
+    return member->reconciling || member->is_awaited;
+}
+
+static void describe_trigger(const struct model *m, const struct rebalance_trigger *t,
+                             char out[TEXT_MAX])
+{
+    text_add(out, "%s ago: %s", TEXT_AGE(model_age_ms(m, t->at_ms)), trigger_kind_name(t->kind));
+    if (t->member_id[0] != '\0') {
+        text_add(out, ", %s@%s", t->client_id, t->host + (t->host[0] == '/'));
+    }
+    if (t->returned_ms != 0) {
+        text_add(out, ", which returned without a restart");
+    }
+    if (t->reason[0] != '\0') {
+        text_add(out, " (%s)", t->reason);
+    }
+}
+
+static void list_triggers(const struct view *v, const struct row *row, struct view_head *h)
+{
+    const struct model_group *g = model_find_group(v->model, v->scope.group);
+    if (row != NULL || g == NULL || group_activity_of(g)->trigger_count == 0) {
+        return;
+    }
+    const struct group_activity *a = g->activity;
+    HEAD_LINE(h, STYLE_NORMAL, "latest triggers of %s rebalance%s%s",
+              TEXT_COUNT(a->rebalance_count), text_plural(a->rebalance_count),
+              a->is_reported ? "" : " that the console has seen");
+    for (int i = a->trigger_count - 1; i >= 0 && h->count < VIEW_MAX_HEAD_LINES; i--) {
+        describe_trigger(v->model, &a->triggers[i], view_head_line(h, STYLE_NORMAL));
+    }
 }
 
 const struct view_ops view_group_members = {
@@ -125,4 +157,5 @@ const struct view_ops view_group_members = {
     .load = load,
     .has_problem = is_reconciling,
     .head = group_detail_head,
+    .details = list_triggers,
 };

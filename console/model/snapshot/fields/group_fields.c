@@ -1,8 +1,10 @@
 /* The fields of groups, with their members, offsets and topologies. See rows.h for the notation. */
+#include "common/wire/kafka_error.h"
 #include "console/model/snapshot/commit_history.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/group_diagnosis.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_obstacle.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/lag_history.h"
@@ -78,7 +80,8 @@ static struct field_table assigned_fields = TABLE(
 
 #define OWNER struct model_member /* Its parent is a model_group. */
 GETTER(get_member_epoch, if_epochs(at->parent, it->epoch))
-GETTER(get_member_awaited, if_epochs(at->parent, group_waits_for(at->parent, it)))
+GETTER(get_member_awaited, group_activity_of(at->parent)->is_reported
+       ? it->is_awaited : if_epochs(at->parent, group_waits_for(at->parent, it)))
 struct field_table member_fields = TABLE(
     {1, AT(member_id), FIELD_NAME, HASHED("member"),
         OUTPUT("member_id", TEXT, "member", "The member id")},
@@ -89,7 +92,7 @@ struct field_table member_fields = TABLE(
     {5, AT(epoch), FIELD_NUMBER, .get = get_member_epoch,
         OUTPUT("epoch", ID, "epoch", "The member epoch; `null` in classic groups")},
     {DERIVED(get_member_awaited), JSON("awaited", FLAG,
-        "True if a rebalance waits for the member; `null` in classic groups")},
+        "True if a rebalance waits for the member; `null` in classic groups on Apache Kafka")},
     {7, AT(process_id), FIELD_TEXT, HASHED("process"),
         OUTPUT("process_id", TEXT, "process", "Streams groups only: the member's process")},
     {8, AT(endpoint), FIELD_TEXT, HASHED("host"), OUTPUT("endpoint", TEXT_OR_NONE, "endpoint",
@@ -97,12 +100,66 @@ struct field_table member_fields = TABLE(
     {4, LIST(partitions, partition_count), .of = &assigned_fields,
         OUTPUT("partitions", LIST, "parts", "Its assignment")},
     {6, AT(reconciling), FIELD_FLAG},
+    {9, AT(is_awaited), FIELD_FLAG},
 );
 #undef OWNER
 
 #define OWNER struct model_subscription
 static struct field_table subscription_fields = TABLE(
     {1, AT(topic), FIELD_NAME, TOPIC},
+);
+#undef OWNER
+
+#define OWNER struct rebalance_trigger
+GETTER(get_trigger_kind, trigger_kind_name(it->kind))
+GETTER(get_trigger_timeout, if_positive(it->rebalance_timeout_ms))
+static struct field_table trigger_fields = TABLE(
+    {1, AT(kind), FIELD_BOUNDED, .max = TRIGGER_KIND_COUNT - 1, .get = get_trigger_kind,
+        JSON("kind", TEXT, "`joined`, `rejoined`, `topics changed`, `other`, or a departure: "
+        "`left`, `session timeout` or `rebalance timeout`")},
+    {2, AT(at_ms), FIELD_TIME, JSON("at_ms", TIME_OR_0, "When it happened")},
+    {3, AT(member_id), FIELD_NAME, HASHED("member"),
+        JSON("member_id", TEXT, "The member; empty if there is none")},
+    {4, AT(client_id), FIELD_NAME, HASHED("client"), JSON("client_id", TEXT, "Its client id")},
+    {5, AT(host), FIELD_NAME, HASHED("host"), JSON("host", TEXT, "Its host")},
+    {6, AT(reason), FIELD_NAME, JSON("reason", TEXT, "The client's own reason (KIP-800), or empty")},
+    {7, AT(joined_ms), FIELD_TIME, JSON("joined_ms", TIME_OR_0, "When a departed member had joined")},
+    {8, AT(returned_ms), FIELD_TIME,
+        JSON("returned_ms", TIME_OR_0, "When it joined again without a restart")},
+    {9, AT(rebalance_timeout_ms), FIELD_BOUNDED, .max = INT32_MAX, .get = get_trigger_timeout,
+        JSON("rebalance_timeout_ms", DURATION, "Its `max.poll.interval.ms`")},
+);
+#undef OWNER
+
+#define OWNER struct awaited_member
+static struct field_table awaited_fields = TABLE(
+    {0, AT(member_id), FIELD_NAME},
+);
+#undef OWNER
+
+#define OWNER struct group_activity
+GETTER(get_refused_error, it->refused_ms != 0 ? kafka_error_name(it->refused_error) : NULL)
+GETTER(get_refused_bytes, if_positive(it->refused_bytes))
+static struct field_table activity_fields = TABLE(
+    {1, AT(is_reported), FIELD_FLAG, JSON("reported", FLAG,
+        "False if the console has only compared its own snapshots, as on Apache Kafka")},
+    {2, AT(rebalance_count), FIELD_QUANTITY, JSON("rebalances", COUNT,
+        "Since the coordinator loaded the group, or the console first saw it")},
+    {3, AT(waiting_since_ms), FIELD_TIME,
+        JSON("waiting_since_ms", TIME_OR_0, "Since when a rebalance has waited for a member")},
+    {4, AT(empty_since_ms), FIELD_TIME,
+        JSON("empty_since_ms", TIME_OR_0, "When the last member left")},
+    {5, LIST(triggers, trigger_count), .max = 2 * TRIGGERS_KEPT, .of = &trigger_fields,
+        JSON("triggers", LIST, "The last 8 departures and 8 other triggers, oldest first")},
+    {6, AT(refused_ms), FIELD_TIME, JSON("refused_ms", TIME_OR_0,
+        "When the coordinator could not store a write, unless one of its kind has succeeded since")},
+    {7, AT(refused_commit), FIELD_FLAG,
+        JSON("refused_commit", FLAG, "True if that write was an offset commit")},
+    {8, AT(refused_error), FIELD_NUMBER, .get = get_refused_error,
+        JSON("refused_error", TEXT, "Its error")},
+    {9, AT(refused_bytes), FIELD_QUANTITY, .get = get_refused_bytes,
+        JSON("refused_bytes", BYTES, "Its size, which may be an estimate")},
+    {0, LIST(awaited, awaited_count), .of = &awaited_fields},
 );
 #undef OWNER
 
@@ -257,6 +314,8 @@ struct field_table offset_fields = TABLE(
     {DERIVED(get_offset_at_open_transaction),
         JSON("at_open_transaction", FLAG, "True if an open transaction blocks the next record")},
     {DERIVED(get_offset_transactional_id), JSON("transactional_id", TEXT, "That transaction's id")},
+    {17, AT(is_unsubscribed), FIELD_FLAG, JSON("unsubscribed", FLAG,
+        "True if the group has members and none subscribes to the topic. The group's totals omit it")},
     {5, AT(commit_interval_ms), FIELD_NUMBER},
     {18, AT(write_milli), FIELD_NUMBER, MODEL_UNKNOWN},
     {7, AT(log_start_offset), FIELD_NUMBER, MODEL_UNKNOWN},
@@ -326,6 +385,8 @@ struct field_table group_fields = TABLE(
         "One element per partition that has a committed offset or an assigned member")},
     {27, AT(obstacle), FIELD_OPTIONAL, .of = &obstacle_fields, JSON("not_ready", OBJECT,
         "Why the members [get no work](guide.md#share-and-streams-groups), or `null`")},
+    {29, AT(activity), FIELD_OPTIONAL, .of = &activity_fields,
+        JSON("activity", OBJECT, "Its recent rebalances and refused writes, or `null`")},
     {25, LIST(subscriptions, subscription_count), .of = &subscription_fields,
         .get = get_subscribed_topics,
         JSON("subscribed_topics", VALUES, "Share groups only: the topics of all members")},
