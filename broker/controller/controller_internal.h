@@ -529,7 +529,8 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
  * `text` if the assignment is invalid or has no active broker. */
 bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,
                           int32_t partition, struct image_ids replicas, int32_t replication_factor,
-                          struct arena *arena, struct record_list *records, struct err_text *text);
+                          int32_t leader_epoch, struct arena *arena, struct record_list *records,
+                          struct err_text *text);
 /* Adds a PartitionRecord for each partition in `placement`, numbered from `first`. */
 void add_placed_partitions(struct controller *controller, const struct uuid *topic_id,
                            int32_t first, const struct new_replicas *placement, struct arena *arena,

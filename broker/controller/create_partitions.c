@@ -1,5 +1,6 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
 #include "broker/controller/cordons.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
@@ -90,14 +91,15 @@ static bool add_partition_record(struct controller *controller, const struct uui
 
 bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,
                           int32_t partition, struct image_ids replicas, int32_t replication_factor,
-                          struct arena *arena, struct record_list *records, struct err_text *text)
+                          int32_t leader_epoch, struct arena *arena, struct record_list *records,
+                          struct err_text *text)
 {
     if (!manual_replicas_valid(controller->image, NULL, replicas.ids, replicas.count,
                                replication_factor, text)) {
         return false;
     }
-    if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count, 0,
-                              arena, records)) {
+    if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count,
+                              leader_epoch, arena, records)) {
         return ERR_FAIL(text, false,
                         "every broker assigned to partition %" PRId32
                         " is fenced or in controlled shutdown",
@@ -151,6 +153,8 @@ struct growth {
     struct api_call *call;
     struct record_list *records;
     int32_t *allowance; /* The number of partitions that the request may still try to add. */
+    struct held_names *held;
+    int32_t leader_epoch;
     struct policy_topic before;
     struct policy_topic after;
     struct err_text text;
@@ -172,8 +176,8 @@ add_assigned_partitions(struct growth *growth, const struct image_topic *topic,
         const int32_t *ids = requested->assignments.items[i].broker_ids.items;
         int32_t count = requested->assignments.items[i].broker_ids.count;
         if (!add_manual_partition(growth->controller, &topic->id, first + i,
-                                  (struct image_ids){ids, count}, factor, growth->call->arena,
-                                  growth->records, &growth->text)) {
+                                  (struct image_ids){ids, count}, factor, growth->leader_epoch,
+                                  growth->call->arena, growth->records, &growth->text)) {
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
     }
@@ -226,6 +230,8 @@ static enum kafka_error add_partitions(struct growth *growth,
     *growth->allowance -= requested->count - first;
     /* Placement also counts the existing partitions, which is much faster. */
     task_count_items(controller, requested->count - first + first / 64);
+    growth->leader_epoch =
+        deleted_topics_first_epoch(controller, growth->held, topic->name, growth->call->arena);
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }
@@ -235,6 +241,7 @@ static enum kafka_error add_partitions(struct growth *growth,
                           growth->call->arena, &placement, &growth->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
+    placement.leader_epoch = growth->leader_epoch;
     add_placed_partitions(controller, &topic->id, first, &placement, growth->call->arena,
                           growth->records);
     return 0;
@@ -242,6 +249,7 @@ static enum kafka_error add_partitions(struct growth *growth,
 
 struct progress {
     struct duplicates duplicates;
+    struct held_names held;
     int32_t allowance;
     int32_t counted;
     int32_t handled;
@@ -302,7 +310,8 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
            task_may_continue(controller, (size_t)topics[p->handled].name.size)) {
         const struct create_partitions_request_topic *requested = &topics[p->handled++];
         if (duplicates_take_first(&p->duplicates, requested->name)) {
-            struct growth growth = {controller, call, records, .allowance = &p->allowance};
+            struct growth growth = {controller, call, records, .allowance = &p->allowance,
+                                    .held = &p->held};
             grow_topic(&growth, &p->duplicates, requested);
         }
     }

@@ -1,5 +1,6 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/base/quantity.h"
@@ -25,6 +26,7 @@ struct creation {
     const char *name;
     struct uuid id;
     int32_t leader_epoch;
+    struct held_names *held; /* NULL if the caller has chosen leader_epoch. */
     struct restore_demand *demand;
     struct policy_topic planned;
     struct err_text text;
@@ -87,8 +89,9 @@ static enum kafka_error assign_manually(struct creation *creation)
         const int32_t *ids = requested->assignments.items[at[partition] - 1].broker_ids.items;
         int32_t ids_count = requested->assignments.items[at[partition] - 1].broker_ids.count;
         if (!add_manual_partition(creation->controller, &creation->id, partition,
-                                  (struct image_ids){ids, ids_count}, factor, creation->call->arena,
-                                  creation->records, &creation->text)) {
+                                  (struct image_ids){ids, ids_count}, factor,
+                                  creation->leader_epoch, creation->call->arena, creation->records,
+                                  &creation->text)) {
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
     }
@@ -246,6 +249,10 @@ static enum kafka_error create(struct creation *creation)
                                              creation->call->arena, &creation->text));
     creation->name = wire_str_dup(creation->call->arena, creation->requested->name);
     creation->id = env_random_uuid(creation->controller->env);
+    if (creation->held != NULL) {
+        creation->leader_epoch = deleted_topics_first_epoch(creation->controller, creation->held,
+                                                            creation->name, creation->call->arena);
+    }
     WIRE_MESSAGE(topic_record, record);
     record.name = creation->requested->name;
     record.topic_id = creation->id;
@@ -361,6 +368,7 @@ static void create_one(struct creation *creation, const struct duplicates *dupli
 struct progress {
     struct duplicates duplicates;
     response_configs defaults;
+    struct held_names held;
     int32_t counted;
     int32_t handled;
 };
@@ -395,6 +403,7 @@ void create_topics_handle(struct controller *controller, struct api_call *call,
                                         .requested = requested,
                                         .records = records,
                                         .result = add_result(call, requested->name),
+                                        .held = &p->held,
                                         .defaults = &p->defaults};
             create_one(&creation, &p->duplicates);
         }

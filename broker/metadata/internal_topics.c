@@ -3,7 +3,8 @@
 #include "broker/metadata/image.h"
 #include "common/base/utf8.h"
 
-/* The configs are those with which Kafka 4.4.0 creates the topics. */
+/* The configs are those with which Kafka 4.4.0 creates the topics, except retention.bytes. Without
+ * it, log.retention.bytes could delete the state of share groups. */
 const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
     {.type = COORDINATOR_GROUP,
      .name = "__consumer_offsets",
@@ -35,7 +36,8 @@ const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
                  {"compression.type", .value = "producer"},
                  {"segment.bytes", .setting = "share.coordinator.state.topic.segment.bytes"},
                  {"min.insync.replicas", .setting = "share.coordinator.state.topic.min.isr"},
-                 {"retention.ms", .value = "-1"}}},
+                 {"retention.ms", .value = "-1"},
+                 {"retention.bytes", .value = "-1"}}},
 };
 
 /* Unlike Kafka, this also keeps the cluster's defaults for retention.bytes, syncing and unclean

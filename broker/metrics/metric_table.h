@@ -408,6 +408,28 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "Completed passes, including those before a restart.")                                       \
     X(METRIC_SCRUB_COMPLETED, "barnabas_scrub_last_completed_timestamp_seconds", "gauge", "path",  \
       "The Unix time at which the last pass ended, or 0 if none has.")                             \
+    X(METRIC_CLEANER_DIRTY_PERCENT, "kafka_log_logcleanermanager_max_dirty_percent", "gauge", "",  \
+      "The largest percentage of a compacted log's closed segments that is uncompacted.",          \
+      "Compaction and the loading of coordinators")                                                \
+    X(METRIC_CLEANER_IDLE, "kafka_log_logcleanermanager_time_since_last_run_ms", "gauge", "",      \
+      "The time since the log cleaner last looked for work. It grows if the cleaner is disabled.") \
+    X(METRIC_COMPACTION_DIRTY, "barnabas_compaction_dirty_bytes", "gauge", "path",                 \
+      "Uncompacted bytes in closed segments that are older than min.compaction.lag.ms.")           \
+    X(METRIC_COMPACTION_COMPLETED, "barnabas_compaction_last_completed_timestamp_seconds",         \
+      "gauge", "path",                                                                             \
+      "The Unix time at which the last compaction ended, or 0 if none has since the start.")       \
+    X(METRIC_COMPACTION_STALLED, "barnabas_compaction_stalled_partitions", "gauge", "path",        \
+      "Replicas with at least 1 MiB that has been due for compaction for two hours, or is due "    \
+      "while the cleaner is disabled.")                                                            \
+    X(METRIC_GROUP_LOAD_TIME, "kafka_server_group_coordinator_metrics_partition_load_time_max",    \
+      "gauge", "",                                                                                 \
+      "The longest load of a partition of __consumer_offsets, in milliseconds. Unlike Kafka's, "   \
+      "it covers the time since the start.")                                                       \
+    X(METRIC_TRANSACTION_LOAD_TIME,                                                                \
+      "kafka_server_transaction_coordinator_metrics_partition_load_time_max", "gauge", "",         \
+      "The same for __transaction_state.")                                                         \
+    X(METRIC_SHARE_LOAD_TIME, "kafka_server_share_coordinator_metrics_partition_load_time_max",    \
+      "gauge", "", "The same for __share_group_state.")                                            \
     X(METRIC_ACTIVE_CONTROLLER, "kafka_controller_kafkacontroller_activecontrollercount", "gauge", \
       "", "1 on the active controller, and 0 on the others.", "Each controller, active or not")    \
     X(METRIC_LONGEST_PING_GAP, "barnabas_controller_longest_ping_gap_seconds", "gauge", "",        \

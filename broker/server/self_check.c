@@ -1,6 +1,7 @@
 #include "broker/server/self_check.h"
 
 #include "broker/env/trusted_clock.h"
+#include "broker/log/cleaner/backlog.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
@@ -128,6 +129,17 @@ static void check_integrity(struct self_check *self, struct log_dir *dir, struct
     }
 }
 
+static void check_compaction(struct self_check *self, struct log_dir *dir)
+{
+    const struct compaction_backlog *backlog = backlog_survey(dir);
+    if (backlog->stalled_count > 0) {
+        observe(
+            self, NODE_COMPACTION_STALLED, "at least %s has %s of uncompacted records, because %s",
+            backlog->largest_stalled.name, quantity_size(backlog->largest_stalled.dirty_bytes).text,
+            backlog->largest_stalled.cause);
+    }
+}
+
 /* The console judges the directories that hold partitions, from DescribeLogDirs. */
 static void check_metadata_dir(struct self_check *self, int index)
 {
@@ -184,6 +196,7 @@ static void check_dirs(struct self_check *self)
         }
         check_integrity(self, broker->dirs[i], &self->dirs[i]);
         check_load(self, i);
+        check_compaction(self, broker->dirs[i]);
         if ((broker->settings->roles & BROKER_ROLE_BROKER) == 0 || i >= broker->dir_count) {
             check_metadata_dir(self, i);
         }

@@ -11,6 +11,7 @@
 #include "console/base/clock.h"
 #include "console/model/snapshot/dir_contents.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/state_topics.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 
@@ -28,19 +29,26 @@ static void send_configs(struct poll *p, int first, int count)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, on_configs);
     struct describe_configs_request *r = c->request;
-    struct wire_str names[] = {
-        wire_str("min.insync.replicas"), wire_str("leader.replication.throttled.replicas"),
-        wire_str("follower.replication.throttled.replicas"),
-        wire_str("unclean.leader.election.enable"), wire_str("remote.storage.enable")};
+    struct wire_str names[] = {wire_str("min.insync.replicas"),
+                               wire_str("leader.replication.throttled.replicas"),
+                               wire_str("follower.replication.throttled.replicas"),
+                               wire_str("unclean.leader.election.enable"),
+                               wire_str("remote.storage.enable"),
+                               wire_str(cleanup_setting_names[CLEANUP_POLICY]),
+                               wire_str(cleanup_setting_names[CLEANUP_MS]),
+                               wire_str(cleanup_setting_names[CLEANUP_BYTES])};
     enum { KEY_COUNT = ARRAY_LENGTH(names) };
     struct wire_str *keys = arena_dup(&c->arena, names, sizeof names);
     ITEMS_NEW(&c->arena, r->resources, count);
     for (int i = 0; i < count; i++) {
-        const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
+        const struct model_topic *t = &p->draft->topics[first + i];
+        const char *name = arena_strdup(&c->arena, t->name);
+        int key_count =
+            KEY_COUNT - (state_topics_needs_cleanup(p->draft, t) ? 0 : CLEANUP_SETTINGS);
         r->resources.items[i].resource_type = CONFIG_RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
-        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : KEY_COUNT;
+        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : key_count;
     }
     poll_call_send(c, 1);
 }

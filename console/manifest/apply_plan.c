@@ -10,6 +10,7 @@
 #include "console/actions/kinds/rebalance.h"
 #include "console/manifest/apply.h"
 #include "console/base/config_value.h"
+#include "console/model/snapshot/state_topics.h"
 
 enum { BATCH_ROWS = 500 };
 
@@ -165,6 +166,11 @@ static void complete_config(struct planner *pl, struct apply_row data, int repli
 
 static void plan_creation(struct planner *pl, const struct manifest_topic *w)
 {
+    if (state_topics_find(w->name) != NULL) {
+        refuse(pl, name_topic(pl, w->name), w->line,
+               "the brokers create this internal topic on first use");
+        return;
+    }
     char *size = TEXT_FORMAT("%s, %s", format_count(pl, w->partitions.value, "partition"),
                              format_count(pl, w->replicas.value, "replica"));
     action_resource_row(pl->plan, name_topic(pl, w->name), NULL, size);

@@ -11,6 +11,7 @@
 #include "console/model/snapshot/links.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/snapshot/totals.h"
+#include "console/model/snapshot/state_topics.h"
 
 static bool is_silent(const struct model *m, int32_t broker)
 {
@@ -104,6 +105,7 @@ static void flag_internal_topics(struct model *m)
         wanted += m->brokers[i].alive || m->brokers[i].fenced;
     }
     FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
+        t->unsafe_cleanup = state_topics_find_unsafe(m, t);
         t->advised_replicas = 0;
         for (int j = 0; t->internal && j < t->partition_count; j++) {
             int replicas = t->partitions[j].replica_count;

@@ -4,11 +4,13 @@
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/log_internal.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/release_level.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/add_partitions_to_txn.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/offset_commit.h"
@@ -518,6 +520,51 @@ static void test_upgraded_and_mixed_clusters_hold_nothing(void **state)
     assert_int_equal(list(NULL)->retention_ms, 0);
     assert_int_not_equal(ALTER(id), 0);
     assert_false(held_topic_exists(image(), &id));
+}
+
+static int32_t leader_epoch(int32_t partition)
+{
+    return image_topic_by_name(image(), "t")->partitions[partition]->leader_epoch;
+}
+
+static void test_a_name_continues_its_leader_epochs(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    for (int32_t epoch = 1; epoch <= 3; epoch++) {
+        delete_topic();
+        brokers_create_topic(t, "t");
+        assert_int_equal(leader_epoch(0), epoch);
+    }
+    brokers_create_topic(t, "v");
+    assert_int_equal(brokers_partition(t, 1, "v")->leader_epoch, 0);
+    struct create_partitions_request_topic growth = {wire_str("t"), 2, .assignments.count = -1};
+    call(WIRE_CREATE_PARTITIONS, 3,
+         &(struct create_partitions_request){{&growth, 1}, .timeout_ms = 5000});
+    brokers_run(t, 1000);
+    assert_int_equal(leader_epoch(1), 3);
+    assert_int_equal(ALTER(id, .replace = true), KAFKA_NONE);
+    assert_true(leader_epoch(0) > 3);
+}
+
+static void test_leader_epochs_start_at_0_beside_release_0_11(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    struct record_list records = {0};
+    WIRE_MESSAGE(register_broker_record, older);
+    older.broker_id = 9;
+    older.fenced = true;
+    ITEMS_NEW(&f->arena, older.features, 1)->name = wire_str(BARNABAS_FEATURE);
+    older.features.items->max_supported_version = BARNABAS_LEVEL_0_11;
+    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()), &older);
+    assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
+                     ERR_NONE);
+    record_list_free(&records);
+    delete_topic();
+    brokers_create_topic(t, "t");
+    assert_true(held_topic_exists(image(), &id));
+    assert_int_equal(leader_epoch(0), 0);
 }
 
 static void test_aborts_only_the_transaction_that_was_open(void **state)
@@ -1051,6 +1098,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_new_name_keeps_remote_segments, stop),
         cmocka_unit_test_teardown(test_losses_follow_the_registered_brokers, stop),
         SLOW_TEST(cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop)),
+        cmocka_unit_test_teardown(test_a_name_continues_its_leader_epochs, stop),
+        cmocka_unit_test_teardown(test_leader_epochs_start_at_0_beside_release_0_11, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),
         cmocka_unit_test_teardown(test_directory_fails_during_an_undelete, stop),

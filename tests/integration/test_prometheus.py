@@ -49,6 +49,7 @@ FAULTS = {
     'RecordsLost': {'barnabas_unacknowledged_losses': ('0+0', '1+0')},
     'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
     'CompactionWaiting': {'barnabas_compaction_waiting_partitions': ('0+0', '1+0')},
+    'CompactionStalled': {'barnabas_compaction_stalled_partitions': ('0+0', '1+0')},
     'UnexplainedData': {'barnabas_set_aside_unexplained_items': ('0+0', '1+0')},
     'ReplicaConflict': {'barnabas_conflicting_replicas': ('0+0', '1+0')},
     'LeaderRecoveryStalled': {'barnabas_recovering_leaders': ('0+0', '1+0')},

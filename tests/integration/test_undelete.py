@@ -140,3 +140,15 @@ class Undelete(unittest.TestCase):
         out = c.run('topic delete secret --confirm secret')
         self.assertRegex(out, r'(?s)deleted permanently\..*not held')
         self.assertNotIn('To undo', out)
+
+
+def test_a_recreated_topic_does_not_wait_for_a_stopped_replica():
+    """Only a leader that may have had a predecessor first compares its log with the other replicas."""
+    cluster = Cluster(2, 'leader.recovery.timeout.ms=600000', controllers=1).start()
+    with cluster.broker(1).connect() as conn:
+        conn.create_topic('orders', 1, 2)
+        conn.delete_topic('orders')
+        cluster.broker(2).stop()
+        conn.create_topic('orders', 1, 2)
+        cluster.kcat('-P', '-t', 'orders', '-X', 'message.timeout.ms=60000', data=b'paid\n')
+        assert conn.call('Metadata', 7, Topics=[dict(Name='orders')])['Topics'][0]['Partitions'][0]['LeaderEpoch'] == 1

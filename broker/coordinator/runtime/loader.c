@@ -7,6 +7,8 @@
  *
  * Failure modes: a failed read is logged and retried. */
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/metrics/counters.h"
 
 enum { LOAD_RETRY_MS = 100, LOAD_ERROR_INTERVAL_MS = 60000 };
 
@@ -28,6 +30,18 @@ struct shard_load {
     bool replaying;
 };
 
+static void record_load_time(const struct coordinator *coordinator, int64_t duration_ms)
+{
+    static const enum metric metrics[] = {[COORDINATOR_GROUP] = METRIC_GROUP_LOAD_TIME,
+                                          [COORDINATOR_TRANSACTION] = METRIC_TRANSACTION_LOAD_TIME,
+                                          [COORDINATOR_SHARE] = METRIC_SHARE_LOAD_TIME};
+    const struct internal_topic *topic = internal_topic_by_name(coordinator->machine->topic);
+    if (topic != NULL && coordinator->env->counters != NULL) {
+        int64_t *longest_ms = &coordinator->env->counters->totals[metrics[topic->type]];
+        *longest_ms = MAX(*longest_ms, duration_ms);
+    }
+}
+
 static void finish_load(struct shard_load *load)
 {
     struct coordinator_shard *shard = load->shard;
@@ -36,6 +50,7 @@ static void finish_load(struct shard_load *load)
             "loaded %s-%d as coordinator in %lld ms (records: %lld)", coordinator->machine->topic,
             shard->partition, (long long)(env_now_ms(coordinator->env) - load->started_ms),
             (long long)load->records);
+    record_load_time(coordinator, env_now_ms(coordinator->env) - load->started_ms);
     shard_load_free(shard);
     shard->state = SHARD_ACTIVE;
     coordinator->machine->loaded(shard);

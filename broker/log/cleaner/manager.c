@@ -329,6 +329,10 @@ static void finish_compaction(struct log *log)
                    "must copy the partition again",
                    log->name, (long long)c->rule.removed_offset);
     }
+    log->dir->cleaner.backlog.completed_ms = env_wall_ms(log->env);
+    if (c->map_end > c->dirty_offset) {
+        log->entry->stalls_at_ms = 0;
+    }
     log_notify_owner(log, LOG_EVENT_COMPACTED);
     log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
@@ -498,6 +502,7 @@ static void cleaner_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.timer);
     struct cleanable_range d = {0};
+    dir->cleaner.backlog.searched_ms = env_now_ms(dir->env);
     schedule_search(dir);
     struct log *log = select_log(dir, false, &d);
     while (log != NULL &&
@@ -552,6 +557,9 @@ void cleaner_on_checkpoint(struct log_dir *dir)
 
 void cleaner_start(struct log_dir *dir)
 {
+    if (dir->cleaner.timer.fire == NULL) {
+        dir->cleaner.backlog.searched_ms = env_now_ms(dir->env);
+    }
     dir->cleaner.timer.fire = cleaner_due;
     dir->cleaner.roll_timer.fire = roll_early;
     if (dir->cleaner.config.enabled) {

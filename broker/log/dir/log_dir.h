@@ -1,6 +1,7 @@
 /* A log directory and the resources that its logs share. Private to the log module. */
 #pragma once
 
+#include "broker/log/cleaner/backlog.h"
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/set_aside/held_logs.h"
@@ -53,6 +54,7 @@ struct dir_entry {
     size_t manifest_capacity;
     /* dir_cleaner.started + 1 from when the log became due for compaction; 0 if it is not due. */
     uint64_t due_since;
+    int64_t stalls_at_ms; /* When its backlog will count as stalled, or 0 if it has none. */
     struct log *log;
     UT_hash_handle hh;
     char name[]; /* TOPIC-PARTITION */
@@ -167,6 +169,8 @@ struct dir_cleaner {
     bool has_rolled;              /* the last run of roll_timer rolled a segment */
     struct token_bucket throttle; /* in bytes read and written */
     uint64_t started;             /* the number of compactions */
+    struct compaction_backlog backlog;
+    int64_t next_survey_ms;
     /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */
     uint64_t checkpoint;
 };

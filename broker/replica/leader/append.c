@@ -1,6 +1,7 @@
 /* Leader appends, and the list of appends that wait for their acknowledgement. */
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader/disk_full_handoff.h"
+#include "broker/replica/partition/new_partition.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 
@@ -64,7 +65,7 @@ static void count_append(struct replica *replica, const struct log_append_result
 static bool expects_retries(const struct replica *replica)
 {
     enum { RETRIES_MS = 3000 };
-    return replica->leader_epoch > 0 && replica->replica_count > 1 &&
+    return !new_partition_has_first_leader(replica) && replica->replica_count > 1 &&
            env_now_ms(replica->manager->env) - replica->epoch_start_ms < RETRIES_MS;
 }
 

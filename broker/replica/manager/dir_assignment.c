@@ -19,6 +19,7 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/manager/held_replicas.h"
+#include "broker/replica/partition/new_partition.h"
 #include "broker/replica/replica_internal.h"
 
 enum { FULLER_MIN_PERCENT = 50, FULLER_BY_PERCENT = 25 };
@@ -188,8 +189,8 @@ bool replica_is_candidate(const struct replica *replica, const struct image_part
 /* Returns true if the controller relies on this replica's data. */
 static bool is_relied_upon(const struct replica *replica, const struct image_partition *partition)
 {
-    bool new = partition->leader_epoch == 0 && partition->partition_epoch == 0;
-    return !new &&replica_is_candidate(replica, partition);
+    return !new_partition_is_unchanged(replica, partition) &&
+           replica_is_candidate(replica, partition);
 }
 
 static const char missing_reason[] =

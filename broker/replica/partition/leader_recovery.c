@@ -30,6 +30,7 @@
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/partition/log_position_query.h"
+#include "broker/replica/partition/new_partition.h"
 
 enum { CHECK_WAITING_MS = 50, CHECK_LEADING_MS = 500, COPY_STALL_MS = 5000 };
 enum { REPORT_DELAY_MS = 2000, REPORT_INTERVAL_MS = 10000 };
@@ -456,7 +457,7 @@ void leader_recovery_on_metadata(struct replica *replica)
     /* A restart removes a broker from every ISR that has other members and ends its leader epochs.
      * The replica has therefore caught up since, or the partition is new. */
     if (replica->state != REPLICA_FAILED && isr_has(replica, replica->manager->config.broker_id) &&
-        (replica->isr.count > 1 || replica->leader_epoch == 0)) {
+        (replica->isr.count > 1 || new_partition_has_first_leader(replica))) {
         replica->log_confirmed = true;
     }
 }

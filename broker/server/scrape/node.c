@@ -2,6 +2,7 @@
 #include "broker/api/fetch_session.h"
 #include "broker/env/trusted_clock.h"
 #include "broker/history/node_history.h"
+#include "broker/log/cleaner/backlog.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
@@ -346,12 +347,36 @@ static void add_node(struct scrape *scrape)
     }
 }
 
+static void add_compaction(const struct broker *broker, struct samples *out)
+{
+    int dirty_percent = 0;
+    int64_t idle_ms = 0;
+    FOR_EACH(dir, broker->dirs, broker->dir_count) {
+        if (log_dir_failed(*dir)) {
+            continue;
+        }
+        const struct compaction_backlog *backlog = backlog_survey(*dir);
+        const struct labels *path = samples_label(out, NULL, "path", log_dir_path(*dir));
+        samples_add(out, METRIC_COMPACTION_DIRTY, path, backlog->dirty_bytes);
+        samples_add(out, METRIC_COMPACTION_COMPLETED, path, backlog->completed_ms / 1000);
+        samples_add(out, METRIC_COMPACTION_STALLED, path, backlog->stalled_count);
+        dirty_percent = MAX(dirty_percent, backlog->max_dirty_percent);
+        idle_ms = MAX(idle_ms, env_now_ms(broker->env) - backlog->searched_ms);
+    }
+    samples_add(out, METRIC_CLEANER_DIRTY_PERCENT, NULL, dirty_percent);
+    samples_add(out, METRIC_CLEANER_IDLE, NULL, idle_ms);
+    add_counters(broker, out, METRIC_GROUP_LOAD_TIME, METRIC_SHARE_LOAD_TIME);
+}
+
 bool scrape_node(struct scrape *scrape)
 {
     const struct broker *broker = scrape->broker;
     struct samples *out = scrape->samples;
     add_node(scrape);
     add_client_memory(broker->env, out); /* It visits every principal, so the API omits it. */
+    if (has_open_dirs(broker) && (broker->settings->roles & BROKER_ROLE_BROKER)) {
+        add_compaction(broker, out);
+    }
     for (int i = 0; has_open_dirs(broker) && i < broker->all_dir_count; i++) {
         add_log_dir(broker, i, samples_label(out, NULL, "path", log_dir_path(broker->dirs[i])),
                     out);

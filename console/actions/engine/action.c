@@ -25,6 +25,7 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/links.h"
+#include "console/actions/engine/state_loss.h"
 
 static unsigned preview_count;
 
@@ -172,6 +173,7 @@ static bool review_plan(const struct action *a, struct action_plan *plan, const 
     }
     await_first_poll(plan, m);
     review_new_leaders(plan, m, a->spec.undo);
+    state_loss_review(plan, m);
     if (plan->possible) {
         replica_loss_review(plan, &a->spec, m);
         consequences_review(plan, a, m);

@@ -21,7 +21,8 @@ enum effect_type {
     EFFECT_REMOVES_TOPIC,   /* topic; and row, if that is to name its records and users */
     EFFECT_REMOVES_RECORDS, /* topic, partition, and the offsets [from, to) */
     /* key, old_value, new_value; and topic, or else broker, which is MODEL_NO_BROKER for the
-     * cluster's default. The values are those in force, even if inherited; NULL means unknown. */
+     * cluster's default. The values are those in force, even if inherited; NULL means unknown.
+     * Also removes_override. */
     EFFECT_CHANGES_SETTING,
     /* As EFFECT_REMOVES_RECORDS, but the bytes stay. `to` may be MODEL_NONE, the log's end. */
     EFFECT_HIDES_RECORDS,
@@ -50,6 +51,7 @@ struct effect {
     const char *key;
     const char *old_value;
     const char *new_value;
+    bool removes_override;
     struct action_row *row;
     struct effect *next;
 };

@@ -348,7 +348,8 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
         PLAN_EFFECT(
             plan, EFFECT_CHANGES_SETTING, .topic = data->topic, .broker = pl->spec->broker,
             .key = change.key, .old_value = value_in_force(s, change.key, now->value, TEXT_BUFFER),
-            .new_value = value_in_force(s, change.key, text_or(to, now->fallback), TEXT_BUFFER));
+            .new_value = value_in_force(s, change.key, text_or(to, now->fallback), TEXT_BUFFER),
+            .removes_override = to == NULL);
     }
 }
 
@@ -653,7 +654,8 @@ struct action_row *alter_configs_add_row(struct action_plan *plan, const struct 
     row->topic_id = t == NULL ? row->topic_id : t->id;
     PLAN_EFFECT(plan, EFFECT_CHANGES_SETTING, .topic = t == NULL ? NULL : t->name,
                 .broker = MODEL_NO_BROKER, .key = change.key, .old_value = now->value,
-                .new_value = text_or(change.value, now->fallback));
+                .new_value = text_or(change.value, now->fallback),
+                .removes_override = change.value == NULL);
     add_inherited_values(plan, row, data, now);
     format_row(row, out);
     return row;

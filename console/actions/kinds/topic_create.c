@@ -4,6 +4,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
+#include "console/model/snapshot/state_topics.h"
 
 static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
                         struct err_text *text)
@@ -70,6 +71,9 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
     } else if (model_find_topic(m, spec->topic) != NULL) {
         text_add(plan->notice, "Cannot create the topic: it already exists.");
+    } else if (state_topics_find(spec->topic) != NULL) {
+        text_add(plan->notice, "Cannot create the topic: the brokers create it on first use, with "
+                               "the configs that keep its records.");
     } else if (t->replicas > model_live_broker_count(m)) {
         text_add(plan->notice,
                  "Cannot create the topic: the replication factor exceeds the %d live broker%s.",

@@ -186,6 +186,24 @@ static bool update_in_place(struct model *draft, struct model_topic *t,
     return true;
 }
 
+static void keep_configs(struct model *draft, struct model_topic *t,
+                         const struct model_topic *previous)
+{
+    t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
+    t->unclean_election = previous != NULL && previous->unclean_election;
+    t->is_tiered = previous != NULL && previous->is_tiered;
+    t->overrides = previous == NULL ? NULL : previous->overrides;
+    t->throttled = previous != NULL && previous->throttled;
+    for (int i = 0; i < 2 && t->throttled; i++) {
+        const char *list = previous->throttled_replicas[i];
+        t->throttled_replicas[i] = arena_strdup_or_null(&draft->arena, list);
+    }
+    t->inherited_cleanup = previous == NULL ? 0 : previous->inherited_cleanup;
+    for (int i = 0; i < CLEANUP_SETTINGS && previous != NULL; i++) {
+        t->cleanup[i] = arena_strdup_or_null(&draft->arena, previous->cleanup[i]);
+    }
+}
+
 static void read_topic(struct model *draft, struct model_topic *t, const struct model *old,
                        const struct metadata_response_topic *from)
 {
@@ -196,15 +214,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     t->internal = from->is_internal || strcmp(name, TIERING_METADATA_TOPIC) == 0;
     /* A different topic id means that the topic was recreated, so the old data does not apply. */
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
-    t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
-    t->unclean_election = previous != NULL && previous->unclean_election;
-    t->is_tiered = previous != NULL && previous->is_tiered;
-    t->overrides = previous == NULL ? NULL : previous->overrides;
-    t->throttled = previous != NULL && previous->throttled;
-    for (int i = 0; i < 2 && t->throttled; i++) {
-        const char *list = previous->throttled_replicas[i];
-        t->throttled_replicas[i] = arena_strdup_or_null(&draft->arena, list);
-    }
+    keep_configs(draft, t, previous);
     if (from->error_code != KAFKA_NONE) {
         t->denied = is_authorization_error(from->error_code);
         t->error = kafka_error_name(from->error_code);

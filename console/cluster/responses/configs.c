@@ -10,6 +10,7 @@
 #include "console/model/snapshot/dir_contents.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
+#include "console/model/snapshot/state_topics.h"
 
 static int64_t parse_number(struct wire_str text)
 {
@@ -22,6 +23,21 @@ static int64_t parse_number(struct wire_str text)
     digits[text.size] = '\0';
     long long value = strtoll(digits, &end, 10);
     return *end == '\0' && value >= 0 ? value : MODEL_UNKNOWN;
+}
+
+/* The wire values of Kafka's ConfigEntry.ConfigSource. */
+enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_FILE = 4 };
+enum { SOURCE_LOGGER = 6, SOURCE_GROUP = 8 };
+
+static void read_cleanup(struct model *draft, struct model_topic *t,
+                         const struct describe_configs_response_config *c)
+{
+    int id = FIND_INDEX(i, CLEANUP_SETTINGS, wire_str_is(c->name, cleanup_setting_names[i]));
+    if (id >= 0 && state_topics_needs_cleanup(draft, t)) {
+        t->cleanup[id] = wire_str_dup(&draft->arena, c->value);
+        t->inherited_cleanup &= ~(1 << id);
+        t->inherited_cleanup |= (c->config_source != SOURCE_TOPIC) << id;
+    }
 }
 
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
@@ -42,6 +58,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
         FOR_EACH_ITEM(c, from->configs) {
+            read_cleanup(draft, t, c);
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");
             if (wire_str_is(c->name, "min.insync.replicas")) {
                 t->min_insync = parse_number(c->value);
@@ -91,10 +108,6 @@ void apply_static_voters(struct model *draft, const struct describe_configs_resp
         }
     }
 }
-
-/* The wire values of Kafka's ConfigEntry.ConfigSource. */
-enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_FILE = 4 };
-enum { SOURCE_LOGGER = 6, SOURCE_GROUP = 8 };
 
 static const char *source_name(int8_t source)
 {

@@ -14,6 +14,7 @@
 #include "console/model/health/client_failures.h"
 #include "console/base/time_format.h"
 #include "console/model/snapshot/transactions.h"
+#include "console/model/snapshot/state_topics.h"
 
 #define QUOTE(text)    #text
 #define NUMBER(macro)  QUOTE(macro)
@@ -44,6 +45,7 @@ DEFINE_TEST(has_moved_leader, model_partition, p,
 
 DEFINE_TEST(is_throttled, model_topic, t, t->throttled);
 DEFINE_TEST(has_few_replicas, model_topic, t, t->advised_replicas > 0);
+DEFINE_TEST(has_unsafe_cleanup, model_topic, t, t->unsafe_cleanup != 0);
 DEFINE_TEST(is_missing, model_broker, b, !b->alive && !b->fenced);
 DEFINE_TEST(is_fenced, model_broker, b, b->fenced);
 DEFINE_TEST(is_unresponsive, model_broker, b, b->alive && b->unresponsive_since_ms != 0);
@@ -135,6 +137,30 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
     }
     text_add(out->what, " %s too few replicas", count == 1 ? "has" : "have");
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
+static int describe_unsafe_cleanup(const struct model *m, const struct model_reason *r,
+                                   struct model_cause *out)
+{
+    int count = 0;
+    FOR_EACH(t, m->topics, m->topic_count) {
+        if (!has_unsafe_cleanup(t) || count == MODEL_MAX_CAUSES_EACH) {
+            continue;
+        }
+        const struct state_topic *topic = state_topics_find(t->name);
+        struct model_cause *c = &out[count++];
+        *c = (struct model_cause){r->id, r->severity, .since_ms = r->since_ms};
+        text_add(c->what, "%s can lose %s", t->name, topic->contents);
+        text_add(c->symptoms, "it has");
+        text_add(c->remedy, "run: barnabas topic alter-config %s", t->name);
+        for (int id = 0; id < CLEANUP_SETTINGS; id++) {
+            if ((t->unsafe_cleanup >> id & 1) != 0) {
+                text_add(c->symptoms, " %s=%s", cleanup_setting_names[id], t->cleanup[id]);
+                text_add(c->remedy, " %s=%s", cleanup_setting_names[id], topic->safe_values[id]);
+            }
+        }
+    }
+    return count;
 }
 
 /* Controllers send no statistics, so their state comes from the brokers too. */
@@ -753,6 +779,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "topics", .name = "too few replicas",
         .of_topic = has_few_replicas, .describe = describe_few_replicas,
         .no_alert = "No metric has the advised replication factor."},
+    [MODEL_REASON_UNSAFE_CLEANUP] = {
+        .key = "unsafe_cleanup", .severity = MODEL_HEALTH_WARNING,
+        .what = "internal topics with unsafe cleanup",
+        .cause = "retention or compaction can delete offsets or other cluster state",
+        .advice = "restore their cleanup policy and retention",
+        .view = "topics", .name = "unsafe cleanup",
+        .of_topic = has_unsafe_cleanup, .describe_each = describe_unsafe_cleanup,
+        .no_alert = "No metric has the configs of topics."},
     [MODEL_REASON_LOST_RECORDS] = {
         .key = "records_lost", .severity = MODEL_HEALTH_CRITICAL,
         .what = "brokers that report lost records",
@@ -974,6 +1008,21 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "not compacted\" to find that broker. Start it, check that its log cleaner runs, "
                 "or reassign its replicas. The wait [has a "
                 "limit](operations.md#compaction-and-offline-replicas)."}},
+    [MODEL_REASON_COMPACTION_STALLED] = {
+        .key = "compaction_stalled", .severity = MODEL_HEALTH_WARNING,
+        .what = "compaction stalled",
+        .cause = "compacted topics grow without limit, and coordinators load slowly",
+        .advice = "remove that cause; the node needs log.cleaner.enable=true and enough "
+            "log.cleaner.threads",
+        .alerts[0] = {.name = "BarnabasCompactionStalled", .duration = "5m",
+            .expr = "barnabas_compaction_stalled_partitions > 0",
+            .summary = "{{ $labels.instance }} does not compact {{ $value }} partition(s) in "
+                "{{ $labels.path }}.",
+            .runbook = "`barnabas cluster check` names a partition and the cause. If "
+                "`log.cleaner.enable` is false, remove that setting and restart the node. "
+                "Compaction also stops at an open transaction, at damage and on a full disk. If "
+                "the cleaner is only busy, raise `log.cleaner.threads` or "
+                "`log.cleaner.io.max.bytes.per.second`."}},
     [MODEL_REASON_CONNECT_UNAVAILABLE] = {
         .key = "connect_unavailable", .severity = MODEL_HEALTH_WARNING,
         .what = "Connect clusters unavailable",

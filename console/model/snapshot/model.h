@@ -105,6 +105,7 @@ enum model_reason_id {
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
+    MODEL_REASON_UNSAFE_CLEANUP,
     MODEL_REASON_LOST_RECORDS,
     MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
@@ -120,6 +121,7 @@ enum model_reason_id {
     MODEL_REASON_DEAD_LETTERS,
     MODEL_REASON_SCRUB_STALLED,
     MODEL_REASON_COMPACTION_WAIT,
+    MODEL_REASON_COMPACTION_STALLED,
     MODEL_REASON_CONNECT_UNAVAILABLE,
     MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
@@ -312,6 +314,8 @@ struct model_partition {
     struct partition_backup *backup;   /* May be NULL; see backup.h. */
 };
 
+enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
+
 struct model_topic {
     const char *name;
     struct uuid id;
@@ -332,6 +336,11 @@ struct model_topic {
     struct model_settings *overrides;
     /* Derived: the replication factor to which an internal topic should be raised, or 0. */
     int advised_replicas;
+    /* Its cleanup.policy, retention.ms and retention.bytes; NULL unless state_topics.h needs them.
+     * The two masks have one bit per enum cleanup_setting. */
+    const char *cleanup[CLEANUP_SETTINGS];
+    int inherited_cleanup;
+    int unsafe_cleanup; /* Derived: the settings that can delete the cluster's own state. */
     /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
      * sets this, and model_change_topic() clears it. */
     bool is_idle;

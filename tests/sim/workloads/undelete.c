@@ -7,6 +7,7 @@
  *   election, or a restored leader that stopped waiting for a replica, has followed that record.
  * - A transaction has the outcome that its producer was told, in all topics, and does not hang.
  * - A topic has its own config and its own group offset, not those of another topic of that name.
+ * - A topic's leader epochs are above those of the held topics of its name.
  * - Records are reported as lost, or need an unclean election, only after a fault of one of their
  *   disks, from which the partition has not recovered.
  * - A deleted topic's backup has those records too, unless it is listed as incomplete.
@@ -525,6 +526,14 @@ static void check_held(struct undelete_workload *w, struct generation *g)
     struct held_topic_state state;
     bool is_held = held_topic_get(image_of(w), &g->id, &arena, &topic) &&
                    held_topic_get_state(image_of(w), &topic, &arena, &state);
+    const struct image_topic *live =
+        is_held ? image_topic_by_name(image_of(w), wire_str_dup(&arena, topic.name)) : NULL;
+    if (live != NULL &&
+        ARRAY_ANY(p, live->partitions, PARTITIONS, (*p)->leader_epoch < state.next_epoch)) {
+        report_violation(&w->actor.simulation->status,
+                         "undelete: %s repeats a leader epoch of a held topic of its name",
+                         live->name);
+    }
     for (int32_t i = 0; is_held && i < PARTITIONS; i++) {
         int holders = 0;
         FOR_EACH_ITEM(id, state.partitions.items[i].complete) {
@@ -616,6 +625,9 @@ static struct generation *check_live(struct undelete_workload *w, const char *li
         g->id = topic->id;
         snprintf(g->erasure.marker, sizeof g->erasure.marker, "<undo %d:", (uint8_t)w->count);
         snprintf(g->config, sizeof g->config, "%s", config);
+        for (int32_t i = 0; i < PARTITIONS; i++) { /* The topic has no records yet. */
+            g->clean_since_epoch[i] = topic->partitions[i]->clean_since_epoch;
+        }
     }
     if (config == NULL || strcmp(config, g->config) != 0) {
         report_violation(&run->status, "undelete: the topic has lost its config");

@@ -196,6 +196,11 @@ static bool raise_on_partition(struct model *m, enum model_reason_id id)
         m->topics->internal = true;
         p->replica_count = 2;
         return true;
+    case MODEL_REASON_UNSAFE_CLEANUP:
+        m->topics->name = "__consumer_offsets";
+        m->topics->internal = true;
+        m->topics->cleanup[CLEANUP_POLICY] = "delete";
+        return true;
     case MODEL_REASON_TIERING:
         p->tiering = NEW(partition_tiering, .failure.since_ms = 1);
         return true;

@@ -207,6 +207,44 @@ static void test_power_loss_at_every_operation(void **state)
     }
 }
 
+static int count_stalled_after(struct log_fixture *fx, int64_t duration_ms)
+{
+    backlog_survey(fx->dir);
+    assert_true(fixture_run(fx, duration_ms));
+    return backlog_survey(fx->dir)->stalled_count;
+}
+
+static void test_backlog_stalls_only_when_it_has_been_due_for_hours(void **state)
+{
+    (void)state;
+    static char keys[50000];
+    memset(keys, 'a', sizeof keys - 1);
+    struct log_fixture *fx = open_keyed_log(true);
+    fx->config.min_compaction_lag_ms = 4 * HOUR_MS;
+    log_configure(fx->log, &fx->config);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(put(fx, keys), 0); /* The high watermark stays at 0. */
+    }
+    assert_int_equal(count_stalled_after(fx, HOUR_MS / 2), 0);
+    assert_int_equal(count_stalled_after(fx, 3 * HOUR_MS), 0);
+    assert_int_equal(count_stalled_after(fx, HOUR_MS), 0);
+    assert_true(backlog_survey(fx->dir)->dirty_bytes > 1 << 20);
+    assert_int_equal(count_stalled_after(fx, 2 * HOUR_MS), 0);
+    assert_int_equal(count_stalled_after(fx, ONE_BACKOFF_MS), 1);
+    assert_string_equal(backlog_survey(fx->dir)->largest_stalled.cause, "they are not replicated");
+
+    /* A compaction ends the stall, even if the log is due again at once. */
+    log_set_high_watermark(fx->log, log_end(fx->log));
+    fx->config.min_compaction_lag_ms = 0;
+    log_configure(fx->log, &fx->config);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(put(fx, keys), 0);
+    }
+    assert_int_equal(count_stalled_after(fx, 2 * ONE_BACKOFF_MS), 0);
+    assert_true(backlog_survey(fx->dir)->dirty_bytes > 1 << 20);
+    fixture_free(fx);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +253,7 @@ TEST_MAIN()
         cmocka_unit_test(test_no_backoff_between_logs),
         cmocka_unit_test(test_always_dirty_log_starves_no_other),
         cmocka_unit_test(test_cleaners_share_the_buffer_and_the_io_limit),
+        cmocka_unit_test(test_backlog_stalls_only_when_it_has_been_due_for_hours),
         cmocka_unit_test(test_power_loss_at_every_operation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
