@@ -41,14 +41,11 @@ static void send_configs(struct poll *p, int first, int count)
     struct wire_str *keys = arena_dup(&c->arena, names, sizeof names);
     ITEMS_NEW(&c->arena, r->resources, count);
     for (int i = 0; i < count; i++) {
-        const struct model_topic *t = &p->draft->topics[first + i];
-        const char *name = arena_strdup(&c->arena, t->name);
-        int key_count =
-            KEY_COUNT - (state_topics_needs_cleanup(p->draft, t) ? 0 : CLEANUP_SETTINGS);
+        const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
         r->resources.items[i].resource_type = CONFIG_RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
-        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : key_count;
+        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : KEY_COUNT;
     }
     poll_call_send(c, 1);
 }

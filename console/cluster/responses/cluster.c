@@ -190,6 +190,8 @@ static void keep_configs(struct model *draft, struct model_topic *t,
                          const struct model_topic *previous)
 {
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
+    t->retention_ms = previous == NULL ? MODEL_UNKNOWN : previous->retention_ms;
+    t->retention_bytes = previous == NULL ? MODEL_UNKNOWN : previous->retention_bytes;
     t->unclean_election = previous != NULL && previous->unclean_election;
     t->is_tiered = previous != NULL && previous->is_tiered;
     t->overrides = previous == NULL ? NULL : previous->overrides;

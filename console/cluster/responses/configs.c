@@ -40,6 +40,23 @@ static void read_cleanup(struct model *draft, struct model_topic *t,
     }
 }
 
+static void read_retention(struct model_topic *t,
+                           const struct describe_configs_response_result *from)
+{
+    bool is_only_compacted =
+        ARRAY_ANY(c, from->configs.items, from->configs.count,
+                  wire_str_is(c->name, cleanup_setting_names[CLEANUP_POLICY]) &&
+                      wire_str_is(c->value, "compact"));
+    FOR_EACH_ITEM(c, from->configs) {
+        bool is_time = wire_str_is(c->name, cleanup_setting_names[CLEANUP_MS]);
+        if (is_time || wire_str_is(c->name, cleanup_setting_names[CLEANUP_BYTES])) {
+            int64_t limit = parse_number(c->value);
+            *(is_time ? &t->retention_ms : &t->retention_bytes) =
+                model_known(limit) && !is_only_compacted ? limit : MODEL_NONE;
+        }
+    }
+}
+
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms)
 {
@@ -57,6 +74,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
             error = from->error_code;
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
+        read_retention(t, from);
         FOR_EACH_ITEM(c, from->configs) {
             read_cleanup(draft, t, c);
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");

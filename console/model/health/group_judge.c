@@ -116,7 +116,7 @@ static bool is_poll_timeout(const struct rebalance_trigger *t)
 static bool is_short_membership(const struct rebalance_trigger *t)
 {
     int64_t dead_ms = t->kind == TRIGGER_SESSION_EXPIRED ? GROUP_DEAD_MEMBER_MS : 0;
-    return t->kind >= TRIGGER_LEFT && t->joined_ms != 0 &&
+    return trigger_is_departure(t->kind) && t->joined_ms != 0 &&
            (t->at_ms - t->joined_ms < SHORT_MEMBERSHIP_MS + dead_ms || t->returned_ms != 0);
 }
 
@@ -224,7 +224,7 @@ static enum group_cause judge_absence(const struct facts *f, struct group_diagno
     }
     d->duration_ms = MAX(f->now_ms - last.consumer_ms, 1);
     for (int i = 0; i < f->activity->trigger_count && last.interval_ms == 0; i++) {
-        d->trigger = f->activity->triggers[i].kind >= TRIGGER_LEFT ? i : d->trigger;
+        d->trigger = trigger_is_departure(f->activity->triggers[i].kind) ? i : d->trigger;
     }
     bool has_expired =
         d->trigger >= 0 && f->activity->triggers[d->trigger].kind == TRIGGER_SESSION_EXPIRED;

@@ -1,5 +1,6 @@
 #include "console/model/health/member_load.h"
 
+#include "console/model/health/group_progress.h"
 #include "console/model/snapshot/commit_history.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/totals.h"
@@ -95,7 +96,9 @@ static int64_t evaluate_backlog(struct backlog *b, const struct member_load *loa
     double since_ms = (double)(now_ms - b->commit_ms);
     double unread = load->lag - load->read_milli * since_ms / 1e6;
     double work_ms = (load->lag * 1e6 - b->lasting_milli * since_ms) / load->read_milli;
-    if (load->read_milli > load->write_milli * CLEAR_RATIO) {
+    /* Bursts that the member cannot work off make its backlog old. */
+    double write_milli = b->age_ms < GROUP_BURST_TREND_MS ? b->lasting_milli : load->write_milli;
+    if (load->read_milli > write_milli * CLEAR_RATIO) {
         b->trend = MODEL_SHRINKING;
     } else if (b->steady_milli > load->read_milli * CLEAR_RATIO && b->is_working &&
                b->age_ms >= OLD_BACKLOG_MS && work_ms >= OLD_BACKLOG_MS) {

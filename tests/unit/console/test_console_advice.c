@@ -110,6 +110,8 @@ static void test_commands_can_be_pasted(void **state)
         .group = "-it's; $x", .offsets = &offset, .offset_count = 1, .member_count = 1};
     offset.committed = 1200;
     offset.progress = g.progress = MODEL_STALLED;
+    g.diagnosis =
+        &(struct group_diagnosis){GROUP_CAUSE_STUCK, .member = -1, .trigger = -1, .may_skip = true};
     assert_true(model_group_cause(&g, &cause));
     FILE *to = fmemopen(printed, sizeof printed, "w");
     advice_print(cause.remedy, " -b h", to);
