@@ -60,6 +60,17 @@ static void add_position(struct position_window *w, struct commit_position posit
     w->latest = position;
 }
 
+/* Advances the window at fixed times, so that all partitions of a member cover the same time. */
+static void add_aligned_position(struct position_window *w, struct commit_position position)
+{
+    if (w->latest.at_ms != 0 &&
+        position.at_ms / HALF_WINDOW_MS != w->middle.at_ms / HALF_WINDOW_MS) {
+        w->oldest = w->middle;
+        w->middle = position;
+    }
+    add_position(w, position);
+}
+
 static struct commit_history begin_history(const struct model_offset *o, int64_t at_ms)
 {
     struct commit_history h = {.first_ms = at_ms,
@@ -408,7 +419,7 @@ static void update_read_windows(struct model_group *g)
             *w = (struct position_window){0};
         }
         if (at_ms > MAX(w->latest.at_ms, changed_ms)) {
-            add_position(w, (struct commit_position){at_ms, o->committed, o->lag});
+            add_aligned_position(w, (struct commit_position){at_ms, o->committed, o->lag});
         }
     }
 }

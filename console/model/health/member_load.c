@@ -114,7 +114,7 @@ static int64_t evaluate_backlog(struct backlog *b, const struct member_load *loa
 static void apply_trend(const struct model_group *g, struct model_offset *o, enum model_trend trend)
 {
     if (trend == MODEL_SHRINKING && o->progress == MODEL_FALLS_BEHIND) {
-        o->progress = MODEL_KEEPS_UP;
+        o->progress = MODEL_PROGRESS_UNKNOWN; /* The partition waits for its turn. */
     } else if (trend == MODEL_GROWING && o->progress <= MODEL_KEEPS_UP &&
                age_at_commit_ms(g, o) >= BACKLOG_MS) {
         o->progress = MODEL_FALLS_BEHIND;

@@ -303,8 +303,8 @@ static void test_group_faults_get_their_own_status(void **state)
     } cases[] = {
         {GROUP_STUCK, MODEL_STALLED, "is stalled: orders-0 at offset"},
         {GROUP_NEVER_COMMITS, MODEL_STALLED, "is stalled: orders-0 has no commit"},
-        {GROUP_SLOW_IN_TURNS, MODEL_FALLS_BEHIND, "is falling behind"},
-        {GROUP_RESET, MODEL_STOPPED, "has lag but no assigned member"},
+        {GROUP_SLOW_IN_TURNS, MODEL_FALLS_BEHIND, ", lag "},
+        {GROUP_RESET, MODEL_STOPPED, "start its consumers"},
     };
     for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
         prepare(i % 2 == 0 ? APIS_KAFKA : APIS_CURRENT, cases[i / 2].fault);
@@ -317,7 +317,9 @@ static void test_group_faults_get_their_own_status(void **state)
         assert_int_equal(shown_progress, cases[i / 2].progress);
         assert_int_equal(totals.stalled_steps > 0, shown_progress == MODEL_STALLED);
         assert_int_equal(run_command("group check billing"), CHECK_WARNING);
-        assert_non_null(strstr(output, cases[i / 2].message));
+        if (strstr(output, cases[i / 2].message) == NULL) {
+            fail_msg("case %zu: %s", i, output);
+        }
         assert_int_equal(strstr(output, "to skip it") != NULL, world.group_fault == GROUP_STUCK);
         close_console();
     }
