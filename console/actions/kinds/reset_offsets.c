@@ -422,18 +422,18 @@ static void add_rows(struct planner *pl)
     }
 }
 
-/* The coordinator allows this while the group has members (KIP-496). */
-static bool deletes_only_unsubscribed(const struct planner *pl)
+/* The coordinator deletes the offsets of unsubscribed topics while the group runs (KIP-496). */
+static bool is_blocked_by_members(const struct planner *pl)
 {
     const struct model_group *g = pl->group;
     FOR_EACH(row, pl->plan->rows, pl->plan->row_count) {
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, row->topic, row->partition);
         if (row->after != MODEL_NONE || (o != NULL && !o->is_unsubscribed)) {
-            return false;
+            return g->member_count > 0;
         }
     }
-    return pl->plan->row_count > 0;
+    return g->member_count > 0 && pl->plan->row_count == 0;
 }
 
 static void validate(const struct planner *pl)
@@ -450,7 +450,7 @@ static void validate(const struct planner *pl)
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
                  g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
-    } else if (g->member_count > 0 && !deletes_only_unsubscribed(pl)) {
+    } else if (is_blocked_by_members(pl)) {
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, text_plural(g->member_count));

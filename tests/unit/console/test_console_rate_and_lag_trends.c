@@ -121,6 +121,10 @@ static void add_group(struct model *m, const struct fixture *s)
     g->offsets_read_ms = s->now_ms;
     g->member_count = s->members;
     g->members = arena_array(&m->arena, 4, sizeof *g->members);
+    for (int i = 0; i < g->member_count; i++) {
+        g->members[i] = (struct model_member){
+            .member_id = arena_printf(&m->arena, "member-%d", i), .client_id = "", .host = ""};
+    }
     g->offset_count = 1;
     g->offsets = arena_array(&m->arena, 1, sizeof *g->offsets);
     g->offsets[0] = model_offset_of("orders", 0);
