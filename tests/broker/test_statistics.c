@@ -14,6 +14,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/sync_group.h"
+#include "common/wire/rebalance_trigger.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/consumer_group_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
@@ -84,6 +85,7 @@ static const char *groups_in(const struct describe_statistics_response *response
     const char *text = "";
     for (int32_t i = 0; i < response->groups.count; i++) {
         const struct describe_statistics_response_group *g = &response->groups.items[i];
+        assert_true(g->error_code == KAFKA_NONE || g->activity == NULL);
         text = arena_printf(&arena, "%s%s%s%s", text, i > 0 ? "; " : "",
                             wire_str_dup(&arena, g->group_id),
                             g->error_code == KAFKA_GROUP_ID_NOT_FOUND           ? " deleted"
@@ -103,8 +105,9 @@ static const char *groups_in(const struct describe_statistics_response *response
 }
 
 /* Commits an offset for the partitions [first, end). */
-static void commit_range(struct raw_conn *c, const char *group, const char *topic_name,
-                         int32_t first, int32_t end, int64_t offset)
+static enum kafka_error try_commit_range(struct raw_conn *c, const char *group,
+                                         const char *topic_name, int32_t first, int32_t end,
+                                         int64_t offset)
 {
     struct offset_commit_request_topic topic = {.name = wire_str(topic_name)};
     ALLOC_ITEMS(&arena, topic.partitions, end - first);
@@ -118,7 +121,13 @@ static void commit_range(struct raw_conn *c, const char *group, const char *topi
                                             .topics = {&topic, 1}};
     const struct offset_commit_response *out =
         raw_conn_call(c, WIRE_OFFSET_COMMIT, 8, &request, &arena);
-    assert_int_equal(out->topics.items->partitions.items->error_code, KAFKA_NONE);
+    return out->topics.items->partitions.items->error_code;
+}
+
+static void commit_range(struct raw_conn *c, const char *group, const char *topic_name,
+                         int32_t first, int32_t end, int64_t offset)
+{
+    assert_int_equal(try_commit_range(c, group, topic_name, first, end, offset), KAFKA_NONE);
 }
 
 static void delete_group(struct raw_conn *c, const char *group)
@@ -341,6 +350,13 @@ static int64_t expect_membership(struct console *console, int64_t old_version, c
     return r->groups.items->membership_version;
 }
 
+static const struct describe_statistics_response_activity *activity_of(struct console *console)
+{
+    const struct describe_statistics_response *r = ask(console, STATISTICS_GROUPS);
+    assert_int_equal(r->groups.count, 1);
+    return r->groups.items->activity;
+}
+
 static void test_consumer_group_membership(void **state)
 {
     (void)state;
@@ -376,6 +392,7 @@ static void test_classic_group_membership(void **state)
                                       .reason = WIRE_STR_NULL};
     const struct join_group_response *joined = call(f, WIRE_JOIN_GROUP, 9, &join);
     int64_t version = expect_membership(&console, 0, "CompletingRebalance", 1);
+    assert_int_equal(activity_of(&(struct console){.broker = f->broker})->awaited_members.count, 1);
     struct sync_group_request *sync = request_new(WIRE_SYNC_GROUP, &arena);
     sync->group_id = join.group_id;
     sync->generation_id = joined->generation_id;
@@ -390,6 +407,80 @@ static void test_classic_group_membership(void **state)
     version = expect_membership(&console, version, "Stable", 1);
     wait_ms(f, 11000);
     expect_membership(&console, version, "Empty", 0);
+    wait_ms(f, 20000);
+    reload(f);
+    assert_in_range(activity_of(&console)->empty_age_ms, 20000, 26000);
+    group_fixture_free(f);
+}
+
+static void test_only_a_member_that_must_revoke_is_awaited(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    struct console console = {.broker = f->broker};
+    int32_t epoch = JOIN(f, "a").epoch;
+    assert_int_equal(activity_of(&console)->wait_age_ms, -1);
+    assert_int_equal(commit(f, 9, "a", epoch, 1), KAFKA_NONE);
+    assert_null(activity_of(&console));
+    wait_ms(f, 2000);
+    JOIN(f, "b");
+    for (int i = 1; i <= 2; i++) { /* The wait begins before "a" is told, and continues. */
+        wait_ms(f, 3000);
+        const struct describe_statistics_response_activity *a = activity_of(&console);
+        assert_int_equal(a->rebalance_count, 2);
+        assert_in_range(a->wait_age_ms, i * 3000, i * 3000 + 1000);
+        assert_int_equal(a->awaited_members.count, 1);
+        assert_true(wire_str_is(a->awaited_members.items[0], "a"));
+        heartbeat(f, "a", epoch, 0xF);
+    }
+    wait_ms(f, 100000);
+    const struct describe_statistics_response_activity *a = activity_of(&console);
+    assert_int_equal(a->awaited_members.count, 0);
+    assert_int_equal(a->triggers.count, 4);
+    assert_int_equal(a->triggers.items[2].kind, TRIGGER_REBALANCE_EXPIRED);
+    assert_int_equal(a->triggers.items[2].rebalance_timeout_ms, REBALANCE_TIMEOUT_MS);
+    assert_int_equal(a->triggers.items[3].kind, TRIGGER_SESSION_EXPIRED);
+    assert_in_range(a->empty_age_ms, 60000, 63000);
+    reload(f);
+    assert_in_range(activity_of(&console)->empty_age_ms, a->empty_age_ms, a->empty_age_ms + 5000);
+    group_fixture_free(f);
+}
+
+static void test_triggers_are_bounded_and_joins_displace_no_departure(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    JOIN(f, "a");
+    heartbeat(f, "a", -1, NO_LIST);
+    for (int i = 0; i < 3 * TRIGGERS_KEPT; i++) {
+        JOIN(f, arena_printf(&arena, "%01000d", i));
+    }
+    const struct describe_statistics_response_activity *a =
+        activity_of(&(struct console){.broker = f->broker});
+    assert_int_equal(a->triggers.count, 1 + TRIGGERS_KEPT);
+    assert_int_equal(a->triggers.items[0].kind, TRIGGER_LEFT);
+    assert_int_equal(a->triggers.items[1].member_id.size, TRIGGER_TEXT_MAX_BYTES);
+    group_fixture_free(f);
+}
+
+static void test_the_size_of_a_refused_commit_covers_all_its_offsets(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new("message.max.bytes=1000");
+    struct console console = {.broker = f->broker};
+    create_topic(f, "wide", 60);
+    commit_range(f->conn, "g", "wide", 0, 1, 5);
+    assert_int_equal(try_commit_range(f->conn, "g", "wide", 0, 60, 6),
+                     KAFKA_INVALID_COMMIT_OFFSET_SIZE);
+    const struct describe_statistics_response_activity *a = activity_of(&console);
+    assert_true(a->refused_commit);
+    assert_int_equal(a->refused_error, KAFKA_MESSAGE_TOO_LARGE);
+    assert_in_range(a->refused_bytes, 60 * 60, 60 * 100);
+    JOIN(f, "a");
+    heartbeat(f, "a", -1, NO_LIST);
+    assert_true(activity_of(&console)->refusal_age_ms >= 0);
+    commit_range(f->conn, "g", "wide", 0, 1, 7);
+    assert_int_equal(activity_of(&console)->refusal_age_ms, -1);
     group_fixture_free(f);
 }
 
@@ -643,6 +734,9 @@ TEST_MAIN()
         cmocka_unit_test(test_forgotten_deletions_reset_the_groups),
         cmocka_unit_test(test_consumer_group_membership),
         cmocka_unit_test(test_classic_group_membership),
+        cmocka_unit_test(test_only_a_member_that_must_revoke_is_awaited),
+        cmocka_unit_test(test_triggers_are_bounded_and_joins_displace_no_departure),
+        cmocka_unit_test(test_the_size_of_a_refused_commit_covers_all_its_offsets),
         cmocka_unit_test(test_authorization),
         cmocka_unit_test(test_console_fetches_are_not_consumer_traffic),
         cmocka_unit_test(test_follower_lag),

@@ -74,13 +74,14 @@ static void add_trigger_to_history(struct group *group, const struct kept_trigge
                              ? arena_printf(&arena, "%s@%s ", t->client_id.data,
                                             t->host.data + (t->host.data[0] == '/'))
                              : "";
+    long long count = group->events.rebalance_count;
+    const char *total = count > 1 ? arena_printf(&arena, "; %lld rebalances so far", count) : "";
     bool has_returned = kept->returned_ms != 0;
     add_to_history(group,
                    has_returned || t->kind > TRIGGER_LEFT ? GROUP_EVENT_MEMBER_FAILURE
                                                           : GROUP_EVENT_ROUTINE,
-                   arena_printf(&arena, "rebalance: %s%s%s; %lld so far%s", member, causes[t->kind],
-                                has_returned ? " and returned without a restart" : "",
-                                (long long)group->events.rebalance_count,
+                   arena_printf(&arena, "rebalance: %s%s%s%s%s", member, causes[t->kind],
+                                has_returned ? " and returned without a restart" : "", total,
                                 group_events_format_reason(&arena, t->reason)));
 }
 

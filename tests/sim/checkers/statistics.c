@@ -7,6 +7,7 @@
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "tests/sim/checkers/exemptions.h"
 
 static uint64_t mix(uint64_t hash, int64_t value)
@@ -47,12 +48,27 @@ static uint64_t hash_replica(const void *object)
     return hash;
 }
 
+/* The ages are taken at a fixed time, so that they change only with the events. */
+static uint64_t mix_activity(uint64_t hash, const struct group *group)
+{
+    LOCAL_ARENA(arena);
+    struct describe_statistics_response_activity a;
+    group_events_report(group, &(struct activity_report){&a, &arena, .now_ms = INT64_MAX});
+    hash = mix(mix(hash, a.rebalance_count), a.refusal_age_ms);
+    hash = mix(mix(hash, a.wait_age_ms), a.awaited_members.count);
+    FOR_EACH_ITEM(trigger, a.triggers) {
+        hash = mix(mix(hash, trigger->age_ms), trigger->return_age_ms);
+    }
+    return hash;
+}
+
 static uint64_t hash_group(const void *object)
 {
     const struct group *group = object;
     struct group_summary summary = group->type->summarize(group);
     uint64_t hash = mix(mix(1, (int64_t)(intptr_t)group->type), summary.member_count);
     hash = mix(mix(hash, (int64_t)(intptr_t)summary.state), (int64_t)strlen(summary.protocol_type));
+    hash = mix_activity(hash, group);
     for (int32_t i = 0; i < group->offsets.count; i++) {
         const struct topic_offsets *topic = group->offsets.topics[i];
         for (int32_t k = 0; k < topic->count; k++) {
