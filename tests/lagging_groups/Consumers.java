@@ -1,0 +1,136 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+
+/** Runs each consumer in a thread. deployment.py describes the input and the output. */
+public class Consumers extends Thread {
+    final Map<String, String> options = new ConcurrentHashMap<>();
+    final StringBuilder processed = new StringBuilder();
+    double busyUntilMs;
+
+    static double nowMs() {
+        return System.nanoTime() / 1e6;
+    }
+
+    double number(String key) {
+        return Double.parseDouble(options.getOrDefault(key, "0"));
+    }
+
+    void report(String event) {
+        System.out.println(options.get("client.id") + " " + event);
+    }
+
+    void reportProcessed() {
+        if (processed.length() > 0) {
+            report("processed" + processed);
+            processed.setLength(0);
+        }
+    }
+
+    /** Sleeps for several records at once, and makes up for a late wake-up, so that the rate does not depend on the machine's load. */
+    void work() throws InterruptedException {
+        busyUntilMs = Math.max(busyUntilMs, nowMs() - 500) + number("record_ms");
+        long aheadMs = (long) (busyUntilMs - nowMs());
+        if (aheadMs > 200) {
+            reportProcessed();
+            sleep(aheadMs);
+        }
+    }
+
+    void process(KafkaConsumer<byte[], byte[]> consumer, ConsumerRecords<byte[], byte[]> records) throws InterruptedException {
+        for (var partition : records.partitions()) {
+            for (var record : records.records(partition)) {
+                var value = ByteBuffer.wrap(record.value());
+                if (value.get(4) != 0 && number("retry_ms") > 0) {
+                    report("retrying");
+                    consumer.seek(partition, record.offset());
+                    sleep((long) number("retry_ms"));
+                    break;
+                }
+                processed.append(' ').append(record.partition()).append(':').append(value.getInt(0));
+                work();
+            }
+        }
+        reportProcessed();
+    }
+
+    void consume(KafkaConsumer<byte[], byte[]> consumer) throws InterruptedException {
+        var topics = List.of(options.get("topics").split(","));
+        if (number("assign") > 0) {
+            consumer.assign(IntStream.range(0, (int) number("assign")).mapToObj(p -> new TopicPartition(topics.get(0), p)).toList());
+        } else {
+            consumer.subscribe(topics);
+        }
+        Set<TopicPartition> assigned = Set.of();
+        while (number("stop") == 0) {
+            var records = consumer.poll(Duration.ofSeconds(1));
+            if (!assigned.equals(consumer.assignment())) {
+                assigned = Set.copyOf(consumer.assignment());
+                var line = new StringBuilder("assigned");
+                assigned.stream().filter(p -> p.topic().equals(topics.get(0))).forEach(p -> line.append(' ').append(p.partition()));
+                report(line.toString());
+            }
+            process(consumer, records);
+            if (!records.isEmpty() && "false".equals(options.get("enable.auto.commit"))) {
+                consumer.commitSync();
+            }
+            if (!records.isEmpty() && number("crash") > 0) {
+                throw new KafkaException("the handler failed");
+            }
+            if (!records.isEmpty() && number("batch_ms") > 0) {
+                report("blocked");
+                for (double began = nowMs(); nowMs() < began + number("batch_ms") && number("stop") == 0;) {
+                    sleep(250);
+                }
+            }
+        }
+    }
+
+    @Override
+    public void run() {
+        var settings = new HashMap<String, Object>(options);
+        settings.keySet().removeIf(key -> !key.contains("."));
+        try {
+            while (number("stop") == 0) {
+                try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+                    consume(consumer);
+                } catch (KafkaException error) {
+                    report("error " + error.toString().replace('\n', ' '));
+                    report("assigned");
+                    sleep(3000);
+                }
+            }
+        } catch (InterruptedException error) {
+            throw new IllegalStateException(error);
+        }
+        report("stopped");
+    }
+
+    public static void main(String[] args) throws Exception {
+        var members = new HashMap<String, Consumers>();
+        var input = new BufferedReader(new InputStreamReader(System.in));
+        for (String line; (line = input.readLine()) != null;) {
+            String[] words = line.split("[ =]");
+            var member = members.computeIfAbsent(words[0], name -> new Consumers());
+            for (int i = 1; i < words.length; i += 2) {
+                member.options.put(words[i], words[i + 1]);
+            }
+            if (member.options.put("client.id", words[0]) == null) {
+                member.start();
+            }
+        }
+        System.exit(0);
+    }
+}
