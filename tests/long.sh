@@ -15,6 +15,7 @@
 #   namespaces   network and process faults, with brokers in network namespaces
 #   incidents    the console's verdicts, restarts and advice under seeded faults, against real clients (needs root)
 #   healthy      an hour under load, in which the console must raise no warning (needs root)
+#   groups       the console's diagnosis of 100 lagging groups with real consumers, and an hour of healthy groups
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
@@ -40,7 +41,7 @@
 #   SOAK_SECONDS   run time of the soak test (7200)
 #   DISK_ACCOUNT_SECONDS  run time of its test with four small disks (1200)
 #   INCIDENTS      number of incidents (150)
-#   HEALTHY_SECONDS  run time of the healthy suite (3600)
+#   HEALTHY_SECONDS  run time of the healthy suite, and of the healthy groups (3600)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
 #   UPGRADE_FROM   the commit or barnabasd program to upgrade from (aa0217ae, which is 0.11.0)
@@ -85,7 +86,7 @@ for suite in "$@"; do
     fi
 done
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (disaster|hosts|interop|kafka-tests|soak)\  ]]; then
+if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|soak)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
 [[ " $* " != *" incidents "* ]] || packages_need nftables || exit 2
