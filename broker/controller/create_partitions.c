@@ -1,6 +1,6 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
 #include "broker/controller/cordons.h"
-#include "broker/controller/deleted_topics.h"
+#include "broker/controller/held_names.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
@@ -231,7 +231,7 @@ static enum kafka_error add_partitions(struct growth *growth,
     /* Placement also counts the existing partitions, which is much faster. */
     task_count_items(controller, requested->count - first + first / 64);
     growth->leader_epoch =
-        deleted_topics_first_epoch(controller, growth->held, topic->name, growth->call->arena);
+        held_names_first_epoch(controller, growth->held, topic->name, growth->call->arena);
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }

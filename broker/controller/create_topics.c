@@ -1,6 +1,6 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
-#include "broker/controller/deleted_topics.h"
+#include "broker/controller/held_names.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/base/quantity.h"
@@ -250,8 +250,8 @@ static enum kafka_error create(struct creation *creation)
     creation->name = wire_str_dup(creation->call->arena, creation->requested->name);
     creation->id = env_random_uuid(creation->controller->env);
     if (creation->held != NULL) {
-        creation->leader_epoch = deleted_topics_first_epoch(creation->controller, creation->held,
-                                                            creation->name, creation->call->arena);
+        creation->leader_epoch = held_names_first_epoch(creation->controller, creation->held,
+                                                        creation->name, creation->call->arena);
     }
     WIRE_MESSAGE(topic_record, record);
     record.name = creation->requested->name;

@@ -33,18 +33,5 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
 void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker_id,
                                        struct record_list *records);
 
-/* One request's index of the held topics by name. Zero it; its first use fills it. */
-struct held_names {
-    struct held_entry *items;
-    size_t count;
-    bool is_filled;
-};
-
-/* Returns the first leader epoch for new partitions of topic `name`: above those of the last held
- * topic of that name, or else 0. Clients remember epochs by name, and ignore metadata with a lower
- * one (KIP-320). Kafka always starts at 0. `arena` must live as long as `names`. */
-int32_t deleted_topics_first_epoch(struct controller *controller, struct held_names *names,
-                                   const char *name, struct arena *arena);
-
 HANDLERS(list_deleted_topics);
 HANDLERS(alter_deleted_topic);

@@ -458,6 +458,16 @@ groups:
             {{ $labels.instance }} keeps expired tombstones in {{ $value }} partition(s) for a replica that is behind.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionwaiting
 
+      - alert: BarnabasCompactionStalled
+        expr: |
+          barnabas_compaction_stalled_partitions > 0
+        for: 5m
+        labels: {severity: warning, condition: compaction_stalled}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} does not compact {{ $value }} partition(s) in {{ $labels.path }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionstalled
+
       - alert: BarnabasSelfHealingBlocked
         expr: |
           barnabas_self_healing_goals{state="blocked"} > 0

@@ -97,7 +97,7 @@ def test_the_check_gives_a_remedy_that_cannot_be_undone(coordinators, topic, key
     assert topic + ' can lose' in output
     coordinators.command(*re.search(r'topic alter-config \S+ \S+', output)[0].split(), '--confirm', topic)
     assert 'can lose' not in check(coordinators)
-    assert 'Cannot alter ' + topic in refusal(coordinators, 'change', 'undo', '--confirm', topic)
+    assert 'Cannot alter ' + topic in refusal(coordinators, 'change', 'undo', 'last', '--confirm', topic)
 
 
 def test_only_brokers_create_the_topics(tmp_path):

@@ -224,7 +224,7 @@ class Prometheus(unittest.TestCase):
         done = subprocess.run(['promtool', 'check', 'metrics'], input=endpoint.get('/metrics')[1], capture_output=True, text=True)
         self.assertIn(done.returncode, (0, 3), done.stderr)
         for line in done.stderr.splitlines():
-            self.assertRegex(line, r'^kafka_\w+ .*(camelCase|"_count" suffix|"_sum" suffix|"quantile" label)')
+            self.assertRegex(line, r'^kafka_\w+ .*(camelCase|abbreviated units|"_count" suffix|"_sum" suffix|"quantile" label)')
 
     def test_three_brokers(self):
         endpoints = [Endpoint() for _ in range(3)]

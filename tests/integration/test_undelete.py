@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.backup_fixture import TIERED, BackupCluster, Transaction
+from tests.support.cluster import Cluster
 
 pytestmark = pytest.mark.needs('kcat')
 

@@ -329,7 +329,7 @@ static void finish_compaction(struct log *log)
                    "must copy the partition again",
                    log->name, (long long)c->rule.removed_offset);
     }
-    log->dir->cleaner.backlog.completed_ms = env_wall_ms(log->env);
+    log->dir->cleaner.backlog.completed_ms = env_timestamp_ms(log->env);
     if (c->map_end > c->dirty_offset) {
         log->entry->stalls_at_ms = 0;
     }

@@ -1,7 +1,7 @@
 /* Leader appends, and the list of appends that wait for their acknowledgement. */
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader/disk_full_handoff.h"
-#include "broker/replica/partition/new_partition.h"
+#include "broker/replica/state/new_partition.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 

@@ -19,7 +19,7 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/manager/held_replicas.h"
-#include "broker/replica/partition/new_partition.h"
+#include "broker/replica/state/new_partition.h"
 #include "broker/replica/replica_internal.h"
 
 enum { FULLER_MIN_PERCENT = 50, FULLER_BY_PERCENT = 25 };

@@ -30,7 +30,7 @@
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/partition/log_position_query.h"
-#include "broker/replica/partition/new_partition.h"
+#include "broker/replica/state/new_partition.h"
 
 enum { CHECK_WAITING_MS = 50, CHECK_LEADING_MS = 500, COPY_STALL_MS = 5000 };
 enum { REPORT_DELAY_MS = 2000, REPORT_INTERVAL_MS = 10000 };

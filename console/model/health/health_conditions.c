@@ -155,7 +155,8 @@ static int describe_unsafe_cleanup(const struct model *m, const struct model_rea
         text_add(c->remedy, "run: barnabas topic alter-config %s", t->name);
         for (int id = 0; id < CLEANUP_SETTINGS; id++) {
             if ((t->unsafe_cleanup >> id & 1) != 0) {
-                text_add(c->symptoms, " %s=%s", cleanup_setting_names[id], t->cleanup[id]);
+                text_add(c->symptoms, " %s=%s", cleanup_setting_names[id],
+                         text_or(t->cleanup[id], "(not recorded)"));
                 text_add(c->remedy, " %s=%s", cleanup_setting_names[id], topic->safe_values[id]);
             }
         }

@@ -67,8 +67,12 @@ int state_topics_find_unsafe(const struct model *m, const struct model_topic *t)
     const struct state_topic *topic = t->internal ? state_topics_find(t->name) : NULL;
     int unsafe = 0;
     for (enum cleanup_setting id = 0; topic != NULL && id < CLEANUP_SETTINGS; id++) {
-        if (t->cleanup[id] != NULL && state_topics_is_unsafe(topic, id, t->cleanup[id]) &&
-            !is_distant_limit(m, t, id)) {
+        if (!state_topics_is_unsafe(topic, id, t->cleanup[id])) {
+            continue;
+        }
+        if (t->cleanup[id] == NULL) { /* A recording has the result, but not the values. */
+            unsafe |= t->unsafe_cleanup & 1 << id;
+        } else if (!is_distant_limit(m, t, id)) {
             unsafe |= 1 << id;
         }
     }

@@ -1,4 +1,4 @@
-#include "broker/replica/partition/new_partition.h"
+#include "broker/replica/state/new_partition.h"
 
 #include "broker/metadata/held_topics.h"
 

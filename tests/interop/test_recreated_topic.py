@@ -1,0 +1,40 @@
+"""Running Java and librdkafka clients continue at the start of a recreated topic. If its leader epochs begin at 0, as in
+Apache Kafka 4.4.0, most of these consumers skip records or stop without an error."""
+import subprocess
+
+import pytest
+
+from tests.support import downloads
+from tests.support.cluster import Cluster, wait_for
+from tests.support.java import java_client
+
+pytestmark = pytest.mark.interop
+TOPICS = 'classic', 'kip848'
+
+
+@pytest.mark.parametrize('client', ['java', 'librdkafka'])
+def test_running_clients_miss_no_record(client, tmp_path):
+    cluster = Cluster(1, 'auto.create.topics.enable=false', 'group.initial.rebalance.delay.ms=0').start()
+    command = java_client('EchoClients') if client == 'java' else downloads.python_command(downloads.INTEROP / 'python/echo_clients.py')
+    node, output = cluster.broker(1), tmp_path / 'output'
+
+    def await_consumed(values):
+        expected = {'%s %s' % (topic, value) for topic in TOPICS for value in values}
+        wait_for('the records %s' % values, lambda: expected <= set(output.read_text().splitlines()), 120)
+
+    def echo(value):
+        clients.stdin.write(''.join('%s %s\n' % (topic, value) for topic in TOPICS).encode())
+        await_consumed([value])
+    for name in TOPICS:
+        cluster.command('topic', 'create', name, '1')
+    node.stop()  # A restart raises the leader epochs.
+    node.start()
+    with output.open('w') as file, node.connect() as conn, \
+            subprocess.Popen([*command, cluster.bootstrap, *TOPICS], stdin=subprocess.PIPE, stdout=file, bufsize=0) as clients:
+        echo('old')
+        for name in TOPICS:
+            conn.delete_topic(name)
+            conn.create_topic(name, 1, 1)
+            cluster.kcat('-P', '-t', name, data=b'first\nsecond\n')
+        await_consumed(['first', 'second'])
+        echo('third')
