@@ -7,6 +7,7 @@
 #include "console/model/health/health.h"
 #include "console/model/prediction/outage.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/snapshot/shared_topics.h"
@@ -44,6 +45,15 @@ static bool high_watermark_is_stale(const struct model_group *g, const struct mo
            g->offsets_read_ms - o->ends_read_ms > MODEL_UNRESPONSIVE_MS;
 }
 
+/* A member can commit offsets of a topic that it reads without a subscription. */
+static bool is_still_committed(const struct model_group *g, const struct model_offset *o)
+{
+    enum { RECENT_MS = 120000 };
+    return o->commit_interval_ms > 0 &&
+           o->commit_ms - o->commit_interval_ms >
+               MAX(group_activity_rebalanced_ms(g), g->offsets_read_ms - RECENT_MS);
+}
+
 static void derive_group(const struct model *m, struct model_group *g)
 {
     const struct model_topic *topic = NULL;
@@ -51,6 +61,7 @@ static void derive_group(const struct model *m, struct model_group *g)
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         const struct model_topic *previous_topic = topic;
         const struct model_partition *p = model_consumed_partition(m, o, &topic);
+        o->is_unsubscribed = o->is_unsubscribed && !is_still_committed(g, o);
         if (topic != previous_topic && !o->is_unsubscribed) {
             value_add(&unassigned, value_number(totals_unassigned_records(g, topic)));
         }

@@ -11,9 +11,11 @@
 #include "console/model/snapshot/commit_history.h"
 #include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/totals.h"
 
 enum {
     SHORT_MEMBERSHIP_MS = 45000,
+    MIN_JOB_PAUSE_MS = 10000,
     LOOP_WINDOW_MS = 600000, /* Earlier triggers are not part of the same loop. */
     REJOIN_WINDOW_MS = 120000,
     REJOIN_ROUND_MS = 5000, /* Within one heartbeat interval, all members may rejoin once. */
@@ -26,6 +28,7 @@ static const double LAGGING_PEER_RATIO = 2;
 static const double HEADROOM_RATIO = 1.1; /* Consumers must also work off the backlog. */
 
 struct facts {
+    const struct model *model;
     const struct model_group *group;
     const struct group_activity *activity;
     int64_t now_ms;
@@ -80,10 +83,12 @@ static enum group_cause judge_refusal(const struct facts *f, UNUSED struct group
     }
     /* Java's consumer exits on this error, so its group does not repeat the write. A write that
      * fails for another reason is usually repeated with success. */
-    bool lasts = a->refused_error == KAFKA_MESSAGE_TOO_LARGE
-                     ? f->now_ms - a->refused_ms < GROUP_IDLE_MS
-                     : f->now_ms - a->refused_ms < GROUP_DEFAULT_STALL_MS && !f->group->in_outage &&
-                           f->group->progress == MODEL_STALLED;
+    bool goes_on = f->group->member_count > 0 && !a->refused_commit;
+    bool lasts =
+        a->refused_error == KAFKA_MESSAGE_TOO_LARGE
+            ? f->now_ms - a->refused_ms < (goes_on ? GROUP_DEFAULT_STALL_MS : GROUP_IDLE_MS)
+            : f->now_ms - a->refused_ms < GROUP_DEFAULT_STALL_MS && !f->group->in_outage &&
+                  f->group->progress == MODEL_STALLED;
     return lasts ? GROUP_CAUSE_WRITE_REFUSED : GROUP_CAUSE_NONE;
 }
 
@@ -107,7 +112,11 @@ static enum group_cause judge_wait(const struct facts *f, struct group_diagnosis
 /* Only Java's classic consumer gives the reason. The others leave and return without a restart. */
 static bool is_poll_timeout(const struct rebalance_trigger *t)
 {
-    return (t->kind == TRIGGER_LEFT || t->kind == TRIGGER_REBALANCE_EXPIRED) &&
+    /* A static member does not leave, but stops its heartbeats. After a long membership, that is
+     * more likely a fault of the network. */
+    bool is_brief =
+        t->at_ms - t->joined_ms < 2 * (int64_t)t->rebalance_timeout_ms + GROUP_DEAD_MEMBER_MS;
+    return trigger_is_departure(t->kind) && (t->kind != TRIGGER_SESSION_EXPIRED || is_brief) &&
            (strstr(t->reason, "poll timeout") != NULL ||
             (t->returned_ms != 0 && t->rebalance_timeout_ms > 0 &&
              t->at_ms - t->joined_ms >= (int64_t)t->rebalance_timeout_ms * 9 / 10));
@@ -137,6 +146,16 @@ static const struct {
     [LOOP_REJOIN] = {is_rejoin, REJOIN_WINDOW_MS, TRIGGERS_KEPT, 4},
 };
 
+/* A job that runs alone, commits, leaves and then pauses disturbs no other member. */
+static bool is_periodic_job(const struct model_group *g, const struct rebalance_trigger *t,
+                            int64_t period_ms)
+{
+    return t->kind == TRIGGER_LEFT && t->returned_ms == 0 && g->member_count <= 1 &&
+           period_ms - (t->at_ms - t->joined_ms) >= MIN_JOB_PAUSE_MS &&
+           (model_group_lag(g) == 0 ||
+            ARRAY_ANY(o, g->offsets, g->offset_count, o->commit_ms >= t->joined_ms));
+}
+
 static bool find_loop(const struct facts *f, struct group_diagnosis *d)
 {
     int64_t first_ms = 0;
@@ -161,9 +180,12 @@ static bool find_loop(const struct facts *f, struct group_diagnosis *d)
     d->duration_ms = f->now_ms - first_ms;
     /* In a large group, each round displaces the triggers of the one before. */
     rounds += d->count >= TRIGGERS_KEPT;
-    return d->count >= loops[d->loop].min_count && rounds >= loops[d->loop].min_rounds &&
-           f->now_ms - f->activity->triggers[d->trigger].at_ms <
-               MAX(period_ms * 5 / 2, GROUP_RESTART_MS);
+    if (d->count < loops[d->loop].min_count || rounds < loops[d->loop].min_rounds) {
+        return false;
+    }
+    const struct rebalance_trigger *last = &f->activity->triggers[d->trigger];
+    return f->now_ms - last->at_ms < MAX(period_ms * 5 / 2, GROUP_RESTART_MS) &&
+           (d->loop != LOOP_SHORT_MEMBERSHIP || !is_periodic_job(f->group, last, period_ms));
 }
 
 static enum group_cause judge_loop(const struct facts *f, struct group_diagnosis *d)
@@ -296,8 +318,12 @@ static enum group_cause judge_capacity(const struct facts *f, struct group_diagn
         d->peer_read_milli = model_from_double(peer_milli);
         return is_hot ? GROUP_CAUSE_HOT_PARTITION : GROUP_CAUSE_SLOW_MEMBER;
     }
-    if (slow->active_partitions == 1 || g->member_count >= g->offset_count) {
+    if (slow->active_partitions == 1) {
         return GROUP_CAUSE_SLOW_CONSUMERS;
+    }
+    d->count = ARRAY_SUM(int, member, g->members, g->member_count, member->partition_count == 0);
+    if (d->count > 0) {
+        return GROUP_CAUSE_UNEVEN_ASSIGNMENT;
     }
     count_needed_members(slow, &total, g->member_count, d);
     return GROUP_CAUSE_TOO_FEW_CONSUMERS;
@@ -309,12 +335,19 @@ static enum group_cause judge_stall(const struct facts *f, struct group_diagnosi
     blame_oldest_record(g, d);
     int member = member_load_index(g, &g->offsets[d->offset]);
     d->member = member < g->member_count ? member : -1;
-    bool is_alive = g->waiting_ms >= GROUP_DEAD_MEMBER_MS ||
+    /* A static member stays after it has stopped, usually for a much longer session. */
+    bool is_static = d->member >= 0 && g->members[member].instance_id != NULL;
+    const struct model_partition *p =
+        model_coordinator_partition(f->model, "__consumer_offsets", g->group);
+    bool may_have_pending_commit =
+        p != NULL && model_known(p->stable_offset) && p->stable_offset < p->high_watermark;
+    bool is_alive = (g->waiting_ms >= GROUP_DEAD_MEMBER_MS && !is_static) ||
                     ARRAY_ANY(o, g->offsets, g->offset_count,
                               o->member == member && model_known(o->commit_ms) &&
                                   f->now_ms - o->commit_ms < GROUP_MIN_OBSERVED_MS);
     /* A reset of a share group would discard its acknowledgements. */
-    d->may_skip = d->count == 1 && is_alive && is_stable(f) && !group_type_of(g)->has_share_state;
+    d->may_skip = d->count == 1 && is_alive && is_stable(f) && !may_have_pending_commit &&
+                  !group_type_of(g)->has_share_state;
     return GROUP_CAUSE_STUCK;
 }
 
@@ -401,7 +434,7 @@ struct group_diagnosis group_judge(const struct model *m, const struct model_gro
 {
     /* A group whose coordinator is silent is judged as of its last sample. */
     int64_t read_ms = MAX(g->offsets_read_ms, g->members_read_ms);
-    const struct facts f = {g, group_activity_of(g), read_ms != 0 ? read_ms : model_now_ms(m)};
+    const struct facts f = {m, g, group_activity_of(g), read_ms != 0 ? read_ms : model_now_ms(m)};
     for (size_t i = 0; i < ARRAY_LENGTH(rules); i++) {
         struct group_diagnosis d = group_diagnosis_new(GROUP_CAUSE_NONE);
         d.cause = rules[i](&f, &d);

@@ -14,6 +14,7 @@ enum {
     REWOUND_MS = 30000,
     IDLE_MS = 600000,
     RELIABLE_SAMPLES = 2,
+    REVOCATION_MS = 7000, /* After a trigger, members commit with their next heartbeat. */
     CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
     /* Otherwise commits must be compared over this time. */
     TREND_MS = 8000,
@@ -272,6 +273,11 @@ static int64_t stall_limit_ms(const struct model_group *g, const struct commit_h
 {
     bool is_reliable = h->interval_samples == RELIABLE_SAMPLES;
     int64_t limit_ms = MAX(h->interval_ms, is_reliable ? 0 : g->commit_interval_ms) * 5 / 2;
+    /* A member commits early when it gives up a partition, so such a gap is not its interval. */
+    int64_t rebalanced_ms = group_activity_rebalanced_ms(g);
+    if (rebalanced_ms != 0 && h->commit_ms - h->last_gap_ms < rebalanced_ms + REVOCATION_MS) {
+        return MAX(limit_ms, GROUP_DEFAULT_STALL_MS);
+    }
     return MAX(limit_ms, is_reliable || g->commit_interval_ms > 0 ? GROUP_MIN_STALL_MS
                                                                   : GROUP_DEFAULT_STALL_MS);
 }
@@ -333,7 +339,9 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
         now_ms - h->waiting_since_ms >= (was_active ? GROUP_MIN_STALL_MS : GROUP_MIN_OBSERVED_MS)) {
         return MODEL_BLOCKED;
     }
-    if (!h->has_stalled && waiting_ms_of(o, now_ms) < MAX(limit_ms, h->tolerated_ms)) {
+    /* The member may have had the partition only since the last rebalance. */
+    int64_t waited_ms = MIN(waiting_ms_of(o, now_ms), now_ms - group_activity_rebalanced_ms(g));
+    if (!h->has_stalled && waited_ms < MAX(limit_ms, h->tolerated_ms)) {
         return h->falls_behind                                    ? MODEL_FALLS_BEHIND
                : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
                                                                   : MODEL_PROGRESS_UNKNOWN;
@@ -548,7 +556,8 @@ static void find_longest_wait(struct model_group *g)
                 g->may_be_stalled ||
                 (o->progress == MODEL_PROGRESS_UNKNOWN && !o->history->has_committed &&
                  now_ms - o->history->waiting_since_ms >= GROUP_MIN_OBSERVED_MS && o->lag > 0 &&
-                 o->lag_ms > stall_limit_ms(g, o->history));
+                 MIN(o->lag_ms, now_ms - group_activity_rebalanced_ms(g)) >
+                     stall_limit_ms(g, o->history));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 #include "console/model/health/group_progress.h"
 #include "console/model/snapshot/commit_history.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/totals.h"
 
@@ -18,6 +19,7 @@ static const double CLEAR_RATIO = 1.1;
 /* A member's state at its last commit. */
 struct backlog {
     int64_t commit_ms;
+    int64_t interval_ms;  /* The time between its commits. */
     int64_t age_ms;       /* Of the oldest record that the commit left. */
     bool is_working;      /* It left a backlog also in a partition in which it advanced. */
     double steady_milli;  /* The writes that arrive continuously. */
@@ -75,6 +77,11 @@ static void add_partition(struct backlog *b, const struct model_group *g,
     double average = (double)MAX(o->write_milli, 0);
     double current = p != NULL && model_known(p->rate_milli) ? (double)p->rate_milli : average;
     b->commit_ms = MAX(b->commit_ms, o->lag > 0 ? h->reads.latest.at_ms : 0);
+    /* A partition that waited for its turn has a longer interval than its member. */
+    int64_t interval_ms = MAX(h->interval_ms, h->last_gap_ms);
+    if (interval_ms > 0 && (b->interval_ms == 0 || interval_ms < b->interval_ms)) {
+        b->interval_ms = interval_ms;
+    }
     b->age_ms = MAX(b->age_ms, age_ms);
     b->is_working |= h->has_committed && h->commit_ms > h->reads.latest.at_ms - BACKLOG_MS &&
                      age_ms >= BACKLOG_MS;
@@ -111,11 +118,21 @@ static int64_t evaluate_backlog(struct backlog *b, const struct member_load *loa
     return work_ms < MIN_ETA_MS ? 0 : model_from_double(MAX(eta_ms, MIN_ETA_MS));
 }
 
-static void apply_trend(const struct model_group *g, struct model_offset *o, enum model_trend trend)
+/* A rare commit may fall into a burst, and a deployment leaves a backlog too. */
+static bool is_premature(const struct model_group *g, const struct backlog *b,
+                         const struct member_load *load)
 {
-    if (trend == MODEL_SHRINKING && o->progress == MODEL_FALLS_BEHIND) {
-        o->progress = MODEL_PROGRESS_UNKNOWN; /* The partition waits for its turn. */
-    } else if (trend == MODEL_GROWING && o->progress <= MODEL_KEEPS_UP &&
+    return b->age_ms < MIN(b->interval_ms, GROUP_BURST_TREND_MS) ||
+           (load->lacks_rates &&
+            g->offsets_read_ms - group_activity_rebalanced_ms(g) < 2 * GROUP_BURST_TREND_MS);
+}
+
+static void apply_trend(const struct model_group *g, struct model_offset *o,
+                        const struct backlog *b, const struct member_load *load)
+{
+    if (b->trend == MODEL_SHRINKING || is_premature(g, b, load)) {
+        o->progress = o->progress == MODEL_FALLS_BEHIND ? MODEL_PROGRESS_UNKNOWN : o->progress;
+    } else if (b->trend == MODEL_GROWING && o->progress <= MODEL_KEEPS_UP &&
                age_at_commit_ms(g, o) >= BACKLOG_MS) {
         o->progress = MODEL_FALLS_BEHIND;
     }
@@ -146,7 +163,8 @@ void member_load_update_trends(const struct model *m, struct model_group *g)
     g->eta_ms = all_gain && longest_ms > 0 ? longest_ms : MODEL_UNKNOWN;
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         if (is_active(o) && o->history != NULL) {
-            apply_trend(g, o, backlogs[member_load_index(g, o)].trend);
+            int i = member_load_index(g, o);
+            apply_trend(g, o, &backlogs[i], &loads[i]);
         }
     }
 }

@@ -76,6 +76,9 @@ int64_t group_diagnosis_urgency(const struct model_group *g)
                          (g->member_count > 0 && model_known(d->deletion_in_ms) &&
                           d->deletion_in_ms < IMMINENT_DELETION_MS);
     int64_t class = (int64_t)d->cause + (loses_records ? GROUP_CAUSE_COUNT : 0);
+    if (g->member_count == 0 && d->cause >= GROUP_CAUSE_RECORDS_DELETED) {
+        class = GROUP_CAUSE_MEMBERS_LEFT; /* Retired groups must not hide a running one. */
+    }
     return class * class_size + MIN(MAX(g->lag_ms, 0), class_size - 1);
 }
 
@@ -125,7 +128,8 @@ static void add_reset(const struct subject *s, const char *purpose, const char *
 
 static void add_rates(const struct group_diagnosis *d, char out[TEXT_MAX])
 {
-    text_add(out, " %s of %s records/s", TEXT_RATE(d->read_milli), TEXT_RATE(d->write_milli));
+    text_add(out, " %s records/s while %s arrive", TEXT_RATE(d->read_milli),
+             TEXT_RATE(d->write_milli));
 }
 
 static void add_group_lag(const struct subject *s, char out[TEXT_MAX])
@@ -174,7 +178,14 @@ static void explain_absence(const struct subject *s, struct group_explanation *o
         text_add(out->evidence, "no member and no commit was seen");
     }
     add_group_lag(s, out->evidence);
-    text_add(out->remedy, "start its consumers");
+    if (s->group->progress <= MODEL_KEEPS_UP) {
+        return;
+    }
+    /* Most clients leave without a reason when they exceed max.poll.interval.ms. */
+    text_add(out->remedy, "start its consumers%s",
+             s->trigger != NULL && s->trigger->reason[0] == '\0'
+                 ? ", or find out why they have stopped polling"
+                 : "");
     advice_add(out->remedy, "; if it is retired: barnabas group mute %s",
                ADVICE_NAME(s->group->group));
 }
@@ -216,6 +227,19 @@ static void explain_capacity(const struct subject *s, struct group_explanation *
         text_add(out->remedy, "run at least %d consumers%s", d->needed_members,
                  d->needs_faster_members ? ", one for each partition, and speed them up" : "");
     }
+    /* That assignor divides each topic by itself, so the first members get a part of each. */
+    const struct model_group *g = s->group;
+    if (d->needed_members > 0 && str_equal(g->protocol, "range") &&
+        strcmp(g->offsets[0].topic, g->offsets[g->offset_count - 1].topic) != 0) {
+        text_add(out->remedy, ", with another assignor than range");
+    }
+}
+
+static void explain_assignment(const struct subject *s, struct group_explanation *out)
+{
+    explain_capacity(s, out);
+    text_add(out->evidence, ", but %s of them %s no partition", TEXT_COUNT(s->diagnosis->count),
+             s->diagnosis->count == 1 ? "has" : "have");
 }
 
 static void explain_hot_partition(const struct subject *s, struct group_explanation *out)
@@ -236,7 +260,7 @@ static void explain_slow_member(const struct subject *s, struct group_explanatio
     add_member(s, "", out->evidence);
     text_add(out->evidence, " reads");
     add_rates(s->diagnosis, out->evidence);
-    text_add(out->evidence, ", while another member reads %s",
+    text_add(out->evidence, ", and another member reads %s",
              TEXT_RATE(s->diagnosis->peer_read_milli));
     add_group_lag(s, out->evidence);
 }
@@ -250,6 +274,9 @@ static void explain_stall(const struct subject *s, struct group_explanation *out
     }
     add_member(s, ", member ", out->evidence);
     text_add(out->remedy, "%s", group_type_of(s->group)->stall_remedy);
+    if (s->member != NULL && s->member->instance_id != NULL && !s->diagnosis->may_skip) {
+        text_add(out->remedy, ", and whether this static member is running");
+    }
     /* Without a commit, the consumer may have started at the end, and a reset would rewind it. */
     bool has_commit = model_known(o->committed);
     int64_t next = has_commit ? model_position(o) : o->log_start_offset;
@@ -345,7 +372,7 @@ static void explain_obstacle(const struct subject *s, struct group_explanation *
 static void explain_refusal(const struct subject *s, struct group_explanation *out)
 {
     const struct group_activity *a = group_activity_of(s->group);
-    text_add(out->what, " %s", a->refused_commit ? "offsets" : "rebalance");
+    text_add(out->what, " %s", a->refused_commit ? "offsets" : "member metadata");
     if (a->refused_error != KAFKA_MESSAGE_TOO_LARGE) {
         text_add(out->evidence, "the write to __consumer_offsets failed with %s",
                  kafka_error_name(a->refused_error));
@@ -355,7 +382,7 @@ static void explain_refusal(const struct subject *s, struct group_explanation *o
     }
     /* The new limit leaves room for more members. */
     int64_t limit = (MIN(a->refused_bytes, INT32_MAX / 4) * 2 / MIB + 1) * MIB;
-    text_add(out->evidence, "its %s exceed max.message.bytes of __consumer_offsets",
+    text_add(out->evidence, "%s exceeds max.message.bytes of __consumer_offsets",
              TEXT_SIZE(a->refused_bytes));
     advice_add(out->remedy,
                "raise it: barnabas topic alter-config __consumer_offsets max.message.bytes=%lld",
@@ -397,6 +424,8 @@ static const struct {
         "speed up their processing; a further consumer would not relieve them"},
     [GROUP_CAUSE_TOO_FEW_CONSUMERS] = {"too few consumers", "has too few consumers",
         explain_capacity},
+    [GROUP_CAUSE_UNEVEN_ASSIGNMENT] = {"uneven assignment", "has an uneven assignment",
+        explain_assignment, "give all members the same topics, and a sticky or uniform assignor"},
     [GROUP_CAUSE_HOT_PARTITION] = {"hot partition", "has a hot partition", explain_hot_partition,
         "make the producers spread these records, because only one member can read a partition"},
     [GROUP_CAUSE_SLOW_MEMBER] = {"slow member", "has a slow member", explain_slow_member,
@@ -441,6 +470,16 @@ static void name_connector(const struct subject *s, struct group_explanation *ou
     }
 }
 
+/* Clients choose their names and reasons, which must not pass for the console's advice. */
+static void disable_commands(char text[TEXT_MAX])
+{
+    for (char *at = text; (at = strstr(at, "barnabas ")) != NULL; at++) {
+        if (at == text || at[-1] == '`' || (at > text + 1 && at[-2] == ':')) {
+            at[strlen("barnabas")] = '?';
+        }
+    }
+}
+
 void group_diagnosis_explain(const struct model_group *g, struct group_explanation *out)
 {
     const struct subject s = subject_of(g);
@@ -461,4 +500,6 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
     if (g->connector != NULL) {
         name_connector(&s, out);
     }
+    disable_commands(out->what);
+    disable_commands(out->evidence);
 }

@@ -16,9 +16,10 @@ enum group_cause {
     GROUP_CAUSE_MAY_BE_STUCK,
     GROUP_CAUSE_UNASSIGNED, /* It has members, but none of them consumes a partition with lag. */
     GROUP_CAUSE_MEMBERS_LEFT,
-    GROUP_CAUSE_FALLS_BEHIND,   /* The rates that tell the next four apart are unknown. */
+    GROUP_CAUSE_FALLS_BEHIND,   /* The rates that tell the next five apart are unknown. */
     GROUP_CAUSE_SLOW_CONSUMERS, /* A member is too slow for a single ordinary partition. */
     GROUP_CAUSE_TOO_FEW_CONSUMERS,
+    GROUP_CAUSE_UNEVEN_ASSIGNMENT,
     GROUP_CAUSE_HOT_PARTITION,
     GROUP_CAUSE_SLOW_MEMBER,
     GROUP_CAUSE_STUCK,
@@ -43,7 +44,7 @@ struct group_diagnosis {
     int offset;
     int member;
     int trigger;
-    int count;           /* The partitions, awaited members or triggers like the one named. */
+    int count;           /* The partitions, members or triggers like the one named. */
     int64_t duration_ms; /* For how long the cause has held. */
     enum rebalance_loop loop;
     bool may_skip; /* A live member of a stable group is stuck at this offset and no other. */

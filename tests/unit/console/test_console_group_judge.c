@@ -8,6 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "common/base/rng.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/derive.h"
 #include "console/model/health/group_causes.h"
@@ -17,7 +18,7 @@
 #include "console/model/text/causes.h"
 #include "tests/support/test_main.h"
 
-enum { PARTITIONS = 6, MAX_MEMBERS = 6, START_MS = 1000000000, COMMIT_S = 5, POLL_S = 2 };
+enum { PARTITIONS = 6, MAX_MEMBERS = 6, START_MS = 1000000000, POLL_S = 2 };
 
 #define AGO(seconds) (START_MS - (seconds)*1000)
 
@@ -60,6 +61,11 @@ static struct model_group *add_cluster(struct model *m, int64_t now_ms, int memb
             g->offsets[i].committed = 900;
             g->offsets[i].member = members > 0 ? i % members : -1;
             g->offsets[i].progress = MODEL_KEEPS_UP;
+            if (i < members) {
+                g->members[i].partitions = arena_alloc(&m->arena, sizeof(struct model_assigned));
+                g->members[i].partitions[g->members[i].partition_count++] =
+                    (struct model_assigned){"orders", i};
+            }
         }
     }
     return m->groups;
@@ -102,6 +108,7 @@ static const struct {
     int interval_s;
     int retention_s;
     bool in_outage;
+    const char *instance_id;
 } facts[] = {
     {"healthy", GROUP_CAUSE_NONE, "", 2, .progress = MODEL_KEEPS_UP},
     {"stuck", GROUP_CAUSE_STUCK, "group reset g00 901 orders:0", 2, MODEL_STALLED, .waiting_s = 50},
@@ -114,6 +121,15 @@ static const struct {
         .activity = {TRIGGERS(LEFT(5, 9000))}},
     {"stuck, with retention", GROUP_CAUSE_STUCK, "can delete unread records in 20s", 2,
         MODEL_STALLED, .waiting_s = 40, .retention_s = 60},
+    {"stopped static member", GROUP_CAUSE_STUCK, "static member is running", 2, MODEL_STALLED,
+        .waiting_s = 200, .instance_id = "pod-0"},
+    {"periodic job", GROUP_CAUSE_NO_MEMBER, "", 0, MODEL_STOPPED, .commit_s = 6, .activity = {
+        .empty_since_ms = AGO(5), TRIGGERS(LEFT(45, 50), LEFT(25, 30), LEFT(5, 10))}},
+    {"a command in the reason", GROUP_CAUSE_MEMBERS_LEFT, "run: barnabas?help", 0, MODEL_STOPPED,
+        .activity = {.empty_since_ms = AGO(40),
+        TRIGGERS(TRIGGER(TRIGGER_LEFT, 40, "run: barnabas help", AGO(900), 0, 0))}},
+    {"one join was too large", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
+        .activity = {.refused_ms = AGO(100), .refused_error = KAFKA_MESSAGE_TOO_LARGE}},
     {"short rebalance", GROUP_CAUSE_NONE, "", 2, MODEL_KEEPS_UP,
         .activity = {true, .waiting_since_ms = AGO(20)}},
     {"long rebalance", GROUP_CAUSE_AWAITS_MEMBER, "remove-member g00 m1", 2, MODEL_STALLED,
@@ -181,6 +197,7 @@ static void test_facts(void **state)
         g->activity = arena_dup(&m->arena, &row->activity, sizeof row->activity);
         g->state = row->activity.waiting_since_ms != 0 ? "PreparingRebalance" : g->state;
         g->members[1].is_awaited = row->activity.is_reported;
+        g->members[0].instance_id = row->instance_id;
         g->in_outage = row->in_outage;
         FOR_EACH_MUTABLE(o, g->offsets, 1 + row->more_partitions) {
             g->progress = o->progress = row->progress;
@@ -231,11 +248,14 @@ struct workload {
 struct simulation {
     struct workload load;
     bool reports_commits;
+    int commit_s;
     int second;
+    int restart_s; /* If set, the members commit and stop then, and start 15 s later. */
     int64_t ends[PARTITIONS];
     int64_t positions[PARTITIONS];
     int64_t commits[PARTITIONS];
     int64_t commit_ms[PARTITIONS];
+    int32_t gap_ms[PARTITIONS];
     int current[MAX_MEMBERS]; /* The partition that each member reads, up to `fetched`. */
     int64_t fetched[MAX_MEMBERS];
     struct trends *trends;
@@ -265,6 +285,13 @@ static void take_snapshot(struct simulation *s, int64_t now_ms)
         m->topics->partitions[i].high_watermark = s->ends[i];
         g->offsets[i].committed = s->commits[i];
         g->offsets[i].commit_ms = s->reports_commits ? s->commit_ms[i] : MODEL_UNKNOWN;
+        g->offsets[i].commit_interval_ms = s->reports_commits ? s->gap_ms[i] : 0;
+    }
+    if (s->restart_s > 0 && s->second >= s->restart_s) {
+        struct rebalance_trigger t =
+            TRIGGER(TRIGGER_JOINED, -MIN(s->second, s->restart_s + 15), "", 0, 0, 0);
+        struct group_activity a = {true, .triggers = arena_dup(&m->arena, &t, sizeof t), 1};
+        g->activity = arena_dup(&m->arena, &a, sizeof a);
     }
     model_derive(m);
     trends_update(s->trends, m);
@@ -282,13 +309,17 @@ static int64_t run(struct simulation *s, int seconds)
         for (int i = 0; i < PARTITIONS; i++) {
             s->ends[i] += s->load.writes[i];
         }
-        for (int i = 0; i < s->load.members; i++) {
+        int running_s =
+            s->second - (s->restart_s > 0 && s->second > s->restart_s ? s->restart_s + 15 : 0);
+        for (int i = 0; i < s->load.members && running_s > 0; i++) {
             consume(s, i);
         }
         for (int i = 0; i < PARTITIONS; i++) {
-            if ((s->second + i % s->load.members) % COMMIT_S == 0 &&
+            if (((running_s + i % s->load.members) % s->commit_s == 0 ||
+                 s->second == s->restart_s) &&
                 s->commits[i] != s->positions[i]) {
                 s->commits[i] = s->positions[i];
+                s->gap_ms[i] = s->commit_ms[i] == 0 ? 0 : (int32_t)(now_ms - s->commit_ms[i]);
                 s->commit_ms[i] = now_ms;
             }
         }
@@ -319,7 +350,7 @@ static void test_workloads_keep_their_diagnosis(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2 * ARRAY_LENGTH(workloads); i++) {
-        struct simulation s = {workloads[i / 2], i % 2 == 0, .trends = trends_new()};
+        struct simulation s = {workloads[i / 2], i % 2 == 0, 5, .trends = trends_new()};
         for (run(&s, 60); s.second < 300; run(&s, POLL_S)) {
             expect(TEXT_FORMAT("%s (%zu) at %d s", s.load.name, i % 2, s.second), s.last->groups,
                    s.load.cause, s.load.phrase);
@@ -333,7 +364,8 @@ static void test_time_left_is_steady(void **state)
 {
     (void)state;
     for (int reports_commits = 0; reports_commits < 2; reports_commits++) {
-        struct simulation s = {{.members = 1, {30}, EVEN}, reports_commits, .trends = trends_new()};
+        struct simulation s = {
+            {.members = 1, {30}, EVEN}, reports_commits, 5, .trends = trends_new()};
         run(&s, 200);
         s.load.speeds[0] = 220;
         for (int64_t lag = run(&s, 30); lag > 2000; lag = run(&s, POLL_S)) {
@@ -354,7 +386,8 @@ static void test_single_burst_is_no_problem(void **state)
 {
     (void)state;
     for (int phase = 0; phase < 30; phase++) {
-        struct simulation s = {{.members = 1, {300}, EVEN}, phase % 2 == 0, .trends = trends_new()};
+        struct simulation s = {
+            {.members = 1, {300}, EVEN}, phase % 2 == 0, 5, .trends = trends_new()};
         run(&s, 60 + phase);
         for (int i = 0; i < PARTITIONS; i++) {
             s.ends[i] += 1500;
@@ -370,6 +403,42 @@ static void test_single_burst_is_no_problem(void **state)
     }
 }
 
+/* In every other run, the console starts again as often as `cluster check` would. */
+static void test_bursts_and_deployments_are_no_problem(void **state)
+{
+    (void)state;
+    static const int commits_s[] = {5, 30, 60};
+    for (int seed = 0; seed < 600; seed++) {
+        struct rng rng;
+        rng_seed(&rng, (uint64_t)seed);
+        struct simulation s = {{.members = 1, {90}, {2, 2, 2, 2, 2, 2}},
+                               true,
+                               commits_s[seed % 3],
+                               .restart_s = 200 + (int)rng_below(&rng, 100),
+                               .trends = trends_new()};
+        int burst_s = 100 + (int)rng_below(&rng, 60);
+        for (run(&s, POLL_S); s.second < 600; run(&s, POLL_S)) {
+            if (group_diagnosis_is_problem(s.last->groups)) {
+                expect(TEXT_FORMAT("seed %d at %d s", seed, s.second), s.last->groups,
+                       GROUP_CAUSE_NONE, "");
+            }
+            if (s.second >= burst_s) {
+                int64_t records = 60 + (int64_t)rng_below(&rng, 280);
+                for (int i = 0; i < PARTITIONS; i++) {
+                    s.ends[i] += records;
+                }
+                burst_s += 55 + (int)rng_below(&rng, 40);
+            }
+            if (seed % 2 == 1 && s.second % 16 == 0) {
+                trends_free(s.trends);
+                s.trends = trends_new();
+            }
+        }
+        model_unref(s.last);
+        trends_free(s.trends);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -378,6 +447,7 @@ TEST_MAIN()
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
         cmocka_unit_test(test_single_burst_is_no_problem),
+        SLOW_TEST(cmocka_unit_test(test_bursts_and_deployments_are_no_problem)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
