@@ -67,9 +67,10 @@ const struct setting_def table_group[] = {
     NUMBER("group.consumer.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the group coordinator waits for a heartbeat before it removes a "
            "member from a consumer group (KIP-848)."),
-    NUMBER("group.coordinator.append.linger.ms", INT, "-1", -1, INT32_MAX, "ms", IGNORED, 0,
-           "Specifies how long the group coordinator accumulates records before it writes them to "
-           "its log. A value of -1 lets the coordinator choose the time adaptively."),
+    NUMBER("group.coordinator.append.linger.ms", INT, "-1", -1, INT32_MAX, "ms", IMPLEMENTED, 0,
+           "Specifies how long the group coordinator collects offset commits into one batch. With "
+           "-1, it does so only while 8 or more requests wait, until their writes are committed, "
+           "and for at most 25 ms."),
     NUMBER("group.coordinator.background.threads", INT, "2", 1, INT32_MAX, "", IGNORED, 0,
            "The number of threads that run the group coordinator's background tasks."),
     NUMBER("group.coordinator.cached.buffer.max.bytes", INT, "1048588", 524288, INT32_MAX, "bytes",

@@ -299,6 +299,7 @@ struct groups_config module_config_groups(struct broker *broker)
     config.offsets_check_interval_ms = settings_long(values, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(values, "offsets.commit.timeout.ms");
     config.load_buffer_bytes = (int32_t)memory_plan_value(broker->settings, PLANNED_GROUP_LOAD);
+    config.linger_ms = settings_int(values, "group.coordinator.append.linger.ms");
     config.codec = (enum batch_codec)settings_int(values, "offsets.topic.compression.codec");
     config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
     config.consumer = consumer_groups_config(broker);

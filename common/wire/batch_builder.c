@@ -30,12 +30,25 @@ static size_t sized_bytes(int32_t size)
     return varint_bytes(size) + (size > 0 ? (size_t)size : 0);
 }
 
-static void put_sized(struct wire_out *out, const void *data, int32_t size)
+/* These two functions write into reserved space, and return the position after their output. */
+static uint8_t *put_varint(uint8_t *at, int64_t v)
 {
-    wire_put_varint(out, size);
-    if (size > 0) {
-        wire_put_raw(out, data, (size_t)size);
+    uint64_t zigzag = ((uint64_t)v << 1) ^ (uint64_t)(v >> 63);
+    for (; zigzag >= 0x80; zigzag >>= 7) {
+        *at++ = (uint8_t)(zigzag | 0x80);
     }
+    *at = (uint8_t)zigzag;
+    return at + 1;
+}
+
+static uint8_t *put_sized(uint8_t *at, const void *data, int32_t size)
+{
+    at = put_varint(at, size);
+    if (size > 0) {
+        memcpy(at, data, (size_t)size);
+        at += size;
+    }
+    return at;
 }
 
 void batch_builder_add(struct batch_builder *b, int64_t timestamp_ms, struct wire_bytes key,
@@ -57,20 +70,20 @@ void batch_builder_add(struct batch_builder *b, int64_t timestamp_ms, struct wir
         ASSERT(headers[i].key.size >= 0);
         body += sized_bytes(headers[i].key.size) + sized_bytes(headers[i].value.size);
     }
-    struct wire_out *out = &b->records;
-    wire_put_varint(out, (int64_t)body);
-    size_t start = out->bytes.size;
-    wire_put_i8(out, 0);
-    wire_put_varint(out, delta_ms);
-    wire_put_varint(out, b->count);
-    put_sized(out, key.data, key.size);
-    put_sized(out, value.data, value.size);
-    wire_put_varint(out, header_count);
+    struct bytes *out = &b->records.bytes;
+    uint8_t *at = bytes_extend(out, varint_bytes((int64_t)body) + body);
+    at = put_varint(at, (int64_t)body);
+    *at++ = 0; /* attributes */
+    at = put_varint(at, delta_ms);
+    at = put_varint(at, b->count);
+    at = put_sized(at, key.data, key.size);
+    at = put_sized(at, value.data, value.size);
+    at = put_varint(at, header_count);
     for (int32_t i = 0; i < header_count; i++) {
-        put_sized(out, headers[i].key.data, headers[i].key.size);
-        put_sized(out, headers[i].value.data, headers[i].value.size);
+        at = put_sized(at, headers[i].key.data, headers[i].key.size);
+        at = put_sized(at, headers[i].value.data, headers[i].value.size);
     }
-    ASSERT(out->bytes.size - start == body);
+    ASSERT(at == out->data + out->size);
     b->count++;
 }
 

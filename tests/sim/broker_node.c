@@ -432,6 +432,10 @@ void server_configure(struct server *server, const char *voters)
     if (server->id % 2 == 0) {
         set(server, "compression.type", "lz4");
     }
+    /* A long linger lets faults meet a shared batch of offset commits. */
+    uint64_t variant = run->seed + (uint64_t)server->id;
+    set_number(server, "group.coordinator.append.linger.ms", variant % 2 == 0 ? -1 : 50);
+    set_number(server, "offsets.topic.compression.codec", (int64_t)(variant % 5));
     set_log_internals(server);
     set_snapshots(server);
     if (run->transactions != NULL || run->disaster != NULL) {

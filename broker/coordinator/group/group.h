@@ -58,6 +58,7 @@ struct groups_config {
     int32_t commit_timeout_ms;          /* offsets.commit.timeout.ms */
     int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
     enum batch_codec codec;             /* offsets.topic.compression.codec */
+    int32_t linger_ms;                  /* group.coordinator.append.linger.ms */
     int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost, for all protocols */
     struct consumer_groups_config consumer;
     struct share_groups_config share;

@@ -26,6 +26,7 @@ static struct coordinator_shard *create_shard(void *ctx)
     struct group_shard *shard = MEM_NEW(struct group_shard, .service = ctx);
     shard->expiry.fire = on_expiry;
     list_init(&shard->pending_offsets.replicating);
+    list_init(&shard->pending_offsets.lingering);
     return &shard->base;
 }
 
@@ -49,6 +50,11 @@ static void replay_marker(struct coordinator_shard *base, int64_t producer_id, b
     if (base->state == SHARD_LOADING) {
         pending_offsets_advance(pending, INT64_MAX);
     }
+}
+
+static void on_shared_batch_ended(struct coordinator_shard *base, int64_t last_offset)
+{
+    pending_offsets_end_linger(&group_shard_of(base)->pending_offsets, last_offset);
 }
 
 static void on_loaded(struct coordinator_shard *base)
@@ -94,6 +100,7 @@ static const struct coordinator_machine machine = {.topic = "__consumer_offsets"
                                                    .create = create_shard,
                                                    .replay = replay,
                                                    .replay_marker = replay_marker,
+                                                   .shared_batch_ended = on_shared_batch_ended,
                                                    .loaded = on_loaded,
                                                    .unloading = on_unloading,
                                                    .free_item = free_group,
@@ -110,6 +117,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
                                                .ctx = groups,
                                                .commit_timeout_ms = config->commit_timeout_ms,
                                                .codec = config->codec,
+                                               .linger_ms = config->linger_ms,
                                                .load_buffer_bytes = config->load_buffer_bytes};
     return groups;
 }

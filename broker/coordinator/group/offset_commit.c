@@ -1,6 +1,7 @@
 /* OffsetCommit and TxnOffsetCommit, and their records.
  *
  * Happy path: the group's type validates the sender, and the offsets are appended as one batch.
+ * On a busy partition, requests that only replace offsets share a batch.
  *
  * Failure modes: errors are reported per partition. An unknown topic or partition keeps its own
  * error code, even if the request also fails as a whole.
@@ -24,6 +25,9 @@ enum {
     EXPIRING_OFFSET_VERSION = 1, /* The only OffsetCommitValue version with an expiry timestamp. */
     /* OffsetCommitValue v4 carries the topic ID. Kafka 3.5 and later can read it. */
     OFFSET_VALUE_VERSION = 4,
+    /* Bounds on the size of an offset's record without its three strings. */
+    RECORD_OVERHEAD_MIN_BYTES = 40,
+    RECORD_OVERHEAD_MAX_BYTES = 128,
 };
 
 void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
@@ -62,6 +66,11 @@ bool offset_record_replay(struct group_shard *shard, struct coordinator_record *
     return true;
 }
 
+struct offset_record {
+    struct offset_commit_key key;
+    struct offset_commit_value value;
+};
+
 /* An OffsetCommit or TxnOffsetCommit request that is being validated. */
 struct commit {
     struct groups *service;
@@ -73,6 +82,13 @@ struct commit {
     int64_t retention_ms;
     struct group *group;
     struct coordinator_batch batch;
+    struct {
+        struct offset_record *items;
+        size_t count;
+        size_t capacity;
+    } records;              /* The accepted offsets, which are not encoded yet. */
+    size_t string_bytes;    /* The size of their strings. */
+    bool has_new_offset;    /* A partition has no committed offset for its topic ID yet. */
     enum kafka_error error; /* The error of the request as a whole. */
     struct memory_account *account;
     int64_t admitted_bytes;
@@ -113,13 +129,18 @@ static const struct image_topic *find_topic(const struct commit *commit, struct 
                                                    : groups_find_topic(commit->service, name);
 }
 
+static const struct committed_offset *find_offset(const struct commit *commit,
+                                                  struct wire_str topic, int32_t partition)
+{
+    return commit->group != NULL ? offsets_find(&commit->group->offsets, topic, partition) : NULL;
+}
+
 /* A member must be able to commit the partitions that it is assigned. */
 static bool admit_offset(struct commit *commit, const struct offset_commit_key *key,
-                         const struct image_topic *topic, struct wire_str metadata)
+                         const struct committed_offset *offset, const struct image_topic *topic,
+                         struct wire_str metadata)
 {
     const struct group_offsets *offsets = commit->group != NULL ? &commit->group->offsets : NULL;
-    const struct committed_offset *offset =
-        offsets != NULL ? offsets_find(offsets, key->topic, key->partition) : NULL;
     int64_t bytes = offsets_commit_bytes(offset, metadata, commit->committer.transactional);
     if (bytes <= 0) {
         return true;
@@ -145,8 +166,8 @@ static void save_held_offset(struct commit *commit, const struct image_topic *to
     const struct committed_offset *held =
         commit->group != NULL ? held_offsets_find(commit->group, topic, partition) : NULL;
     struct offset_commit_key new_key = {commit->group_id, wire_str(topic->name), -1};
-    if (held != NULL &&
-        admit_offset(commit, &new_key, topic, wire_str(offset_latest_value(held)->metadata))) {
+    if (held != NULL && admit_offset(commit, &new_key, NULL, topic,
+                                     wire_str(offset_latest_value(held)->metadata))) {
         held_offsets_save(&commit->batch, commit->group, held);
     }
 }
@@ -171,12 +192,10 @@ static enum kafka_error check_partition(struct commit *commit, const struct imag
 
 /* A consumer that assigns its own partitions sends the same request as an operator who resets
  * offsets. Only the client id or a step backwards distinguishes them. */
-static void note_reset(struct commit *commit, const struct offset_commit_key *key, int64_t offset)
+static void note_reset(struct commit *commit, const struct offset_commit_key *key,
+                       const struct committed_offset *old, int64_t offset)
 {
     enum { LISTED_MAX = 12 };
-    const struct committed_offset *old =
-        commit->group != NULL ? offsets_find(&commit->group->offsets, key->topic, key->partition)
-                              : NULL;
     int64_t old_offset = old != NULL ? offset_latest_value(old)->offset : -1;
     bool is_reset = commit->is_from_tool ? offset != old_offset : offset < old_offset;
     if (is_reset && commit->reset_count++ < LISTED_MAX) {
@@ -205,7 +224,22 @@ static void record_resets(const struct commit *commit, const struct coordinator_
                    QUANTITY(commit->reset_count), event.name, (const char *)commit->resets.data);
 }
 
-/* Adds one partition's offset to the batch, and returns the partition's own error. */
+static void add_record(struct commit *commit, const struct offset_record *record,
+                       const struct committed_offset *old)
+{
+    *MEM_PUSH(commit->records.items, commit->records.count, commit->records.capacity) = *record;
+    commit->has_new_offset |= old == NULL || !old->has_value ||
+                              !uuid_equal(&old->value.topic_id, &record->value.topic_id);
+    commit->string_bytes += (size_t)record->key.group.size + (size_t)record->key.topic.size +
+                            (size_t)record->value.metadata.size;
+    size_t min_bytes = commit->string_bytes + commit->records.count * RECORD_OVERHEAD_MIN_BYTES;
+    if (commit->error == KAFKA_NONE &&
+        min_bytes > coordinator_max_uncompressed_bytes(commit->batch.shard)) {
+        commit->error = KAFKA_MESSAGE_TOO_LARGE; /* The other partitions need no more work. */
+    }
+}
+
+/* Adds one partition's offset to the commit, and returns the partition's own error. */
 static enum kafka_error add_offset(struct commit *commit, const struct image_topic *topic,
                                    int32_t partition, int64_t offset, int32_t leader_epoch,
                                    struct wire_str metadata)
@@ -230,7 +264,8 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
     commit->error = check_partition(commit, topic, partition);
     int64_t now_ms = env_retention_start_ms(commit->service->env);
     struct offset_commit_key key = {commit->group_id, wire_str(topic->name), partition};
-    if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, topic, metadata)) {
+    const struct committed_offset *old = find_offset(commit, key.topic, partition);
+    if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, old, topic, metadata)) {
         if (!commit->committer.transactional) {
             return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
         }
@@ -238,7 +273,7 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
     }
     save_held_offset(commit, topic, partition);
     if (commit->may_reset) {
-        note_reset(commit, &key, offset);
+        note_reset(commit, &key, old, offset);
     }
     struct offset_commit_value value = {
         .offset = offset,
@@ -248,11 +283,65 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         .expire_timestamp =
             commit->retention_ms >= 0 ? env_deadline_ms(now_ms, commit->retention_ms) : -1,
         .topic_id = topic->id};
-    offset_record_add(&commit->batch, &key, &value);
-    if (commit->batch.encoding_failed && commit->error == KAFKA_NONE) {
-        commit->error = KAFKA_MESSAGE_TOO_LARGE; /* The other partitions need no more work. */
-    }
+    add_record(commit, &(struct offset_record){key, value}, old);
     return KAFKA_NONE;
+}
+
+static void encode_records(const struct commit *commit, struct coordinator_batch *batch)
+{
+    batch->account = commit->account;
+    FOR_EACH_ITEM(record, commit->records) {
+        offset_record_add(batch, &record->key, &record->value);
+    }
+}
+
+/* Has the effect of offset_record_replay(), without decoding the records. */
+static void apply_records(const struct commit *commit, int64_t producer_id, int64_t log_offset)
+{
+    struct group *group = commit->group;
+    FOR_EACH_ITEM(record, commit->records) {
+        offsets_add_pending(&group->shard->pending_offsets, &group->offsets, &record->key,
+                            &record->value, producer_id, log_offset);
+    }
+}
+
+static enum kafka_error write_records(struct commit *commit)
+{
+    struct coordinator_batch *batch = &commit->batch;
+    /* Only a replay creates the group, applies the copies of held offsets, and drops the fields
+     * that a record with an expiry time lacks. */
+    if (commit->group == NULL || batch->builder.count > 0 || commit->retention_ms >= 0) {
+        encode_records(commit, batch);
+        return group_events_append(batch, commit->group, commit->group_id, WRITE_COMMIT);
+    }
+    /* Undoing such a commit removes no offset, and contradicts no event in the history. */
+    bool may_share = commit->records.count > 0 && !commit->committer.transactional &&
+                     !commit->has_new_offset && commit->reset_count == 0 &&
+                     commit->group->events.refused.error == KAFKA_NONE;
+    size_t max_bytes = commit->string_bytes + commit->records.count * RECORD_OVERHEAD_MAX_BYTES;
+    struct coordinator_batch *shared =
+        may_share ? coordinator_shared_batch(batch->shard, max_bytes) : NULL;
+    if (shared != NULL) {
+        encode_records(commit, shared);
+        apply_records(commit, -1, -1);
+        return KAFKA_NONE;
+    }
+    int64_t producer_id = batch->builder.producer_id;
+    encode_records(commit, batch);
+    batch->already_applied = true;
+    RETURN_IF_ERROR(group_events_append(batch, commit->group, commit->group_id, WRITE_COMMIT));
+    apply_records(commit, producer_id, coordinator_end_offset(batch->shard) - 1);
+    return KAFKA_NONE;
+}
+
+/* The omitted records are taken to have the average size of the others. */
+static void report_too_large(const struct commit *commit)
+{
+    size_t each_bytes = commit->string_bytes / commit->records.count + RECORD_OVERHEAD_MAX_BYTES;
+    size_t bytes = each_bytes * (commit->records.count + (size_t)commit->batch.omitted_count);
+    group_events_refuse(
+        commit->batch.shard, commit->group, commit->group_id,
+        (struct refused_write){WRITE_COMMIT, KAFKA_MESSAGE_TOO_LARGE, .bytes = (int64_t)bytes});
 }
 
 static void finish_commit(struct commit *commit, struct coordinator_call *call,
@@ -264,14 +353,16 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
         coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
                                  commit->account);
     }
-    if (error == KAFKA_NONE ||
-        (error == KAFKA_MESSAGE_TOO_LARGE && commit->batch.encoding_failed)) {
-        error = group_events_append(&commit->batch, commit->group, commit->group_id, WRITE_COMMIT);
+    if (error == KAFKA_NONE) {
+        error = write_records(commit);
+    } else if (error == KAFKA_MESSAGE_TOO_LARGE && commit->records.count > 0) {
+        report_too_large(commit);
     }
     if (error == KAFKA_NONE && commit->reset_count > 0) {
         record_resets(commit, call);
     }
     bytes_free(&commit->resets);
+    mem_free(commit->records.items);
     if (error == KAFKA_NONE) {
         coordinator_respond(call, commit->batch.shard, fail);
         return;
@@ -400,9 +491,7 @@ void group_restore_offsets(struct groups *service, struct coordinator_call *call
          i++) {
         const struct restore_offsets_request_offset *in = &request->offsets.items[i];
         const struct committed_offset *old =
-            commit.group != NULL
-                ? offsets_find(&commit.group->offsets, wire_str(topic->name), in->partition)
-                : NULL;
+            find_offset(&commit, wire_str(topic->name), in->partition);
         if (is_share_group || (old != NULL && offset_has_topic_id(old, &topic->id))) {
             response->kept_count +=
                 old == NULL || (old->has_value && old->value.offset != in->offset);

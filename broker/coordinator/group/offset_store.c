@@ -7,7 +7,7 @@ struct open_txn {
 };
 
 struct pending_commit {
-    struct list node; /* Entry in open_txn.commits or pending_offsets.replicating. */
+    struct list node; /* Entry in open_txn.commits or a list of pending_offsets. */
     /* The neighbouring pending commits of the same partition. */
     struct pending_commit *older;
     struct pending_commit *newer;
@@ -296,7 +296,7 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
     }
     offset->pending = commit;
     if (producer_id < 0) {
-        list_push(&pending->replicating, &commit->node);
+        list_push(log_offset >= 0 ? &pending->replicating : &pending->lingering, &commit->node);
         return;
     }
     coordinator_charge_add(&offsets->charge, pending_bytes());
@@ -398,6 +398,18 @@ void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_i
     mem_free(txn);
 }
 
+void pending_offsets_end_linger(struct pending_offsets *pending, int64_t last_offset)
+{
+    LIST_FOREACH_ENTRY(commit, &pending->lingering, struct pending_commit, node) {
+        commit->log_offset = last_offset;
+        if (last_offset < 0) {
+            ASSERT(commit->offset->has_value);
+            free_commit(commit);
+        }
+    }
+    list_splice(&pending->replicating, &pending->lingering);
+}
+
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark)
 {
     LIST_FOREACH_ENTRY(commit, &pending->replicating, struct pending_commit, node) {
@@ -415,7 +427,7 @@ void pending_offsets_advance(struct pending_offsets *pending, int64_t high_water
 
 void pending_offsets_free(struct pending_offsets *pending)
 {
-    ASSERT(list_empty(&pending->replicating));
+    ASSERT(list_empty(&pending->replicating) && list_empty(&pending->lingering));
     while (pending->open_txns != NULL) {
         pending_offsets_end_txn(pending, pending->open_txns->producer_id, false, 0);
     }

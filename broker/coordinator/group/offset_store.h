@@ -57,6 +57,7 @@ struct group_offsets {
 /* The pending commits of all groups of one shard. */
 struct pending_offsets {
     struct list replicating;    /* Commits that wait only for the high watermark, in log order. */
+    struct list lingering;      /* Commits in the shared batch, which the log may still reject. */
     struct open_txn *open_txns; /* Keyed by producer ID. */
 };
 
@@ -80,7 +81,8 @@ const struct offset_value *offset_latest_value(const struct committed_offset *of
 /* Stores a copy of a non-transactional commit whose record is known to be committed. */
 void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
                  const struct offset_commit_value *value);
-/* Stores a copy of a commit as pending. `producer_id` is -1 outside a transaction. */
+/* Stores a copy of a commit as pending. `producer_id` is -1 outside a transaction. `log_offset` is
+ * -1 for a commit in the shared batch, whose partition must already have a value. */
 void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *offsets,
                          const struct offset_commit_key *key,
                          const struct offset_commit_value *value, int64_t producer_id,
@@ -100,6 +102,8 @@ int64_t offsets_new_topic_bytes(const struct group_offsets *offsets, struct wire
 /* Applies the producer's transaction marker at `log_offset`. */
 void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_id, bool committed,
                              int64_t log_offset);
+/* Gives the commits of the shared batch its last offset, or discards them if that is -1. */
+void pending_offsets_end_linger(struct pending_offsets *pending, int64_t last_offset);
 /* Makes the commits below the high watermark visible. */
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark);
 /* Frees `pending`, after the offsets of all its groups have been freed. */

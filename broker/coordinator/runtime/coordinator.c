@@ -194,6 +194,7 @@ void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
     shard->reload = coordinator_lead;
     shard->state = SHARD_LOADING;
     list_init(&shard->waits);
+    list_init(&shard->rejected_waits);
     list_init(&shard->timers);
     list_init(&shard->expired_timers);
     shard->timer_turn =
@@ -210,6 +211,7 @@ void coordinator_close(struct coordinator *coordinator)
         unload_shard(coordinator, coordinator->shards, KAFKA_COORDINATOR_NOT_AVAILABLE);
     }
     scheduler_cancel_turn(&coordinator->unload_turn);
+    env_timer_cancel(coordinator->env, &coordinator->linger);
     while (coordinator->unloading != NULL) {
         free_unloaded_piece(coordinator);
     }

@@ -8,7 +8,8 @@
  *
  * A state machine needs no undo logic. A batch that the log rejects is never replayed. An accepted
  * batch can be lost only together with the leadership, and the runtime then rolls back by
- * discarding the shard. A write that times out therefore stays in effect.
+ * discarding the shard. A write that times out therefore stays in effect. The exception is
+ * coordinator_shared_batch, whose records are applied before the log has accepted them.
  *
  * Source: Kafka's CoordinatorRuntime. */
 #pragma once
@@ -53,6 +54,9 @@ struct coordinator_machine {
     /* Applies a transaction marker. May be NULL. */
     void (*replay_marker)(struct coordinator_shard *shard, int64_t producer_id, bool committed,
                           int64_t log_offset);
+    /* Reports the offset of a shared batch's last record, or -1 if its records must be undone. It
+     * may run within coordinator_append. NULL if the machine uses no shared batches. */
+    void (*shared_batch_ended)(struct coordinator_shard *shard, int64_t last_offset);
     /* Called once the whole log is replayed and committed. It may append and set timers. */
     void (*loaded)(struct coordinator_shard *shard);
     /* Called when the shard stops loading or serving, before its items are freed. May be NULL. */
@@ -73,11 +77,15 @@ struct coordinator {
     int32_t commit_timeout_ms;
     int32_t load_buffer_bytes;
     enum batch_codec codec;
+    int32_t linger_ms;                /* The delay of shared batches: -1 is adaptive, 0 is off. */
     int32_t partition_count;          /* 0 while the topic does not exist. */
     struct coordinator_shard *shards; /* Keyed by partition. Iterate with hh.next. */
     /* Private to the runtime. */
     struct coordinator_shard *unloading; /* A list, linked by next_unloading. */
     struct turn unload_turn;
+    struct env_timer linger; /* Appends the shared batches of all shards. */
+    int64_t wait_count;      /* The pending waits of all shards. */
+    int64_t lingering_count; /* The requests that have shared a batch since `linger` last fired. */
 };
 
 enum shard_state { SHARD_LOADING, SHARD_ACTIVE, SHARD_UNLOADING };
@@ -96,7 +104,9 @@ struct coordinator_shard {
     struct turn timer_turn;
     struct list scans;
     struct shard_load *load;
-    struct held_batches *held; /* NULL unless a handover holds records. */
+    struct held_batches *held;   /* NULL unless a handover holds records. */
+    struct shared_batch *shared; /* NULL unless records linger. */
+    struct list rejected_waits;  /* Their shared batch was rejected, and they are about to fail. */
     void (*reload)(struct coordinator *coordinator, struct replica *replica);
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
     int32_t replay_epoch; /* That batch's leader epoch while loading, and then INT32_MAX. */
@@ -191,7 +201,17 @@ void coordinator_batch_discard(struct coordinator_batch *batch);
  * nothing has changed: COORDINATOR_NOT_AVAILABLE (too few replicas), NOT_COORDINATOR,
  * MESSAGE_TOO_LARGE, or INVALID_PRODUCER_EPOCH for a transactional batch. */
 enum kafka_error coordinator_append(struct coordinator_batch *batch);
-/* Returns the offset of the shard's next record. */
+/* Returns a batch that several requests share, with room for `bytes`, or NULL if the caller must
+ * append its own. An adaptive linger applies only while many requests wait for earlier records.
+ *
+ * The caller sets the batch's account, adds at least one record and applies the records itself. The
+ * runtime appends the batch after the linger, and before any other batch of the shard. If the log
+ * rejects it, that other batch fails too, and so do the waits that began meanwhile. A transaction
+ * marker may overtake it.
+ *
+ * Source: Kafka's group.coordinator.append.linger.ms. */
+struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *shard, size_t bytes);
+/* Returns the offset of the shard's next record, without counting a shared batch. */
 int64_t coordinator_end_offset(const struct coordinator_shard *shard);
 /* Replays a batch, such as a transaction marker, that was just appended to an active shard's log.
  */

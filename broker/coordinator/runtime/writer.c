@@ -2,12 +2,21 @@
  *
  * While the leader is paused for a handover, records are replayed at the offsets that they will
  * get, and held. If the leader resumes, they are appended before anything else. Otherwise the shard
- * is unloaded, and they are discarded with its state. */
+ * is unloaded, and they are discarded with its state.
+ *
+ * A round of syncs and fetches costs far more than the records in it. A busy coordinator therefore
+ * collects records in one shared batch for each shard, and appends those batches together. */
 #include "broker/coordinator/runtime/runtime_internal.h"
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"
 
-enum { FULL_BATCH_BYTES = 256 << 10, INITIAL_BUFFER_BYTES = 1 << 10 };
+enum {
+    FULL_BATCH_BYTES = 256 << 10,
+    SHARED_BATCH_BYTES = 16 << 10,
+    INITIAL_BUFFER_BYTES = 1 << 10
+};
+/* An adaptive linger begins if this many requests wait, and lasts for at most this long. */
+enum { ADAPTIVE_MIN_WAITS = 8, ADAPTIVE_MAX_MS = 25 };
 enum { HELD_BYTES_MAX = 1 << 20 /* For each shard; one more batch may exceed it. */ };
 
 struct held_batches {
@@ -19,6 +28,11 @@ struct held_batches {
     size_t bytes;
     int64_t start_offset;
     int64_t end_offset;
+};
+
+struct shared_batch {
+    struct coordinator_batch batch;
+    struct list waits;
 };
 
 struct coordinator_batch coordinator_batch_of(struct coordinator_shard *shard)
@@ -171,6 +185,15 @@ void shard_drop_held(struct coordinator_shard *shard)
     }
 }
 
+static void await_new_records(struct coordinator_shard *shard, struct list *waits)
+{
+    LIST_FOREACH_ENTRY(wait, waits, struct coordinator_wait, node) {
+        replica_append_cancel(&wait->append);
+        bool is_final = replica_await_replication(shard->replica, &wait->append);
+        ASSERT(!is_final); /* The high watermark is below the new records. */
+    }
+}
+
 static void append_held(struct replica_watch *watch)
 {
     struct held_batches *held = CONTAINER_OF(watch, struct held_batches, pause_end);
@@ -188,11 +211,7 @@ static void append_held(struct replica_watch *watch)
         shard->reload(shard->coordinator, shard->replica);
         return;
     }
-    LIST_FOREACH_ENTRY(wait, &shard->waits, struct coordinator_wait, node) {
-        replica_append_cancel(&wait->append);
-        bool is_final = replica_await_replication(shard->replica, &wait->append);
-        ASSERT(!is_final); /* The high watermark is below the new records. */
-    }
+    await_new_records(shard, &shard->waits);
 }
 
 /* The errors that a client can cause are found now, because a later one reloads the shard. */
@@ -235,22 +254,25 @@ static enum kafka_error fail_append(const struct coordinator_batch *batch, enum 
 static enum kafka_error append_and_replay(struct coordinator_batch *batch)
 {
     struct coordinator_shard *shard = batch->shard;
-    struct bytes *bytes = &batch->scratch.bytes;
     if (shard->state != SHARD_ACTIVE) {
         return fail_append(batch, KAFKA_NOT_COORDINATOR, 0);
     }
-    bytes->size = 0;
     size_t size = batch_builder_size(&batch->builder);
     /* A load would not decompress a larger batch. */
     batch->builder.codec =
         size <= DECOMPRESSED_BATCH_MAX_BYTES ? shard->coordinator->codec : BATCH_NONE;
-    if (batch->encoding_failed || size > coordinator_max_uncompressed_bytes(shard) ||
-        batch_build(&batch->builder, bytes, NULL) != ERR_NONE) {
+    if (batch->encoding_failed || size > coordinator_max_uncompressed_bytes(shard)) {
         /* Omitted records are taken to have the average size of the others. */
         size += size * (size_t)batch->omitted_count / (size_t)MAX(batch->builder.count, 1);
         return fail_append(batch, KAFKA_MESSAGE_TOO_LARGE, size);
     }
-    struct buf *buf = buf_copy(bytes->data, bytes->size);
+    struct bytes bytes = bytes_for_buf(batch->builder.codec == BATCH_NONE ? size : 0);
+    if (batch_build(&batch->builder, &bytes, NULL) != ERR_NONE) {
+        bytes_free(&bytes);
+        return fail_append(batch, KAFKA_MESSAGE_TOO_LARGE, size);
+    }
+    struct buf *buf = buf_from_bytes(&bytes);
+    size = buf->size;
     enum kafka_error error =
         replica_is_paused(shard->replica) ? hold_batch(batch, buf) : append_batch(shard, buf);
     if (error == KAFKA_NONE && !batch->already_applied) {
@@ -262,12 +284,95 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         shard->replay_account = outer;
     }
     buf_unref(buf);
-    return error == KAFKA_NONE ? KAFKA_NONE : fail_append(batch, error, bytes->size);
+    return error == KAFKA_NONE ? KAFKA_NONE : fail_append(batch, error, size);
+}
+
+/* Moves the shared batch's waits to `waits`. */
+static void free_shared(struct coordinator_shard *shard, struct list *waits)
+{
+    list_splice(waits, &shard->shared->waits);
+    coordinator_batch_discard(&shard->shared->batch);
+    MEM_FREE_AND_NULL(shard->shared);
+}
+
+/* Returns false if the log has rejected the batch. Its waits then fail through their timers,
+ * because their callbacks must not run within another request's append. */
+static bool append_shared(struct coordinator_shard *shard)
+{
+    struct shared_batch *shared = shard->shared;
+    if (shared == NULL) {
+        return true;
+    }
+    bool is_accepted = append_and_replay(&shared->batch) == KAFKA_NONE;
+    shard->coordinator->machine->shared_batch_ended(
+        shard, is_accepted ? coordinator_end_offset(shard) - 1 : -1);
+    if (!is_accepted) {
+        LIST_FOREACH_ENTRY(wait, &shared->waits, struct coordinator_wait, node) {
+            env_timer_after(shard->coordinator->env, &wait->timeout, 0);
+        }
+    } else if (shard->held == NULL) {
+        await_new_records(shard, &shared->waits);
+    }
+    free_shared(shard, is_accepted ? &shard->waits : &shard->rejected_waits);
+    return is_accepted;
+}
+
+static void on_linger_end(struct env_timer *timer)
+{
+    struct coordinator *coordinator = CONTAINER_OF(timer, struct coordinator, linger);
+    coordinator->lingering_count = 0;
+    for (struct coordinator_shard *shard = coordinator->shards; shard != NULL;
+         shard = shard->hh.next) {
+        (void)append_shared(shard);
+    }
+}
+
+/* An adaptive linger ends when the earlier requests are done, except for a few on slow partitions.
+ */
+static void count_waits(struct coordinator *coordinator, int change)
+{
+    coordinator->wait_count += change;
+    int64_t lingering = coordinator->lingering_count;
+    int64_t earlier = coordinator->wait_count - lingering;
+    if (coordinator->linger_ms < 0 && lingering > 0 && earlier <= lingering / 16) {
+        env_timer_after(coordinator->env, &coordinator->linger, 0);
+    }
+}
+
+struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *shard, size_t bytes)
+{
+    struct coordinator *coordinator = shard->coordinator;
+    bool is_adaptive = coordinator->linger_ms < 0;
+    ASSERT(shard->state == SHARD_ACTIVE);
+    bytes += shard->shared != NULL ? batch_builder_size(&shard->shared->batch.builder) : 0;
+    if (bytes > SHARED_BATCH_BYTES || bytes > coordinator_max_batch_bytes(shard) / 2) {
+        return NULL;
+    }
+    if (shard->shared == NULL) {
+        if (coordinator->linger_ms == 0 ||
+            (is_adaptive && coordinator->wait_count < ADAPTIVE_MIN_WAITS)) {
+            return NULL;
+        }
+        shard->shared = MEM_NEW(struct shared_batch, .batch = coordinator_batch_of(shard));
+        shard->shared->batch.already_applied = true;
+        list_init(&shard->shared->waits);
+    }
+    if (coordinator->lingering_count++ == 0) {
+        coordinator->linger.fire = on_linger_end;
+        env_timer_after(coordinator->env, &coordinator->linger,
+                        is_adaptive ? ADAPTIVE_MAX_MS : coordinator->linger_ms);
+    }
+    return &shard->shared->batch;
 }
 
 enum kafka_error coordinator_append(struct coordinator_batch *batch)
 {
-    enum kafka_error error = batch->builder.count > 0 ? append_and_replay(batch) : KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
+    if (batch->builder.count > 0) {
+        /* These records may depend on those of the shared batch. */
+        error = append_shared(batch->shard) ? append_and_replay(batch)
+                                            : KAFKA_COORDINATOR_NOT_AVAILABLE;
+    }
     coordinator_batch_discard(batch);
     return error;
 }
@@ -283,13 +388,15 @@ void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait 
     ASSERT(wait->shard == NULL);
     wait->append.done = on_committed;
     wait->timeout.fire = on_timeout;
+    bool is_in_log = shard->held == NULL && shard->shared == NULL;
     if (shard->state != SHARD_ACTIVE) {
         wait->done(wait, KAFKA_NOT_COORDINATOR);
-    } else if (shard->held == NULL && replica_await_replication(shard->replica, &wait->append)) {
+    } else if (is_in_log && replica_await_replication(shard->replica, &wait->append)) {
         on_committed(&wait->append);
     } else {
         wait->shard = shard;
-        list_push(&shard->waits, &wait->node);
+        count_waits(shard->coordinator, 1);
+        list_push(shard->shared != NULL ? &shard->shared->waits : &shard->waits, &wait->node);
         env_timer_after(shard->coordinator->env, &wait->timeout,
                         shard->coordinator->commit_timeout_ms);
     }
@@ -301,12 +408,17 @@ void coordinator_wait_cancel(struct coordinator_wait *wait)
         replica_append_cancel(&wait->append);
         env_timer_cancel(wait->shard->coordinator->env, &wait->timeout);
         list_remove(&wait->node);
+        count_waits(wait->shard->coordinator, -1);
         wait->shard = NULL;
     }
 }
 
 void shard_fail_waits(struct coordinator_shard *shard, enum kafka_error error)
 {
+    list_splice(&shard->waits, &shard->rejected_waits);
+    if (shard->shared != NULL) {
+        free_shared(shard, &shard->waits);
+    }
     while (!list_empty(&shard->waits)) {
         complete_wait(CONTAINER_OF(shard->waits.next, struct coordinator_wait, node), error);
     }

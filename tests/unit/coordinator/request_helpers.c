@@ -30,6 +30,7 @@ static struct groups_config groups_config_default(void)
                                   .offsets_check_interval_ms = 600000,
                                   .commit_timeout_ms = 5000,
                                   .load_buffer_bytes = 5242880,
+                                  .linger_ms = -1,
                                   .inline_cost_max = 5000,
                                   .consumer = {.enabled = true,
                                                .allows_upgrade = true,

@@ -441,6 +441,113 @@ static void test_time_to_rejoin(void **state)
     fixture_free(f);
 }
 
+/* Commits offset 1, and returns with offsets 2 to 4 in the log and 5 and 6 in a shared batch. */
+static struct fixture *start_lingering(struct test_call *calls[5])
+{
+    struct fixture *f = pair_new(1);
+    f->min_isr = 2;
+    struct record_list list = {0};
+    put_config(&list, IMAGE_RESOURCE_TOPIC, "__consumer_offsets", "min.insync.replicas", "2");
+    fixture_apply(f, &list);
+    struct test_call *first = commit(f, "g", "", NO_GENERATION, "t", 1);
+    replicate_to_follower(f);
+    assert_int_equal(await_commit(first), KAFKA_NONE);
+    for (int i = 0; i < 5; i++) {
+        f->groups->coordinator.linger_ms = i < 3 ? 0 : 1000;
+        calls[i] = commit(f, "g", "", NO_GENERATION, "t", 2 + i);
+        assert_int_equal(log_assigned_end(replica_log(offsets_replica(f))), MIN(2 + i, 4));
+    }
+    return f;
+}
+
+static void assert_commits(struct test_call **calls, int count, enum kafka_error error)
+{
+    for (int i = 0; i < count; i++) {
+        assert_true(calls[i]->done);
+        assert_int_equal(await_commit(calls[i]), error);
+    }
+}
+
+/* Checks the stable offset in memory and in the log, and frees the fixture. */
+static void finish_with_offset(struct fixture *f, int64_t offset)
+{
+    for (int loads = 0; loads < 2; loads++) {
+        int16_t error = 0;
+        replicate_to_follower(f);
+        assert_int_equal(fetch_offset(f, "g", "t", true, &error), offset);
+        assert_int_equal(error, KAFKA_NONE);
+        reload_coordinator(f);
+    }
+    fixture_free(f);
+}
+
+static void test_adaptive_linger(void **state UNUSED)
+{
+    struct fixture *f = group_fixture_new(1, NULL);
+    const struct log *log = replica_log(offsets_replica(f));
+    struct test_call *calls[12];
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 0)), KAFKA_NONE);
+    for (int i = 0; i < 12; i++) {
+        calls[i] = commit(f, "g", "", NO_GENERATION, "t", i);
+    }
+    assert_int_equal(log_assigned_end(log), 1 + 8);
+    call_wait(calls[7]);
+    fixture_run(f, 1);
+    assert_int_equal(log_assigned_end(log), 1 + 12);
+    call_wait(calls[11]);
+    assert_commits(calls, 12, KAFKA_NONE);
+    fixture_free(f);
+}
+
+static void test_shared_batch_ends_after_the_linger(void **state UNUSED)
+{
+    struct test_call *calls[5];
+    struct fixture *f = start_lingering(calls);
+    int16_t error = 0;
+    replicate_to_follower(f);
+    assert_commits(calls, 3, KAFKA_NONE);
+    fixture_run(f, 1000);
+    assert_false(calls[3]->done || calls[4]->done);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 4);
+    replicate_to_follower(f);
+    assert_commits(calls + 3, 2, KAFKA_NONE);
+    finish_with_offset(f, 6);
+}
+
+static void test_tombstone_follows_the_shared_batch(void **state UNUSED)
+{
+    struct test_call *calls[5];
+    struct fixture *f = start_lingering(calls);
+    struct test_call *deletion = delete_offset(f, "g", "t");
+    replicate_to_follower(f);
+    assert_commits(calls, 5, KAFKA_NONE);
+    assert_int_equal(await_offset_delete(deletion), KAFKA_NONE);
+    finish_with_offset(f, -1);
+}
+
+static void test_rejected_shared_batch_is_undone(void **state UNUSED)
+{
+    struct test_call *calls[5];
+    struct fixture *f = start_lingering(calls);
+    set_isr_size(f, 1);
+    fixture_run(f, 1100);
+    assert_commits(calls + 3, 2, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    for (int i = 0; i < 3; i++) {
+        call_free(calls[i]);
+    }
+    set_isr_size(f, 2);
+    finish_with_offset(f, 4);
+}
+
+static void test_shared_batch_ends_with_the_leadership(void **state UNUSED)
+{
+    struct test_call *calls[5];
+    struct fixture *f = start_lingering(calls);
+    reload_coordinator(f);
+    assert_commits(calls, 5, KAFKA_NOT_COORDINATOR);
+    finish_with_offset(f, 4);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -455,6 +562,11 @@ TEST_MAIN()
         cmocka_unit_test(test_late_commit_deleted),
         cmocka_unit_test(test_topic_recreated),
         cmocka_unit_test(test_time_to_rejoin),
+        cmocka_unit_test(test_adaptive_linger),
+        cmocka_unit_test(test_shared_batch_ends_after_the_linger),
+        cmocka_unit_test(test_tombstone_follows_the_shared_batch),
+        cmocka_unit_test(test_rejected_shared_batch_is_undone),
+        cmocka_unit_test(test_shared_batch_ends_with_the_leadership),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
