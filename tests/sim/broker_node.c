@@ -215,6 +215,14 @@ static void set_metadata(struct server *server)
                is_smallest ? 1 : (int64_t[]){500, 1, 500, 4, 16}[seed % 5]);
 }
 
+static void set_group_writes(struct server *server)
+{
+    /* A long linger lets faults meet a shared batch of offset commits. */
+    uint64_t variant = server->simulation->seed + (uint64_t)server->id;
+    set_number(server, "group.coordinator.append.linger.ms", variant % 2 == 0 ? -1 : 50);
+    set_number(server, "offsets.topic.compression.codec", (int64_t)(variant % 5));
+}
+
 static void set_transactions(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -432,10 +440,7 @@ void server_configure(struct server *server, const char *voters)
     if (server->id % 2 == 0) {
         set(server, "compression.type", "lz4");
     }
-    /* A long linger lets faults meet a shared batch of offset commits. */
-    uint64_t variant = run->seed + (uint64_t)server->id;
-    set_number(server, "group.coordinator.append.linger.ms", variant % 2 == 0 ? -1 : 50);
-    set_number(server, "offsets.topic.compression.codec", (int64_t)(variant % 5));
+    set_group_writes(server);
     set_log_internals(server);
     set_snapshots(server);
     if (run->transactions != NULL || run->disaster != NULL) {

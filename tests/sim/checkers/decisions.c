@@ -160,8 +160,9 @@ void __wrap_modern_heartbeat_respond(const struct modern_heartbeat *h, enum kafk
     const struct coordinator_shard *shard = &h->shard->base;
     bool is_uncommitted = replica_check(shard->replica, -1, true) == KAFKA_NONE &&
                           shard->replica->high_watermark < log_assigned_end(shard->replica->log);
+    int64_t wait_count = shard->coordinator->wait_count;
     __real_modern_heartbeat_respond(h, error);
-    if (is_uncommitted && list_empty(&shard->waits)) {
+    if (is_uncommitted && shard->coordinator->wait_count == wait_count) {
         report_violation(
             &observed->status,
             "a group member gets a heartbeat response before the group's records are committed");
