@@ -203,6 +203,8 @@ static void append_held(struct replica_watch *watch)
     for (size_t i = 0; i < held->count && error == KAFKA_NONE; i++) {
         error = append_batch(shard, held->items[i]);
     }
+    ASSERT(error != KAFKA_NONE ||
+           log_assigned_end(replica_log(shard->replica)) == held->end_offset);
     shard_drop_held(shard);
     if (error != KAFKA_NONE) {
         env_info(shard->coordinator->env,
@@ -215,7 +217,8 @@ static void append_held(struct replica_watch *watch)
 }
 
 /* The errors that a client can cause are found now, because a later one reloads the shard. */
-static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct buf *buf)
+static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct buf *buf,
+                                   int32_t record_count)
 {
     struct coordinator_shard *shard = batch->shard;
     const struct log *log = replica_log(shard->replica);
@@ -237,7 +240,7 @@ static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
     batch_set_base_offset(buf->data, held->end_offset);
-    held->end_offset += batch->builder.count;
+    held->end_offset += record_count;
     held->bytes += buf->size;
     *MEM_PUSH(held->items, held->count, held->capacity) = buf_ref(buf);
     return KAFKA_NONE;
@@ -266,6 +269,7 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         size += size * (size_t)batch->omitted_count / (size_t)MAX(batch->builder.count, 1);
         return fail_append(batch, KAFKA_MESSAGE_TOO_LARGE, size);
     }
+    int32_t record_count = batch->builder.count; /* batch_build() resets the builder. */
     struct bytes bytes = bytes_for_buf(batch->builder.codec == BATCH_NONE ? size : 0);
     if (batch_build(&batch->builder, &bytes, NULL) != ERR_NONE) {
         bytes_free(&bytes);
@@ -273,8 +277,9 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
     }
     struct buf *buf = buf_from_bytes(&bytes);
     size = buf->size;
-    enum kafka_error error =
-        replica_is_paused(shard->replica) ? hold_batch(batch, buf) : append_batch(shard, buf);
+    enum kafka_error error = replica_is_paused(shard->replica)
+                                 ? hold_batch(batch, buf, record_count)
+                                 : append_batch(shard, buf);
     if (error == KAFKA_NONE && !batch->already_applied) {
         /* The records may delete the state that holds the caller's reference. */
         struct memory_account *outer = shard->replay_account;
