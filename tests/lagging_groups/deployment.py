@@ -204,7 +204,7 @@ class Group:
         return sorted(sum(owned, [])) == list(self.topic.partitions) and max(map(len, owned)) - min(map(len, owned)) <= 1
 
     def wait_healthy(self):
-        wait_until('group %s is balanced and has caught up' % self.name, lambda: self.is_balanced() and self.is_caught_up())
+        wait_until('group %s is balanced and has caught up' % self.name, lambda: self.is_balanced() and self.is_caught_up(), 240)
 
 
 class Deployment:

@@ -133,6 +133,7 @@ def hot_partition(run):
     yield dict(topic=topic.name, partition=hot)
     assert group.lags()[hot] > sum(group.lags()) / 2
     run.expect_words(r'\bkey')
+    run.follow('topic consume')
     topic.rates = [sum(topic.rates) / len(topic.rates)] * len(topic.rates)
     run.expect_falling_lag()
 
@@ -167,11 +168,7 @@ def open_transaction(run):
     assert conn.produce(topic, {partition: batch_of([bytes(5)], identity)}, TransactionalId=name)[partition][0] == 0
     yield dict(topic=topic, partition=partition)
     assert not group.is_caught_up()
-    if run.advised('transaction abort'):
-        run.follow('transaction abort', confirm=name)
-    else:
-        assert name in run.follow('transaction'), 'the advised command does not show the transaction'
-        run.execute('transaction', 'abort', name, '--confirm', name)
+    run.follow('transaction abort', confirm=name)
     run.expect_recovery()
 
 

@@ -60,7 +60,7 @@ class Run:
         leaders[self.random.randrange(len(leaders))] = nodes
         self.log('%d members, %d partitions with %.1f records/s each' % (members, len(leaders), rate))
         self.deployment = deployment = Deployment(self.random, self.log, nodes)
-        topic = Topic(deployment, leaders, rate)
+        topic = Topic(deployment, leaders, rate=0)  # A JVM that starts slowly would otherwise find a backlog.
         self.idle = deployment.add_idle_groups(topic)
         # The healthy group must be safe from an outage and from an open transaction.
         self.healthy = Group(deployment, topic if nodes == 1 else Topic(deployment, [1], rate), self.client, self.protocol,
@@ -68,6 +68,7 @@ class Run:
         self.group = Group(deployment, topic, self.client, self.protocol, **options).start(members)
         self.healthy.wait_healthy()
         self.group.wait_healthy()
+        topic.rates = [rate] * len(leaders)
         time.sleep(self.random.uniform(11, 16))
         self.fault_at = time.monotonic()
         self.log('THE FAULT BEGINS in group ' + self.group.name)
