@@ -288,6 +288,8 @@ static void test_commits_and_deletions(void **state)
         r->groups.items->topics.items->offsets.items[0];
     assert_in_range(after.commit_interval_ms, 30000, 31000);
     assert_int_equal(after.commit_time_ms - before.commit_time_ms, after.commit_interval_ms);
+    assert_int_equal(before.unchanged_ms, 0);
+    assert_int_equal(after.unchanged_ms, after.commit_interval_ms);
 
     int64_t topics_version = r->topics_version;
     struct delete_topics_request_topic topic = {.name = wire_str("t")};

@@ -202,7 +202,8 @@ static void add_offset(struct group_reader *reader, struct describe_statistics_r
         .partition = offset->partition,
         .committed_offset = offset->value.offset,
         .commit_time_ms = offset->value.commit_timestamp_ms,
-        .commit_interval_ms = offset->value.commit_interval_ms};
+        .commit_interval_ms = offset->value.commit_interval_ms,
+        .unchanged_ms = offset_unchanged_ms(offset)};
     reader->entry_count++;
 }
 

@@ -243,6 +243,13 @@ static int32_t interval_ms(int64_t earlier_ms, int64_t later_ms)
     return is_valid ? (int32_t)(later_ms - earlier_ms) : -1;
 }
 
+int32_t offset_unchanged_ms(const struct committed_offset *offset)
+{
+    int32_t unchanged_ms = interval_ms(offset->advanced_ms, offset->value.commit_timestamp_ms);
+    bool is_later = offset->value.commit_timestamp_ms > offset->advanced_ms;
+    return unchanged_ms >= 0 ? unchanged_ms : is_later ? INT32_MAX : 0;
+}
+
 /* Takes ownership of `value`, which supersedes `older` and all pending commits before it. */
 static void set_value(struct group_offsets *offsets, struct topic_offsets *topic,
                       struct committed_offset *offset, struct offset_value value,
@@ -255,6 +262,9 @@ static void set_value(struct group_offsets *offsets, struct topic_offsets *topic
     value.commit_interval_ms = offset->has_value ? interval_ms(offset->value.commit_timestamp_ms,
                                                                value.commit_timestamp_ms)
                                                  : -1;
+    if (!offset->has_value || offset->value.offset != value.offset) {
+        offset->advanced_ms = value.commit_timestamp_ms;
+    }
     offset->value = value;
     offset->has_value = true;
     offset->changed_at = offsets->changes->clock;

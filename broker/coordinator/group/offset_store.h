@@ -34,6 +34,7 @@ struct committed_offset {
         *pending;        /* The newest pending commit, or NULL if the offset is stable. */
     uint64_t visited_by; /* See mark_visited. */
     int64_t changed_at;  /* The change table's clock when `value` was set. */
+    int64_t advanced_ms; /* The timestamp of the first commit of the current value.offset. */
 };
 
 struct topic_offsets {
@@ -72,6 +73,8 @@ const struct committed_offset *offsets_after(const struct group_offsets *offsets
  * exist. *index may be -1, or INT32_MAX for the topic's last entry, and *topic_index may be -1. */
 void offsets_seek(const struct group_offsets *offsets, struct wire_str topic, int32_t partition,
                   int32_t *topic_index, int32_t *index);
+/* Returns the time from the first to the last commit of the current offset, up to INT32_MAX. */
+int32_t offset_unchanged_ms(const struct committed_offset *offset);
 /* Returns true if the offset or one of its pending commits was stored for this topic ID. */
 bool offset_has_topic_id(const struct committed_offset *offset, const struct uuid *topic_id);
 /* Returns the topic ID of the newest commit, which may be pending. */

@@ -220,6 +220,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         committed_offset int64 0-
         commit_time_ms int64 0-  # Unix time.
         commit_interval_ms int32 0-  # Since the partition's commit before that one, or -1.
+        # For how long before that commit the offset had this value. 0.11.0 does not report it.
+        unchanged_ms int32 0- tag 0 0-
     # Null if it is unchanged, and from release 0.11.0. An age is -1 if the event is unknown.
     activity activity 0- null 0- tag 10830 0- default null
       rebalance_count int64 0-  # Since this broker loaded the group.

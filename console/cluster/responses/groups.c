@@ -546,6 +546,7 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
             o->backlog = previous->backlog;
             o->commit_ms = previous->commit_ms;
             o->commit_interval_ms = previous->commit_interval_ms;
+            o->unchanged_ms = previous->unchanged_ms;
         }
     }
 }
@@ -712,6 +713,7 @@ static void read_commit(struct model_offset *o,
                     r->now_ms - from->commit_time_ms < now_ms;
     o->commit_ms = has_time ? now_ms - (r->now_ms - from->commit_time_ms) : MODEL_UNKNOWN;
     o->commit_interval_ms = MAX(from->commit_interval_ms, 0);
+    o->unchanged_ms = MAX(from->unchanged_ms, 0);
 }
 
 /* Updates the offsets in place. Returns false if the group lacks an entry for one of them. */

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "common/wire/kafka_error.h"
+#include "console/model/health/group_outage.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/health/member_load.h"
 #include "console/model/snapshot/commit_history.h"
@@ -261,12 +262,25 @@ static enum group_cause judge_absence(const struct facts *f, struct group_diagno
 
 /* Groups that consume too slowly. */
 
-static bool is_faster_peer(const struct member_load *peer, const struct member_load *slow)
+/* A member that is much less behind than the slow one reads all that it receives. */
+static bool keeps_up(const struct member_load *peer, const struct member_load *slow)
 {
-    bool keeps_up =
-        peer->progress == MODEL_KEEPS_UP && peer->read_milli * HEADROOM_RATIO >= peer->write_milli;
-    return peer != slow &&
-           peer->read_milli > slow->read_milli * (keeps_up ? PEER_RATIO : LAGGING_PEER_RATIO);
+    return peer->progress <= MODEL_KEEPS_UP &&
+           peer->lag * slow->write_milli * LAGGING_PEER_RATIO <= slow->lag * peer->write_milli &&
+           peer->lag * 1e6 <= peer->write_milli * GROUP_MIN_OBSERVED_MS;
+}
+
+/* Returns what the peer reads if that is clearly more than the slow member does, and otherwise 0.
+ */
+static double find_faster_rate(const struct member_load *peer, const struct member_load *slow)
+{
+    bool is_current = keeps_up(peer, slow);
+    double read_milli = is_current ? peer->write_milli : peer->read_milli;
+    is_current |=
+        peer->progress == MODEL_KEEPS_UP && read_milli * HEADROOM_RATIO >= peer->write_milli;
+    return read_milli > slow->read_milli * (is_current ? PEER_RATIO : LAGGING_PEER_RATIO)
+               ? read_milli
+               : 0;
 }
 
 /* Partitions cannot be split, so the count follows from how many of them one member can read. */
@@ -296,7 +310,7 @@ static enum group_cause judge_capacity(const struct facts *f, struct group_diagn
             load->lacks_rates ? MIN(slow->read_milli, load->write_milli) : load->read_milli;
         total.write_milli += load->write_milli;
         total.active_partitions += load->active_partitions;
-        peer_milli = is_faster_peer(load, slow) ? MAX(peer_milli, load->read_milli) : peer_milli;
+        peer_milli = MAX(peer_milli, find_faster_rate(load, slow));
     }
     double busiest_milli = (double)slow->busiest->write_milli;
     int siblings = -1;
@@ -387,9 +401,11 @@ static enum group_cause judge_cluster(const struct facts *f, struct group_diagno
     if (g->progress == MODEL_BEYOND_END) {
         return blame_worst_offset(f, d, GROUP_CAUSE_BEYOND_END);
     }
-    return g->progress == MODEL_NOT_READY                 ? GROUP_CAUSE_NOT_READY
-           : g->in_outage && g->progress <= MODEL_STALLED ? GROUP_CAUSE_UNAVAILABLE
-                                                          : GROUP_CAUSE_NONE;
+    if (g->in_outage && g->progress <= MODEL_STALLED) {
+        d->offset = group_find_unreadable(f->model, g);
+        return GROUP_CAUSE_UNAVAILABLE;
+    }
+    return g->progress == MODEL_NOT_READY ? GROUP_CAUSE_NOT_READY : GROUP_CAUSE_NONE;
 }
 
 /* Returns the earliest time, because a broker deletes only whole segments. */

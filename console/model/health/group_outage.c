@@ -28,17 +28,17 @@ static bool can_commit(const struct model *m, const struct model_group *g)
     return is_writable(m, p);
 }
 
-static bool can_fetch(const struct model *m, const struct model_group *g)
+int group_find_unreadable(const struct model *m, const struct model_group *g)
 {
     FOR_EACH(o, g->offsets, g->offset_count) {
         const struct model_partition *p =
             o->member < 0 ? NULL : model_find_partition(m, o->topic, o->partition);
         const struct model_partition *state = model_share_state_partition(m, g, p);
         if ((p != NULL && !is_readable(m, p)) || (state != NULL && !is_writable(m, state))) {
-            return false;
+            return (int)(o - g->offsets);
         }
     }
-    return true;
+    return -1;
 }
 
 void group_flag_outages(struct model *draft)
@@ -46,8 +46,8 @@ void group_flag_outages(struct model *draft)
     bool has_failure = ARRAY_ANY(b, draft->brokers, draft->broker_count,
                                  b->out_of_sync > 0 || !model_broker_responds(draft, b->id));
     FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
-        g->in_outage =
-            has_failure && g->member_count > 0 && (!can_commit(draft, g) || !can_fetch(draft, g));
+        g->in_outage = has_failure && g->member_count > 0 &&
+                       (!can_commit(draft, g) || group_find_unreadable(draft, g) >= 0);
         g->outage_ms = g->in_outage ? model_now_ms(draft) : g->outage_ms;
     }
 }

@@ -79,7 +79,8 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
                                .end_offset = o->end_offset,
                                .written_ms = at_ms};
     if (o->commit_ms > 0) {
-        h.commit_ms = MIN(o->commit_ms, at_ms);
+        h.commit_ms = MAX(MIN(o->commit_ms, at_ms) - o->unchanged_ms, 1);
+        h.backlog_commit_ms = o->lag_ms >= at_ms - h.commit_ms + BEHIND_MS ? h.commit_ms : 0;
     }
     if (o->commit_interval_ms > 0) {
         h.interval_ms = MIN(o->commit_interval_ms, MAX_REPORTED_INTERVAL_MS);
@@ -161,8 +162,8 @@ static void update_trend(struct commit_history *h, const struct step *s, int64_t
     }
     h->tolerated_ms =
         is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
-    if (!is_current &&
-        (h->has_stalled || o->committed - h->commits.latest.offset < h->commits.latest.lag)) {
+    if (!is_current && (h->has_stalled || is_late ||
+                        o->committed - h->commits.latest.offset < h->commits.latest.lag)) {
         h->backlog_commit_ms = s->now_ms;
     }
 }
@@ -196,6 +197,8 @@ static void add_sample(struct commit_history *h, const struct step *s)
 {
     const struct model_offset *o = s->offset;
     if (o->end_offset > h->end_offset && model_known(h->end_offset)) {
+        int64_t pause_ms = s->now_ms - h->written_ms;
+        h->pause_ms = pause_ms >= BURST_GAP_MS ? pause_ms : h->pause_ms;
         h->written_ms = s->now_ms;
         add_position(&h->writes, (struct commit_position){s->previous_ms, h->end_offset, 0});
     }
@@ -208,8 +211,9 @@ static void add_sample(struct commit_history *h, const struct step *s)
     } else if (o->lag > s->previous->lag) {
         h->lag_grew_ms = s->now_ms;
     }
-    /* A stuck consumer may keep committing the same offset, so only the record's age counts. */
-    if (h->unseen_commit_ms != 0 && o->commit_ms > s->previous_ms) {
+    /* A stuck consumer may keep committing the same offset. Unless the broker says for how long,
+     * only the record's age counts. */
+    if (h->unseen_commit_ms != 0 && o->unchanged_ms == 0 && o->commit_ms > s->previous_ms) {
         h->unseen_commit_ms = 1;
     }
     if (o->lag == 0) {
@@ -397,37 +401,51 @@ static int64_t write_milli_of(const struct model_offset *o, int64_t now_ms)
     if (now_ms - h->first_ms < TREND_MS) {
         return MODEL_UNKNOWN;
     }
-    return from->at_ms == 0 || now_ms - h->written_ms > GROUP_BURST_TREND_MS
+    int64_t longest_pause_ms = MIN(MAX(2 * h->pause_ms, TREND_MS), GROUP_BURST_TREND_MS);
+    return from->at_ms == 0 || now_ms - h->written_ms > longest_pause_ms
                ? 0
                : divide_to_rate(MAX(o->end_offset, from->offset) - from->offset,
                                 MAX(now_ms - from->at_ms, TREND_MS));
 }
+
+/* The last commit and the oldest unread record among a member's partitions. */
+struct member_position {
+    int64_t commit_ms;
+    int64_t lag_ms;
+};
 
 /* A member commits its position in all of its partitions, but may omit those that are unchanged. */
 static void update_read_windows(struct model_group *g)
 {
     int64_t now_ms = g->offsets_read_ms;
     int64_t changed_ms = MAX(group_activity_rebalanced_ms(g), g->outage_ms);
-    AUTO_FREE int64_t *commits_ms = mem_array((size_t)g->member_count + 1, sizeof *commits_ms);
+    AUTO_FREE struct member_position *members =
+        mem_array((size_t)g->member_count + 1, sizeof *members);
     FOR_EACH(o, g->offsets, g->offset_count) {
-        if (o->history != NULL) {
-            int64_t *commit_ms = &commits_ms[member_load_index(g, o)];
-            *commit_ms = MAX(*commit_ms, o->history->commit_ms);
+        if (o->history != NULL && is_sampled(o)) {
+            struct member_position *member = &members[member_load_index(g, o)];
+            member->commit_ms = MAX(member->commit_ms, o->history->commit_ms);
+            member->lag_ms = MAX(member->lag_ms, model_known(o->lag_ms) ? o->lag_ms : INT64_MAX);
         }
     }
     FOR_EACH(o, g->offsets, g->offset_count) {
-        if (o->history == NULL || !is_sampled(o)) {
+        struct commit_history *h = o->history;
+        if (h == NULL || !is_sampled(o)) {
             continue;
         }
-        struct position_window *w = &o->history->reads;
-        int64_t at_ms = o->lag == 0 ? now_ms : commits_ms[member_load_index(g, o)];
-        /* The time before a rebalance or during a stall says nothing about the member's speed. */
-        if (w->oldest.at_ms < changed_ms ||
-            now_ms - w->latest.at_ms > stall_limit_ms(g, o->history)) {
-            *w = (struct position_window){0};
+        const struct member_position *member = &members[member_load_index(g, o)];
+        int64_t at_ms = o->lag == 0 ? now_ms : member->commit_ms;
+        bool is_new = at_ms > MAX(h->reads.latest.at_ms, changed_ms);
+        bool is_busy = member->lag_ms >= now_ms - member->commit_ms + CURRENT_MS;
+        /* The time before a rebalance or a backlog, or during a stall, hides the member's speed. */
+        if (h->reads.oldest.at_ms < changed_ms ||
+            (is_new && is_busy && !h->was_busy && o->lag > 0) ||
+            now_ms - h->reads.latest.at_ms > stall_limit_ms(g, h)) {
+            h->reads = (struct position_window){0};
         }
-        if (at_ms > MAX(w->latest.at_ms, changed_ms)) {
-            add_aligned_position(w, (struct commit_position){at_ms, o->committed, o->lag});
+        if (is_new) {
+            add_aligned_position(&h->reads, (struct commit_position){at_ms, o->committed, o->lag});
+            h->was_busy = is_busy;
         }
     }
 }

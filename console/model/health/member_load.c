@@ -84,7 +84,7 @@ static void add_partition(struct backlog *b, const struct model_group *g,
     }
     b->age_ms = MAX(b->age_ms, age_ms);
     b->is_working |= h->has_committed && h->commit_ms > h->reads.latest.at_ms - BACKLOG_MS &&
-                     age_ms >= BACKLOG_MS;
+                     age_ms >= OLD_BACKLOG_MS / 2;
     b->steady_milli += h->has_bursts ? 0 : MIN(average, current);
     b->lasting_milli += !h->has_bursts && current < average * 0.7 ? current : average;
 }
@@ -123,6 +123,7 @@ static bool is_premature(const struct model_group *g, const struct backlog *b,
                          const struct member_load *load)
 {
     return b->age_ms < MIN(b->interval_ms, GROUP_BURST_TREND_MS) ||
+           (load->lacks_rates && b->age_ms < GROUP_BURST_TREND_MS) ||
            (load->lacks_rates &&
             g->offsets_read_ms - group_activity_rebalanced_ms(g) < 2 * GROUP_BURST_TREND_MS);
 }

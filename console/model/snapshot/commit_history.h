@@ -31,6 +31,7 @@ struct commit_history {
         lag_since_ms; /* As waiting_since_ms, but an outage or a new member does not restart it. */
     int64_t end_offset;        /* The high watermark of the last sample. */
     int64_t written_ms;        /* When it last rose. */
+    int64_t pause_ms;          /* The last long time without a write. */
     int64_t backlog_commit_ms; /* The last commit that consumed only part of an older backlog. */
     int64_t last_gap_ms;       /* The time between the last two commits. */
     /* The last commit caught up after about this long, so such a wait may be the group's interval.
@@ -51,6 +52,7 @@ struct commit_history {
     /* For the produce rate: high watermarks just before a write, so that no pause hides bursts. */
     struct position_window writes;
     uint8_t interval_samples; /* Saturates at the number that makes interval_ms reliable. */
+    bool was_busy;            /* The member had a backlog at reads.latest. */
     bool has_committed;       /* The console has seen a commit. */
     bool has_stalled;         /* The current wait has been reported as a stall. */
     bool falls_behind;        /* As of the last commit. */

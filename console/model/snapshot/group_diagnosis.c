@@ -309,6 +309,16 @@ static void explain_transaction(const struct subject *s, struct group_explanatio
     }
 }
 
+static void explain_outage(const struct subject *s, struct group_explanation *out)
+{
+    if (s->offset != NULL) {
+        text_add(out->evidence, "it cannot read %s-%d", s->offset->topic,
+                 (int)s->offset->partition);
+    } else {
+        text_add(out->evidence, "it cannot commit");
+    }
+}
+
 static void explain_loop(const struct subject *s, struct group_explanation *out)
 {
     const struct group_diagnosis *d = s->diagnosis;
@@ -405,7 +415,7 @@ static void explain_beyond_end(const struct subject *s, struct group_explanation
 static const struct {
     const char *name;
     const char *predicate; /* Completes "group NAME ...". */
-    /* Adds the evidence, and completes the other texts. May be NULL. */
+    /* Adds the evidence, and completes the other texts. */
     void (*explain)(const struct subject *s, struct group_explanation *out);
     const char *remedy; /* Its fixed start, or NULL. */
 } causes[GROUP_CAUSE_COUNT] = {
@@ -434,7 +444,7 @@ static const struct {
     [GROUP_CAUSE_OPEN_TRANSACTION] = {"open transaction", "is blocked by open transaction",
         explain_transaction,
         "make the producer commit or abort, or wait for transaction.timeout.ms"},
-    [GROUP_CAUSE_UNAVAILABLE] = {"partition unavailable", "is blocked by an outage", NULL,
+    [GROUP_CAUSE_UNAVAILABLE] = {"partition unavailable", "is blocked by an outage", explain_outage,
         "restore the partitions that it consumes or commits to; see: barnabas cluster check"},
     [GROUP_CAUSE_KEEPS_REBALANCING] = {"keeps rebalancing", "keeps rebalancing", explain_loop},
     [GROUP_CAUSE_AWAITS_MEMBER] = {"awaits member", "waits for a member", explain_wait},
@@ -488,9 +498,7 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
     text_format(out->what, "group %s %s", g->group, causes[d->cause].predicate);
     text_format(out->remedy, "%s", text_or(causes[d->cause].remedy, ""));
     out->evidence[0] = '\0';
-    if (causes[d->cause].explain != NULL) {
-        causes[d->cause].explain(&s, out);
-    }
+    causes[d->cause].explain(&s, out);
     if (model_known(d->deletion_in_ms) && d->deletion_in_ms < NOTABLE_DELETION_MS) {
         text_add(out->evidence, "%sretention can delete unread records %s",
                  out->evidence[0] != '\0' ? ", and " : "",

@@ -399,6 +399,7 @@ struct model_offset {
     int64_t committed;          /* MODEL_NONE if the group has no committed offset. */
     int64_t commit_ms;          /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
     int32_t commit_interval_ms; /* The time between that commit and the one before, or 0. */
+    int32_t unchanged_ms;       /* For how long that commit has repeated an earlier offset, or 0. */
     /* The high watermark, log start offset and last stable offset at the time `committed` was read.
      * Records written later do not count as lag. */
     int64_t end_offset;

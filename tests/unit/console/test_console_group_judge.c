@@ -8,7 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "common/base/rng.h"
+#include "tests/support/rng.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/derive.h"
 #include "console/model/health/group_causes.h"

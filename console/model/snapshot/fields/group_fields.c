@@ -317,6 +317,7 @@ struct field_table offset_fields = TABLE(
     {17, AT(is_unsubscribed), FIELD_FLAG, JSON("unsubscribed", FLAG,
         "True if the group has members and none subscribes to the topic. Its totals omit it")},
     {5, AT(commit_interval_ms), FIELD_NUMBER},
+    {0, AT(unchanged_ms), FIELD_NUMBER},
     {18, AT(write_milli), FIELD_NUMBER, MODEL_UNKNOWN},
     {7, AT(log_start_offset), FIELD_NUMBER, MODEL_UNKNOWN},
     {8, AT(stable_offset), FIELD_NUMBER, MODEL_UNKNOWN},
