@@ -47,9 +47,11 @@ static void on_snapshot(void *ctx, const struct model *m)
         (struct health_summary){.verdict = model_evaluate_health(m), .taken_ms = m->taken_ms};
     w->newest.awaits_connect = ARRAY_ANY(c, connect_of(m)->clusters, connect_of(m)->cluster_count,
                                          c->read_ms == 0 && c->error == NULL);
-    if (count > 0) {
+    const struct model_cause *top =
+        ARRAY_FIND(c, causes, count, c->reason != MODEL_REASON_GROUP_IDLE);
+    if (top != NULL) {
         snprintf(w->newest.top_problem, sizeof w->newest.top_problem, "%.*s",
-                 (int)sizeof w->newest.top_problem - 1, causes[0].what);
+                 (int)sizeof w->newest.top_problem - 1, top->what);
     }
 }
 

@@ -634,7 +634,7 @@ static void visit_selected(const struct model *m, const struct model_cause *c, c
         }
     }
     FOR_EACH(g, m->groups, m->group_count) {
-        if (model_reason_of_group(c->reason, g)) {
+        if (c->reason != MODEL_REASON_GROUP_IDLE && model_reason_of_group(c->reason, g)) {
             visit(ctx, (struct cause_object){CAUSE_GROUP, g->group, 0});
         }
     }

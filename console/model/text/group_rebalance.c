@@ -24,7 +24,9 @@ bool group_describe_rebalance(const struct model_group *g, char out[TEXT_MAX])
 {
     char name[TEXT_MAX] = "";
     const struct model_member *member = group_name_awaited(g, name);
-    if (model_group_is_rebalancing(g)) {
+    if (model_group_is_rebalancing(g) && member != NULL) {
+        text_add(out, "rebalance waits for %s (member %s)", name, member->member_id);
+    } else if (model_group_is_rebalancing(g)) {
         text_add(out, "rebalance waits for %s",
                  strcmp(g->state, "PreparingRebalance") == 0
                      ? "members to rejoin; the classic protocol does not say which"

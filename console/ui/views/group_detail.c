@@ -227,7 +227,10 @@ static void explain_status(const struct model_group *g, struct view_head *h)
         view_head_text(h, STYLE_NOTICE, text);
     } else if (model_group_cause(g, &cause)) {
         view_head_text(h, is_problem ? STYLE_NOTICE : STYLE_NORMAL, model_cause_text(&cause, text));
-        view_head_text(h, STYLE_NORMAL, cause.remedy[0] != '\0' ? cause.remedy : NULL);
+        if (cause.remedy[0] != '\0') {
+            advice_add(text_format(text, "remedy: "), "%s", cause.remedy);
+            view_head_text(h, STYLE_NORMAL, text);
+        }
     } else if (g->unassigned_records > 0 ||
                ARRAY_ANY(o, g->offsets, g->offset_count, o->committed == MODEL_NONE)) {
         view_head_text(

@@ -37,6 +37,12 @@ static const struct overview_line *shown_line(const struct table *t, size_t inde
     return t->rows[t->shown[index]].item;
 }
 
+/* Nearly every cluster has idle groups, so their line is not shown or counted as a notice. */
+static bool is_idle_line(const struct model_cause *c)
+{
+    return c->reason == MODEL_REASON_GROUP_IDLE;
+}
+
 static struct area text_area(struct area entry)
 {
     return (struct area){entry.row, entry.column + SEVERITY_CELLS, MIN(entry.rows, MAX_TEXT_ROWS),
@@ -67,7 +73,7 @@ static int draw_in_full(const struct model_cause *c, struct screen *s, struct ar
     int rows = panel_draw_text(s, text_area(area), STYLE_NORMAL, cause_text(c, text));
     struct area below = {area.row + rows, area.column + SEVERITY_CELLS, area.rows - rows,
                          area.columns - SEVERITY_CELLS};
-    if (c->remedy[0] != '\0' && c->reason != MODEL_REASON_GROUP_IDLE) { /* Enter lists them. */
+    if (c->remedy[0] != '\0' && !is_idle_line(c)) { /* Enter lists them. */
         text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
         rows += panel_draw_text(s, below, selected ? STYLE_EMPHASIS : STYLE_NORMAL, text);
     }
@@ -114,24 +120,27 @@ static void draw_entry(const struct view *v, const struct entry *e, struct scree
     struct cell since = {0};
     struct model_cause c = *e->cause;
     struct area right = text_area(area);
-    enum style style = c.reason == MODEL_REASON_GROUP_IDLE          ? STYLE_DIM
-                       : c.reason == MODEL_REASON_GROUP_CATCHING_UP ? STYLE_NORMAL
-                                                                    : view_cause_style(c.severity);
+    enum style style =
+        c.reason == MODEL_REASON_GROUP_CATCHING_UP ? STYLE_NORMAL : view_cause_style(c.severity);
     bool selected = e->index == v->table.selected;
-    if (e->rows == 1) {
+    if (e->rows == 1 && c.reason != MODEL_REASON_GROUP_OUTAGE) {
         shorten_group_cause(v->model, &c, right.columns);
     }
-    draw_in_full(&c, s, area, selected);
+    screen_add_target(s, area, TARGET_ROW, e->index);
     /* A highlighted row would hide the colour of the severity, so the cursor is an arrow. */
     if (selected) {
         screen_put(s, area.row, area.column, STYLE_EMPHASIS, text_is_utf8() ? "\u25b8" : ">");
     }
+    if (is_idle_line(&c)) {
+        screen_put(s, area.row, area.column + 2, STYLE_DIM, c.what);
+        return;
+    }
+    draw_in_full(&c, s, area, selected);
     screen_put(s, area.row, area.column + 2, style, model_severity_name(c.severity));
     screen_restyle(s, area.row, right.column, MIN(text_cells(c.what), right.columns), style);
     overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);
     screen_put(s, area.row, right.column + right.columns, STYLE_DIM,
                text_fit(since.text, SINCE_CELLS, TEXT_RIGHT, TEXT_BUFFER));
-    screen_add_target(s, area, TARGET_ROW, e->index);
 }
 
 static void list_entries(const struct table *t, int columns, struct entries *out)
@@ -188,6 +197,13 @@ static void share_rows(struct entries *e, int left, bool cursor_moved)
     }
 }
 
+static bool is_all_clear(const struct view *v)
+{
+    const struct overview *o = v->extra;
+    return !ARRAY_ANY(line, o->lines, o->cause_count, !is_idle_line(&line->cause)) &&
+           model_evaluate_health(v->model) == MODEL_HEALTH_OK;
+}
+
 struct overview_health_rows overview_measure_health(const struct view *v, struct area area,
                                                     bool boxed)
 {
@@ -204,9 +220,13 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
         problem_rows += i < e.problems ? e.at[i].full_rows : 0;
     }
     int notices = e.count - e.problems;
-    bool is_one_group = e.count == 1 && e.at[0].cause->group != NULL;
+    /* Lines that need no action must not cost the only other line its remedy. */
+    int actionable = ARRAY_SUM(int, entry, e.at, e.count,
+                               !is_idle_line(entry->cause) &&
+                                   entry->cause->reason != MODEL_REASON_GROUP_CATCHING_UP);
+    bool is_one_group = actionable == 1 && e.at[0].cause->group != NULL;
     int cursor_extra = v->table.moved || is_one_group ? notice_extra : 0;
-    bool has_room = e.count == 1 || area.rows >= TALL_VIEW_ROWS;
+    bool has_room = actionable <= 1 || area.rows >= TALL_VIEW_ROWS;
     int least = e.problems + MAX(problem_extra, MIN(notices, 1) + cursor_extra);
     return (struct overview_health_rows){
         .least = fixed + MAX(least, 1),
@@ -222,10 +242,11 @@ static enum style count_omitted(const struct overview *o, const struct entries *
                                               MODEL_HEALTH_UNKNOWN, MODEL_HEALTH_OK};
     enum style style = STYLE_DIM;
     for (size_t k = 0; k < sizeof order / sizeof *order; k++) {
-        int count =
-            ARRAY_SUM(int, line, o->lines, o->cause_count, line->cause.severity == order[k]);
+        int count = ARRAY_SUM(int, line, o->lines, o->cause_count,
+                              line->cause.severity == order[k] && !is_idle_line(&line->cause));
         for (int i = 0; i < e->count; i++) {
-            count -= e->at[i].cause->severity == order[k] && e->at[i].rows > 0;
+            count -= e->at[i].cause->severity == order[k] && e->at[i].rows > 0 &&
+                     !is_idle_line(e->at[i].cause);
         }
         if (count > 0) {
             bool is_noun = order[k] == MODEL_HEALTH_WARNING || order[k] == MODEL_HEALTH_OK;
@@ -271,14 +292,17 @@ void overview_draw_health(const struct view *v, struct screen *s, struct area ar
     list_entries(&v->table, inside.columns, &e);
     share_rows(&e, inside.rows, v->table.moved);
     struct area next = inside;
+    if (is_all_clear(v)) {
+        static const char verdict[] = "No problems found  ";
+        screen_put(s, inside.row, inside.column, STYLE_GOOD, verdict);
+        next.column += text_cells(verdict); /* The idle groups follow on the same row. */
+        next.columns -= text_cells(verdict);
+    }
     for (int i = 0; i < e.count; next.row += e.at[i++].rows) {
         next.rows = e.at[i].rows;
         if (next.rows > 0) {
             draw_entry(v, &e.at[i], s, next);
         }
-    }
-    if (o->cause_count == 0 && model_evaluate_health(v->model) == MODEL_HEALTH_OK) {
-        screen_put(s, inside.row, inside.column, STYLE_GOOD, "No problems found");
     }
     panel_draw(s, area, (struct panel_frame){"Health", note, count_omitted(o, &e, note), boxed});
     inside.row += inside.rows;
