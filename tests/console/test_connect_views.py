@@ -79,7 +79,7 @@ class Connect(unittest.TestCase):
         self.run_command('cluster check')
         self.connect.fail('search')
         self.assertRegex(self.run_command('cluster check', 1), 'task 0 of connector search failed: %s; see: barnabas .*describe search' % CAUSE)
-        self.assertRegex(self.run_command('group check own', 1), 'connector search, orders-.*connector describe search')
+        self.assertRegex(self.run_command('group check own', 1), 'connector search, no member .*lag 21.*connector describe search')
         self.run_command('cluster check --wait')  # Rolling restarts depend on this command.
 
     def test_secrets(self):

@@ -23,6 +23,7 @@ RUNS = [
     ('commands', '80x24', 'C.UTF-8', ''),
     ('keys', '80x24', 'C.UTF-8', ''),
     ('groups', '80x24', 'C.UTF-8', ''),
+    ('idle', '80x24', 'C.UTF-8', ''),
     ('large', '80x24', 'C.UTF-8', '1'),
     ('large', '132x38', 'C.UTF-8', ''),
     ('hostile', '80x24', 'C.UTF-8', ''),

@@ -220,7 +220,8 @@ def consumer_stuck(t):
 
 
 def consumer_gone(t):
-    t.commit('gone', 'orders', 0, join=False)
+    t.cluster.kcat('-P', '-t', 'orders', '-p', '0', data=b'read\n')
+    t.cluster.kcat('-G', 'gone', '-Xauto.offset.reset=earliest', '-e', 'orders')
     stop = threading.Event()
     t.addCleanup(stop.set)
 
@@ -272,7 +273,7 @@ INCIDENTS = [
     (broker_evacuated, 'notice', 'broker 2 leads no replicated partitions'),
     (commit_beyond_end, 'notice', 'group ahead has committed beyond the log end: letters-0 at offset 100, log end 3'),
     (consumer_stuck, 'notice', 'group stuck is stalled: letters-0 at offset 2, lag 1'),
-    (consumer_gone, 'notice', 'group gone has lag but no assigned member: orders-0'),
+    (consumer_gone, 'notice', r'group gone has lost its consumers: its last member, rdkafka@127.0.0.1, left .* lag \d+'),
     (unread_records_deleted, 'notice', 'group late lost unread records to deletion'),
     (client_flooding, 'notice', r'client crawler \(ANONYMOUS at 127.0.0.1\) floods broker 1: \S+ requests/s'),
     (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),

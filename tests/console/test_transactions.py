@@ -63,8 +63,8 @@ class Transactions(IncidentTest):
         self.begin(producer, 'open', 3)
         self.expect_causes('notice', 'group reads-open is blocked by open transaction payments-1: open-0 at offset 2, lag 3')
         self.expect_on_screen('5', 'reads-open .* blocked by txn payments-1', r'reads-marker .* ok\b', r'reads-aborted .* ok\b')
-        self.expect_on_screen(['5', 'G', 'Enter'], 'open +0 .* blocked by txn payments-1')
-        self.expect_on_screen(['5', 'G', 'a', 'blocking', 'Enter'], 'state Ongoing, age .* timeout 10m', r'open-0 +open +\d +3 .* reads-open')
+        self.expect_on_screen(['5', 'g', 'Enter'], 'open +0 .* blocked by txn payments-1')
+        self.expect_on_screen(['5', 'g', 'a', 'blocking', 'Enter'], 'state Ongoing, age .* timeout 10m', r'open-0 +open +\d +3 .* reads-open')
         self.expect_on_screen('4', 'open.* payments-1')
         for group, lag in ('reads-marker', 1), ('reads-aborted', 5):
             offset = self.cluster.console('group', group, '--timeout', '30')[0]['offsets'][0]

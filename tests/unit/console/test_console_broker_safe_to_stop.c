@@ -188,6 +188,8 @@ static void test_unresponsive_coordinator_makes_group_stale(void **state)
     g->member_count = 0; /* The offline partition would block its members. */
     for (int i = 0; i < g->offset_count; i++) {
         g->offsets[i].member = -1;
+        g->offsets[i].commit_ms = m->taken_ms; /* Without commits, the group would be idle. */
+        g->offsets[i].commit_interval_ms = 5000;
     }
     g->offsets_read_ms = m->taken_ms;
     model_freeze(m);

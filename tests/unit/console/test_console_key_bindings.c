@@ -136,7 +136,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
         assert_int_equal(ui.action.plan.row_count, elections[i].rows);
         keys("n");
     }
-    keys("5G\ng  :group reset earliest\n");
+    keys("5g\ng  :group reset earliest\n");
     assert_int_equal(ui.action.plan.row_count, 2); /* Two of the three partitions are marked. */
     assert_string_equal(ui.action.plan.rows[1].topic, "orders");
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
@@ -240,7 +240,7 @@ static void test_keys_that_begin_a_command(void **state)
         const char *keys;
         const char *text;
     } cases[] = {{"3+", "topic create "},
-                 {"5G=", "group alter-config workers "},
+                 {"5g=", "group alter-config workers "},
                  {"9=", "cluster alter-config "},
                  {"4w", "write partitions.txt"},
                  {"3/orders\nd\n", "topic alter-config orders cleanup.policy=compact"}};
@@ -390,8 +390,8 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:partition reassign orders:1 1,2,3\n", "Reassign the replicas of orders-1"},
         {"1:partition elect-unclean orders:1\n", "Preparing the change"},
         {"1:group reset audit latest\n", "Reset the offsets of group audit"},
-        {"5G:group reset audit latest orders\n", "Reset the offsets of group audit"},
-        {"5g:group reset latest orders\n", "Reset the offsets of group audit"},
+        {"5g:group reset audit latest orders\n", "Reset the offsets of group audit"},
+        {"5G:group reset latest orders\n", "Reset the offsets of group audit"},
     };
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -6,7 +6,9 @@
 #include <cmocka.h>
 
 #include "console/model/derive.h"
+#include "console/model/health/group_judge.h"
 #include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/lag_history.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -66,11 +68,27 @@ static void test_a_group_opens_at_its_stalled_partition(void **state)
     model_freeze(draft);
     g->in_outage = false;
     g->progress = g->offsets[2].progress = MODEL_STALLED;
+    group_judge_all(draft);
     ui_show(&ui, draft);
     model_unref(draft);
-    keys("5G\n");
+    keys("5g\n");
     assert_int_equal(shown_cell("part").number, 2);
-    assert_true(shows("is stalled (orders-2);"));
+    assert_true(shows("is stalled: orders-2 at offset 5"));
+}
+
+static void test_a_classic_rebalance_names_the_reported_member(UNUSED void **state)
+{
+    struct model *draft = model_copy(model);
+    struct model_group *g = model_find_group(draft, "workers");
+    model_freeze(draft);
+    g->diagnosis = NULL;
+    g->state = "PreparingRebalance";
+    g->activity = arena_array(&draft->arena, 1, sizeof *g->activity);
+    g->activity->is_reported = g->members[0].is_awaited = true;
+    ui_show(&ui, draft);
+    keys(":group workers\n");
+    assert_true(shows(TEXT_FORMAT("rebalance waits for %s@", g->members[0].client_id)));
+    model_unref(draft);
 }
 
 static void test_groups_have_a_lag_history_with_gaps_for_stale_lags(void **state)
@@ -88,7 +106,7 @@ static void test_groups_have_a_lag_history_with_gaps_for_stale_lags(void **state
     assert_int_equal(g->lag_history->lags[0], 1);
     assert_int_equal(g->lag_history->lags[1], MODEL_UNKNOWN);
     show_draft(draft);
-    keys("5G");
+    keys("5g");
     assert_true(shows("Group workers"));
     assert_true(shows("Lag of workers"));
 }
@@ -132,6 +150,8 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_a_dead_broker_is_down_and_has_no_restart_verdict,
                                         start, stop),
         cmocka_unit_test_setup_teardown(test_a_group_opens_at_its_stalled_partition, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_classic_rebalance_names_the_reported_member, start,
+                                        stop),
         cmocka_unit_test_setup_teardown(test_groups_have_a_lag_history_with_gaps_for_stale_lags,
                                         start, stop),
         cmocka_unit_test_setup_teardown(test_the_number_of_lag_histories_is_bounded, start, stop),

@@ -86,6 +86,8 @@ static void test_a_click_selects_and_a_second_one_opens(void **state)
     (void)state;
     ui_show(&ui, model);
     keys("5");
+    click("audit");
+    assert_string_equal(table_selected(&ui_view(&ui)->table)->id.name, "audit");
     click("workers");
     assert_string_equal(table_selected(&ui_view(&ui)->table)->id.name, "workers");
     click("workers");

@@ -238,7 +238,7 @@ static void test_completion_follows_the_argument(void **state)
     static const char *const cases[][2] = {
         {"1:group reset \t", "group reset audit"},
         {"1:group reset audit \t \t", "group reset audit earliest orders"},
-        {"5o\t \t", "group reset audit earliest orders"},
+        {"5Go\t \t", "group reset audit earliest orders"},
         {"5:group reset \t \t", "group reset earliest orders"},
         {"5:group reset w\t l\t", "group reset workers latest"},
         {"1:partition lead \t \t\t", "partition lead orders-0 2"},

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "console/model/derive.h"
+#include "console/model/health/group_judge.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/clients.h"
@@ -40,6 +41,7 @@ static struct model *with_stalled_groups(void)
     struct model *m = model_copy(model);
     struct model_group workers = *model_find_group(m, "workers");
     workers.offsets_read_ms = workers.members_read_ms = FIXTURE_NOW_MS;
+    workers.diagnosis = NULL; /* The copies must not share one. */
     workers.offset_count = 1; /* The fixture's outage would explain a stall on the others. */
     workers.progress = workers.offsets[0].progress = MODEL_STALLED;
     struct model_group *groups = model_set_groups(m, GROUPS);
@@ -130,6 +132,8 @@ static void test_counts_in_sentences_have_separators(void **state)
     m->groups[0].in_outage = false;
     m->groups[0].offsets[0].lag = 152769;
     m->groups[0].offsets[0].committed = 1000;
+    m->groups[0].offsets[0].member = -1;
+    group_judge_all(m);
     assert_true(model_group_cause(&m->groups[0], &cause));
     assert_string_equal(cause.symptoms, "orders-0 at offset 1000, lag 152,769");
     model_find_partition(m, "orders", 0)->rate_milli = 1234000;

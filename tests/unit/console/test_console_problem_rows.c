@@ -229,6 +229,9 @@ static bool raise_on_partition(struct model *m, enum model_reason_id id)
         m->groups->member_count = m->groups->offset_count = 1;
         m->groups->progress = MODEL_STALLED;
         return true;
+    case MODEL_REASON_GROUP_CATCHING_UP:
+        m->groups->eta_ms = 120000;
+        return true;
     default:
         return false;
     }
@@ -337,7 +340,8 @@ static void test_every_named_object_is_a_problem_row(UNUSED void **state)
         MODEL_REASON_SPACE_WAIT,          MODEL_REASON_OVER_POLICY,
         MODEL_REASON_CONNECT_UNAVAILABLE, MODEL_REASON_CONNECTOR_FAILED,
         MODEL_REASON_INTERRUPTED,         MODEL_REASON_NOT_PREFERRED,
-        MODEL_REASON_THROTTLED,           MODEL_REASON_REASSIGNING};
+        MODEL_REASON_THROTTLED,           MODEL_REASON_REASSIGNING,
+        MODEL_REASON_GROUP_IDLE};
     for (enum model_reason_id id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
         bool is_covered = ARRAY_CONTAINS(nameless, ARRAY_LENGTH(nameless), id);
         for (size_t i = 0; i < ARRAY_LENGTH(raise_functions); i++) {
@@ -366,6 +370,16 @@ static void test_load_and_a_reassignment_are_no_problems(UNUSED void **state)
     lag_for(m, 30, 0, 900);
     lag_for(m, 3, 0, 2500);
     assert_int_equal(check_problem_rows(m).shown, 0);
+    model_unref(m);
+}
+
+static void test_an_idle_group_is_no_problem(UNUSED void **state)
+{
+    struct model *m = new_cluster();
+    m->groups->members_state = MODEL_READ;
+    m->groups->progress = MODEL_STOPPED;
+    assert_int_equal(check_problem_rows(m).shown, 0);
+    assert_int_equal(m->counted[MODEL_REASON_GROUP_IDLE], 1);
     model_unref(m);
 }
 
@@ -452,6 +466,7 @@ TEST_MAIN()
         cmocka_unit_test(test_load_and_a_reassignment_are_no_problems),
         cmocka_unit_test(test_the_state_lasts_as_long_as_the_warning),
         cmocka_unit_test(test_only_busy_partitions_rule_a_broker_out),
+        cmocka_unit_test(test_an_idle_group_is_no_problem),
         cmocka_unit_test(test_the_source_of_lag),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,10 +8,12 @@
 
 #include "console/model/change_events.h"
 #include "console/model/derive.h"
+#include "console/model/health/group_judge.h"
 #include "console/model/health/health.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/base/time_series.h"
 #include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/timeline.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -119,6 +121,10 @@ static void add_group(struct model *m, const struct fixture *s)
     g->state = s->rebalancing ? "PreparingRebalance" : s->members > 0 ? "Stable" : "Empty";
     g->members_state = g->offsets_state = MODEL_READ;
     g->offsets_read_ms = s->now_ms;
+    if (s->last != NULL) { /* The poller's draft inherits this from the last snapshot. */
+        g->activity = arena_array(&m->arena, 1, sizeof *g->activity);
+        g->activity->empty_since_ms = group_activity_of(s->last->groups)->empty_since_ms;
+    }
     g->member_count = s->members;
     g->members = arena_array(&m->arena, 4, sizeof *g->members);
     for (int i = 0; i < g->member_count; i++) {
@@ -551,12 +557,15 @@ static void test_last_member_leaves(void **state)
     s.members = 0;
     steps(&s, 1, 100, 100);
     assert_int_equal(group(&s)->progress, MODEL_STOPPED);
-    /* The group is reported even when the growth has become small relative to its lag. */
+    /* Once a restart would have ended, the group is reported until it counts as idle. */
+    int64_t left_ms = s.now_ms;
     for (int i = 0; i < 1000; i++) {
         steps(&s, 1, 100, 0);
-        assert_true(model_reason_of_group(MODEL_REASON_GROUP_BEHIND, group(&s)));
+        assert_int_equal(model_reason_of_group(MODEL_REASON_GROUP_BEHIND, group(&s)),
+                         s.now_ms - left_ms >= GROUP_RESTART_MS);
     }
-    steps(&s, 1000, 0, 0);
+    steps(&s, GROUP_IDLE_MS / TICK_MS - 1000, 0, 0);
+    assert_true(model_reason_of_group(MODEL_REASON_GROUP_IDLE, group(&s)));
     assert_false(model_reason_of_group(MODEL_REASON_GROUP_BEHIND, group(&s)));
     steps(&s, 6, 100, 100); /* A consumer that assigns partitions itself is not a member. */
     assert_int_equal(group(&s)->progress, MODEL_KEEPS_UP);

@@ -111,7 +111,7 @@ static void test_golden(void **state)
     check("reassignments");
     keys("5");
     check("groups");
-    keys("G\n");
+    keys("g\n");
     check("group");
     keys("oearliest\n"); /* The reset is impossible because the group has members. */
     check("reset-impossible");
@@ -260,7 +260,7 @@ static void test_playback(void **state)
     assert_true(shows("Esc go live"));
     ui_show(&ui, model); /* A new live cluster snapshot does not end playback. */
     assert_ptr_equal(ui_view(&ui)->model, old);
-    keys("5G\n");
+    keys("5g\n");
     assert_ptr_equal(ui_view(&ui)->model, old);
     keys("4gje");
     assert_false(action_panel_is_open(&ui.panel, &ui.action));
@@ -406,11 +406,16 @@ static void test_overview_opens_affected_objects(void **state)
     ui_show(&ui, model);
     struct model_cause causes[MODEL_MAX_CAUSES];
     int count = model_causes(model, causes);
-    /* Pressing Enter on a health problem must list the objects that have it. */
+    /* Pressing Enter on a health problem must list the objects that have it, or open its group. */
     for (int i = 0; i < count; i++) {
         keys("\n");
-        assert_int_equal(ui_view(&ui)->scope.reason, causes[i].reason);
-        assert_int_equal(ui_view(&ui)->table.row_count, model->counted[causes[i].reason]);
+        if (causes[i].group != NULL) {
+            assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+            assert_string_equal(ui_view(&ui)->scope.group, "workers");
+        } else {
+            assert_int_equal(ui_view(&ui)->scope.reason, causes[i].reason);
+            assert_int_equal(ui_view(&ui)->table.row_count, model->counted[causes[i].reason]);
+        }
         keys("-j");
     }
     for (int i = 0; i < 100; i++) {
@@ -466,7 +471,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
                                         ":broker evacuate 1\n",
                                         "1e",
                                         "3e",
-                                        "5G:group reset latest\n"};
+                                        "5g:group reset latest\n"};
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
