@@ -130,12 +130,14 @@ class Transactions(IncidentTest):
         def joins(broker, member):
             with Conn(broker.address) as conn:
                 return conn.call('ConsumerGroupHeartbeat', 1, GroupId='modern', MemberId=member, RebalanceTimeoutMs=60000,
-                                 SubscribedTopicNames=['live'], TopicPartitions=[])['ErrorCode'] == 0
+                                 SubscribedTopicNames=['shared'], TopicPartitions=[])['ErrorCode'] == 0
 
         def awaited_after_join(member):
             any(joins(broker, member) for broker in self.cluster.brokers)
             group, = self.cluster.console('group', 'modern', '--sample', '0') or [{}]
             return {m['member_id']: m['awaited'] for m in group.get('members') or []}
+        self.change('topic', 'create', 'shared', '2', '3')  # The first member must have a partition to revoke.
+        self.cluster.wait_in_sync('shared', 2)
         self.cluster.until('one member', lambda: awaited_after_join('silent') == {'silent': False})
         self.cluster.until('a rebalance', lambda: awaited_after_join('new') == {'silent': True, 'new': False})
         self.expect_on_screen('5', 'modern +Reconciling .* waits for tests@127.0.0.1')
