@@ -66,8 +66,10 @@ int64_t group_diagnosis_urgency(const struct model_group *g)
     const struct group_diagnosis *d = group_diagnosis_of(g);
     if (g->muted || d->cause == GROUP_CAUSE_IDLE) {
         /* The group that was active last is the likeliest to be missed. */
-        bool has_age = !g->muted && d->duration_ms > 0;
-        return -class_size - (has_age ? MIN(d->duration_ms, class_size) : class_size + g->muted);
+        bool has_time = !g->muted && d->duration_ms > 0;
+        int64_t active_ms = MAX(g->offsets_read_ms, g->members_read_ms) - d->duration_ms;
+        return -2 * class_size +
+               (has_time ? MIN(MAX(active_ms, 0), class_size) / 60000 : -g->muted);
     }
     if (d->cause < GROUP_CAUSE_CATCHING_UP) {
         return 0;
@@ -79,7 +81,8 @@ int64_t group_diagnosis_urgency(const struct model_group *g)
     if (g->member_count == 0 && d->cause >= GROUP_CAUSE_RECORDS_DELETED) {
         class = GROUP_CAUSE_MEMBERS_LEFT; /* Retired groups must not hide a running one. */
     }
-    return class * class_size + MIN(MAX(g->lag_ms, 0), class_size - 1);
+    /* Only the magnitude of the time behind counts, so that rows do not swap at each commit. */
+    return class * class_size + 64 - __builtin_clzll((uint64_t)MAX(g->lag_ms, 1));
 }
 
 /* Parts of sentences. */

@@ -88,7 +88,8 @@ static void expect(const char *name, const struct model_group *g, enum group_cau
 /* clang-format off */
 #define TRIGGERS(...) \
     .triggers = (struct rebalance_trigger[]){__VA_ARGS__}, \
-    .trigger_count = sizeof((struct rebalance_trigger[]){__VA_ARGS__}) / sizeof(struct rebalance_trigger)
+    .trigger_count = \
+        sizeof((struct rebalance_trigger[]){__VA_ARGS__}) / sizeof(struct rebalance_trigger)
 #define TRIGGER(kind, ago, reason, ...) {kind, AGO(ago), "id", "app", "/h", reason, __VA_ARGS__}
 #define LEFT(ago, joined) TRIGGER(TRIGGER_LEFT, ago, "", AGO(joined), 0, 10000)
 #define RETURNED(ago, joined) TRIGGER(TRIGGER_LEFT, ago, "", AGO(joined), AGO((ago) - 1), 10000)
@@ -220,7 +221,7 @@ static void test_idle_groups_fold_below_the_most_urgent_ones(void **state)
     struct model_group *g = add_cluster(m, START_MS, 1, GROUPS);
     for (int i = 0; i < GROUPS; i++) {
         g[i].member_count = i >= IDLE;
-        g[i].lag_ms = i < IDLE + SLOW ? i * 1000 : 1;
+        g[i].lag_ms = i < IDLE + SLOW ? INT64_C(1) << i : 1;
         g[i].progress = g[i].offsets->progress = i < IDLE          ? MODEL_STOPPED
                                                  : i < IDLE + SLOW ? MODEL_FALLS_BEHIND
                                                                    : MODEL_STALLED;
@@ -335,7 +336,8 @@ static int64_t run(struct simulation *s, int seconds)
 static const struct workload workloads[] = {
     {"healthy", GROUP_CAUSE_NONE, "", 2, {70, 500}, EVEN},
     {"a hot key that is read", GROUP_CAUSE_NONE, "", 2, {150, 150}, {2, 100, 2, 2, 2, 2}},
-    {"hot key", GROUP_CAUSE_HOT_PARTITION, "orders-1 receives 100", 2, {70, 70}, {2, 100, 2, 2, 2, 2}},
+    {"hot key", GROUP_CAUSE_HOT_PARTITION, "orders-1 receives 100", 2, {70, 70},
+        {2, 100, 2, 2, 2, 2}},
     {"hot key, one member", GROUP_CAUSE_HOT_PARTITION, "orders-1", 1, {70}, {2, 100, 2, 2, 2, 2}},
     {"slow member", GROUP_CAUSE_SLOW_MEMBER, "m1@h reads", 3, {500, 20, 500}, EVEN},
     {"one consumer", GROUP_CAUSE_TOO_FEW_CONSUMERS, "at least 3 consumers", 1, {55}, EVEN},
