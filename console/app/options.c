@@ -731,6 +731,7 @@ static enum err prepare_command(struct options *o, struct err_text *text)
     }
     o->view = c->view == NULL ? VIEW_OVERVIEW : view_id_of(c->view);
     enum err e = c->prepare == NULL ? ERR_NONE : c->prepare(o, text);
+    o->has_default_sample = o->sample_ms < 0;
     o->sample_ms = o->sample_ms < 0 ? DEFAULT_SAMPLE_MS : o->sample_ms;
     return e;
 }

@@ -97,6 +97,7 @@ struct options {
     const char *rack;        /* --rack, or NULL. */
     bool prints_commands;    /* --commands */
     int64_t sample_ms;       /* --sample: the longest time to observe groups. */
+    bool has_default_sample;
     /* --replay: the path of recorded cluster history, or "last" for the newest. NULL if not
      * given. */
     const char *replay;

@@ -209,12 +209,14 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
         }
         if ((group == NULL || strcmp(group, g->group) == 0) &&
             needs_samples(m, g, group != NULL && !o->check)) {
-            return o->sample_ms;
+            /* A slow consumer commits only after each batch, which can outlast the sample. */
+            bool extends = o->has_default_sample && group_judge_has_unexplained_backlog(g);
+            needed_ms = MAX(needed_ms, extends ? 2 * o->sample_ms : o->sample_ms);
         }
         /* Some partitions without a member are a problem only if their lag grows. */
         if (group == NULL && (o->check || view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
             g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
-            needed_ms = MIN(o->sample_ms, GROWTH_SAMPLE_MS);
+            needed_ms = MAX(needed_ms, MIN(o->sample_ms, GROWTH_SAMPLE_MS));
         }
     }
     return needed_ms;

@@ -26,8 +26,13 @@ def awaits_member(run):
     group.start(2)
     yield dict(client_id=hung.name)
     assert not group.is_caught_up()
-    run.follow('group remove-member')
-    group.members.remove(hung)
+    if run.protocol == 'classic':
+        run.follow('group remove-member')
+        group.members.remove(hung)
+    else:
+        run.expect_words('restart it')
+        assert not run.advised('group remove-member')
+        group.start(group.stop([hung]))
     run.expect_recovery()
 
 

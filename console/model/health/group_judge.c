@@ -490,3 +490,11 @@ bool group_judge_needs_samples(const struct model_group *g)
     return may_commit ||
            (!group_diagnosis_is_problem(g) && group_activity_of(g)->waiting_since_ms != 0);
 }
+
+bool group_judge_has_unexplained_backlog(const struct model_group *g)
+{
+    return group_diagnosis_of(g)->cause <= GROUP_CAUSE_MAY_BE_STUCK && g->eta_ms <= 0 &&
+           ARRAY_ANY(o, g->offsets, g->offset_count,
+                     o->progress == MODEL_PROGRESS_UNKNOWN && o->history != NULL &&
+                         g->offsets_read_ms - o->history->backlog_commit_ms < GROUP_MIN_STALL_MS);
+}

@@ -369,7 +369,10 @@ static void explain_wait(const struct subject *s, struct group_explanation *out)
         return;
     }
     text_add(out->remedy, "check why that consumer has stopped polling");
-    if (group_type_of(s->group)->accepts_leave_group) {
+    /* If it is removed, Java's KIP-848 consumer rejoins in the background, and takes partitions. */
+    if (group_type_of(s->group)->has_epochs) {
+        text_add(out->remedy, ", and restart it");
+    } else {
         const char *member = ADVICE_NAME_AFTER(s->group->group, s->member->member_id);
         advice_add(out->remedy, "; to continue without it: barnabas group remove-member %s %s",
                    ADVICE_NAME(s->group->group), member);
