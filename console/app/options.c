@@ -302,8 +302,7 @@ static const struct option_row rows[] = {
     {"commands", 0, NULL, "print all suggested moves as a shell script", OFFSET(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "
-     "15, or 80 "
-     "for group check; 0 does not wait)",
+     "15 to 30, or 80 for group check; 0 does not wait)",
      .parse = parse_sample, .is_general = true},
     {"dry-run", 0, NULL,
      "preview a change without making it; the broker validates new topics, partitions, settings "

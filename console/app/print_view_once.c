@@ -188,6 +188,12 @@ int64_t once_quorum_wait_ms(const struct options *o, const struct model *m)
                                                            : 0;
 }
 
+/* A slow consumer commits only after each batch, which can outlast the default sample. */
+static int64_t group_sample_ms(const struct options *o, const struct model_group *g)
+{
+    return o->sample_ms * (o->has_default_sample && group_judge_has_unexplained_backlog(g) ? 2 : 1);
+}
+
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
 {
     enum { GROWTH_SAMPLE_MS = 2000 };
@@ -209,9 +215,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
         }
         if ((group == NULL || strcmp(group, g->group) == 0) &&
             needs_samples(m, g, group != NULL && !o->check)) {
-            /* A slow consumer commits only after each batch, which can outlast the sample. */
-            bool extends = o->has_default_sample && group_judge_has_unexplained_backlog(g);
-            needed_ms = MAX(needed_ms, extends ? 2 * o->sample_ms : o->sample_ms);
+            needed_ms = MAX(needed_ms, group_sample_ms(o, g));
         }
         /* Some partitions without a member are a problem only if their lag grows. */
         if (group == NULL && (o->check || view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
