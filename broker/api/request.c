@@ -4,6 +4,7 @@
 #include "broker/api/throttling.h"
 #include "broker/env/client_job.h"
 #include "broker/memory/account.h"
+#include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/envelope.h"
 #include "common/wire/reflection.h"
@@ -220,8 +221,20 @@ static void reject_denied_request(struct request *request)
     request_close_connection(request, why.text);
 }
 
+/* While a request is delayed, the objects that its response needs leave the CPU's cache. */
+static void prefetch_for_response(const struct request *request)
+{
+    enum { FRAME_BYTES = 192, ARENA_BYTES = 1024, CONNECTION_BYTES = 768 };
+    __builtin_prefetch(request->client);
+    __builtin_prefetch(request->context.principal);
+    cpu_cache_load(request->frame, FRAME_BYTES);
+    cpu_cache_load(request->arena.blocks, ARENA_BYTES);
+    cpu_cache_load(request->conn, CONNECTION_BYTES);
+}
+
 void request_respond(struct request *request, const void *response)
 {
+    prefetch_for_response(request);
     if (request->has_too_many_denials) {
         reject_denied_request(request);
         return;

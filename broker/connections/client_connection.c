@@ -268,6 +268,8 @@ static void send_response(void *ctx UNUSED, struct request *request)
 {
     struct conn *conn = request->conn;
     if (!conn->closed) {
+        __builtin_prefetch(conn->authentication);
+        __builtin_prefetch(conn->memory.frames.next);
         conn->response_bytes += response_size(request);
         connection_metrics_set_response_queued(conn, request, true);
         client_backlog_on_response(conn, request);
@@ -537,6 +539,9 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
 {
     struct conn *conn = ctx;
     ASSERT(env_conn_equal(conn->id, id));
+    __builtin_prefetch(conn->client);
+    __builtin_prefetch(conn->principal);
+    __builtin_prefetch(conn->authentication);
     struct request *request = request_new(conn, frame);
     request_memory_on_frame(conn, frame);
     if (!conn->thread_is_chosen && !authentication_is_incomplete(conn)) {

@@ -17,7 +17,7 @@
 enum { DESCRIPTORS_PER_THREAD = 5, START_RETRY_MS = 60 * 1000 };
 /* A returning connection costs the event loop several system calls, so few return at a time. */
 enum { CHECK_INTERVAL_MS = 100, RECALLS_PER_CHECK = 256 };
-enum { LOAD_AHEAD_BYTES = 320 };
+enum { LOAD_AHEAD_BYTES = 512, OWNER_LOAD_AHEAD_BYTES = 768 };
 
 struct inbox_entry {
     struct list node;
@@ -222,9 +222,17 @@ static void on_events(void *all, void *messages, size_t size)
     struct network_event *events = messages;
     size_t count = size / sizeof *events;
     for (size_t i = 0; i < count; i++) {
-        /* Another core has written these, so the loop would wait for each cache line in turn. */
+        /* Another core has written these, or they have been idle, so the loop would wait for each
+         * cache line in turn. Each step follows a pointer that the previous iteration loaded. */
+        if (i + 3 < count) {
+            cpu_cache_load(events[i + 3].conn, offsetof(struct offloaded_conn, on_thread));
+        }
+        if (i + 2 < count && events[i + 2].kind == EVENT_FRAME) {
+            cpu_cache_load(events[i + 2].conn->on_loop.conn, sizeof(struct os_conn));
+        }
         if (i + 1 < count && events[i + 1].kind == EVENT_FRAME) {
-            __builtin_prefetch(events[i + 1].conn);
+            const struct os_conn *owner = events[i + 1].conn->on_loop.conn;
+            cpu_cache_load(owner != NULL ? owner->ctx : NULL, OWNER_LOAD_AHEAD_BYTES);
             cpu_cache_load(events[i + 1].input.frame, LOAD_AHEAD_BYTES);
             cpu_cache_load(events[i + 1].input.annotation, LOAD_AHEAD_BYTES);
         }

@@ -27,6 +27,10 @@ static void sift_up(struct heap *h, size_t i, struct heap_node *n)
 static void sift_down(struct heap *h, size_t i, struct heap_node *n)
 {
     for (size_t child = 2 * i + 1; child < h->count; child = 2 * i + 1) {
+        /* The nodes are scattered, so the next level loads while this one is compared. */
+        for (size_t next = 2 * child + 1; next < MIN(2 * child + 5, h->count); next++) {
+            __builtin_prefetch(h->nodes[next]);
+        }
         if (child + 1 < h->count && before(h->nodes[child + 1], h->nodes[child])) {
             child++;
         }

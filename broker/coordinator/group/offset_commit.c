@@ -28,6 +28,7 @@ enum {
     /* Bounds on the size of an offset's record without its three strings. */
     RECORD_OVERHEAD_MIN_BYTES = 40,
     RECORD_OVERHEAD_MAX_BYTES = 128,
+    INITIAL_RECORDS = 16,
 };
 
 void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
@@ -115,6 +116,7 @@ static void begin_commit(struct commit *commit)
     commit->batch.account = commit->account;
     commit->group = group_find(shard, commit->group_id);
     if (commit->group != NULL) {
+        __builtin_prefetch(commit->group->offsets.topics);
         commit->error = commit->group->type->check_commit(commit->group, &commit->committer);
     } else if (commit->committer.generation >= 0) {
         commit->error = KAFKA_GROUP_ID_NOT_FOUND;
@@ -227,6 +229,10 @@ static void record_resets(const struct commit *commit, const struct coordinator_
 static void add_record(struct commit *commit, const struct offset_record *record,
                        const struct committed_offset *old)
 {
+    if (commit->records.items == NULL) {
+        commit->records.capacity = INITIAL_RECORDS;
+        commit->records.items = mem_alloc(INITIAL_RECORDS * sizeof *record);
+    }
     *MEM_PUSH(commit->records.items, commit->records.count, commit->records.capacity) = *record;
     commit->has_new_offset |= old == NULL || !old->has_value ||
                               !uuid_equal(&old->value.topic_id, &record->value.topic_id);

@@ -1,4 +1,5 @@
 #include "broker/coordinator/group/offset_store.h"
+#include "common/base/cpu_cache.h"
 
 struct open_txn {
     int64_t producer_id;
@@ -425,6 +426,14 @@ void pending_offsets_advance(struct pending_offsets *pending, int64_t high_water
     LIST_FOREACH_ENTRY(commit, &pending->replicating, struct pending_commit, node) {
         if (commit->log_offset >= high_watermark) {
             break;
+        }
+        if (commit->node.next != &pending->replicating) {
+            const struct pending_commit *next =
+                CONTAINER_OF(commit->node.next, struct pending_commit, node);
+            cpu_cache_load(next->node.next, sizeof *next);
+            cpu_cache_load(next->offset, sizeof *next->offset);
+            __builtin_prefetch(next->topic);
+            __builtin_prefetch(next->offsets);
         }
         if (!commit->superseded) {
             set_value(commit->offsets, commit->topic, commit->offset, commit->value, commit->older);

@@ -360,6 +360,8 @@ struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *sha
         }
         shard->shared = MEM_NEW(struct shared_batch, .batch = coordinator_batch_of(shard));
         shard->shared->batch.already_applied = true;
+        shard->shared->batch.builder.records.bytes =
+            (struct bytes){mem_alloc(SHARED_BATCH_BYTES), 0, SHARED_BATCH_BYTES};
         list_init(&shard->shared->waits);
     }
     if (coordinator->lingering_count++ == 0) {

@@ -169,6 +169,13 @@ void journal_add_item(struct log *log, struct sync_item *item)
     struct journal_member *member = &log_activate(log)->journal;
     struct bytes *content = &item->round->commit.content;
     ASSERT(log->journal_marker != 0 && copy_is_complete(log) && item->path == NULL);
+    const struct journal *journal = &log->dir->journal;
+    if (content->data == NULL && journal->stats.commits > 0) {
+        /* Most commits then fit without being copied to a larger buffer. */
+        int64_t mean_bytes = journal->stats.written_bytes / journal->stats.commits;
+        content->capacity = (size_t)MIN(4 * mean_bytes, commit_max_bytes(journal));
+        content->data = mem_alloc(content->capacity);
+    }
     if (member->copy.size > 0) {
         add_entry(log, content, member->copy_entry);
         bytes_append(content, member->copy.data, member->copy.size);
