@@ -54,7 +54,18 @@ static void replay_marker(struct coordinator_shard *base, int64_t producer_id, b
 
 static void on_shared_batch_ended(struct coordinator_shard *base, int64_t last_offset)
 {
-    pending_offsets_end_linger(&group_shard_of(base)->pending_offsets, last_offset);
+    struct pending_offsets *pending = &group_shard_of(base)->pending_offsets;
+    if (last_offset >= 0) {
+        pending_offsets_end_linger(pending, last_offset);
+        return;
+    }
+    struct group_offsets *offsets;
+    while ((offsets = pending_offsets_discard_lingering(pending)) != NULL) {
+        struct group *group = CONTAINER_OF(offsets, struct group, offsets);
+        if (group->events.refused.error == KAFKA_NONE) {
+            group_events_note_failed_append(base, group, wire_str(group->id), WRITE_COMMIT);
+        }
+    }
 }
 
 static void on_loaded(struct coordinator_shard *base)

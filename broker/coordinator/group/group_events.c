@@ -215,6 +215,16 @@ void group_events_refuse(struct coordinator_shard *shard, struct group *group,
     }
 }
 
+void group_events_note_failed_append(struct coordinator_shard *shard, struct group *group,
+                                     struct wire_str group_id, enum group_write_kind kind)
+{
+    if (shard->state == SHARD_ACTIVE && find_remedy(shard->append_error) != NULL) {
+        group_events_refuse(
+            shard, group, group_id,
+            (struct refused_write){kind, shard->append_error, .bytes = shard->append_bytes});
+    }
+}
+
 enum kafka_error group_events_append(struct coordinator_batch *batch, struct group *group,
                                      struct wire_str group_id, enum group_write_kind kind)
 {
@@ -225,12 +235,8 @@ enum kafka_error group_events_append(struct coordinator_batch *batch, struct gro
         mark_changed(group);
     }
     enum kafka_error error = coordinator_append(batch);
-    struct coordinator_shard *shard = batch->shard;
-    if (error != KAFKA_NONE && shard->state == SHARD_ACTIVE &&
-        find_remedy(shard->append_error) != NULL) {
-        group_events_refuse(
-            shard, group, group_id,
-            (struct refused_write){kind, shard->append_error, .bytes = shard->append_bytes});
+    if (error != KAFKA_NONE) {
+        group_events_note_failed_append(batch->shard, group, group_id, kind);
     }
     return error;
 }

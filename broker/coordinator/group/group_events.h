@@ -56,6 +56,9 @@ void group_events_free(struct group *group);
  * `group` is NULL if the batch would create it. */
 enum kafka_error group_events_append(struct coordinator_batch *batch, struct group *group,
                                      struct wire_str group_id, enum group_write_kind kind);
+/* Treats the shard's last failed append as a refusal, if an operator can remedy its cause. */
+void group_events_note_failed_append(struct coordinator_shard *shard, struct group *group,
+                                     struct wire_str group_id, enum group_write_kind kind);
 /* Logs and keeps a refusal, at the current time. `group` may be NULL. */
 void group_events_refuse(struct coordinator_shard *shard, struct group *group,
                          struct wire_str group_id, struct refused_write write);

@@ -413,12 +413,21 @@ void pending_offsets_end_linger(struct pending_offsets *pending, int64_t last_of
 {
     LIST_FOREACH_ENTRY(commit, &pending->lingering, struct pending_commit, node) {
         commit->log_offset = last_offset;
-        if (last_offset < 0) {
-            ASSERT(commit->offset->has_value);
-            free_commit(commit);
-        }
     }
     list_splice(&pending->replicating, &pending->lingering);
+}
+
+struct group_offsets *pending_offsets_discard_lingering(struct pending_offsets *pending)
+{
+    if (list_empty(&pending->lingering)) {
+        return NULL;
+    }
+    struct pending_commit *commit =
+        CONTAINER_OF(pending->lingering.next, struct pending_commit, node);
+    struct group_offsets *offsets = commit->offsets;
+    ASSERT(commit->offset->has_value);
+    free_commit(commit);
+    return offsets;
 }
 
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark)

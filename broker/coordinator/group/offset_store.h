@@ -105,8 +105,10 @@ int64_t offsets_new_topic_bytes(const struct group_offsets *offsets, struct wire
 /* Applies the producer's transaction marker at `log_offset`. */
 void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_id, bool committed,
                              int64_t log_offset);
-/* Gives the commits of the shared batch its last offset, or discards them if that is -1. */
+/* Gives the commits of the shared batch its last offset. */
 void pending_offsets_end_linger(struct pending_offsets *pending, int64_t last_offset);
+/* Discards one commit of the shared batch. Returns its group's offsets, or NULL if none is left. */
+struct group_offsets *pending_offsets_discard_lingering(struct pending_offsets *pending);
 /* Makes the commits below the high watermark visible. */
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark);
 /* Frees `pending`, after the offsets of all its groups have been freed. */

@@ -364,7 +364,7 @@ struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *sha
             (struct bytes){mem_alloc(SHARED_BATCH_BYTES), 0, SHARED_BATCH_BYTES};
         list_init(&shard->shared->waits);
     }
-    if (coordinator->lingering_count++ == 0) {
+    if (!env_timer_armed(&coordinator->linger)) {
         coordinator->linger.fire = on_linger_end;
         env_timer_after(coordinator->env, &coordinator->linger,
                         is_adaptive ? ADAPTIVE_MAX_MS : coordinator->linger_ms);
@@ -402,6 +402,7 @@ void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait 
         on_committed(&wait->append);
     } else {
         wait->shard = shard;
+        shard->coordinator->lingering_count += shard->shared != NULL;
         count_waits(shard->coordinator, 1);
         list_push(shard->shared != NULL ? &shard->shared->waits : &shard->waits, &wait->node);
         env_timer_after(shard->coordinator->env, &wait->timeout,

@@ -481,6 +481,11 @@ static void finish_with_offset(struct fixture *f, int64_t offset)
     fixture_free(f);
 }
 
+static void assert_committed(struct coordinator_wait *wait UNUSED, enum kafka_error error)
+{
+    assert_int_equal(error, KAFKA_NONE);
+}
+
 static void test_adaptive_linger(void **state UNUSED)
 {
     struct fixture *f = group_fixture_new(1, NULL);
@@ -491,6 +496,9 @@ static void test_adaptive_linger(void **state UNUSED)
         calls[i] = commit(f, "g", "", NO_GENERATION, "t", i);
     }
     assert_int_equal(log_assigned_end(log), 1 + 8);
+    /* A heartbeat waits for the shared batch, so the linger must not wait for the heartbeat. */
+    struct coordinator_wait heartbeat = {.done = assert_committed};
+    coordinator_await(f->groups->coordinator.shards, &heartbeat);
     call_wait(calls[7]);
     fixture_run(f, 1);
     assert_int_equal(log_assigned_end(log), 1 + 12);
@@ -532,6 +540,9 @@ static void test_rejected_shared_batch_is_undone(void **state UNUSED)
     set_isr_size(f, 1);
     fixture_run(f, 1100);
     assert_commits(calls + 3, 2, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    struct group *group = group_find(group_shard_of(f->groups->coordinator.shards), wire_str("g"));
+    assert_int_equal(group->events.refused.error, KAFKA_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(f->groups->refused_write_count, 1);
     for (int i = 0; i < 3; i++) {
         call_free(calls[i]);
     }
