@@ -16,6 +16,7 @@
 
 enum {
     SHORT_MEMBERSHIP_MS = 45000,
+    PEER_LAG_MS = 7500, /* A member with the default commit interval stays below this. */
     MIN_JOB_PAUSE_MS = 10000,
     LOOP_WINDOW_MS = 600000, /* Earlier triggers are not part of the same loop. */
     REJOIN_WINDOW_MS = 120000,
@@ -265,9 +266,8 @@ static enum group_cause judge_absence(const struct facts *f, struct group_diagno
 /* A member that is much less behind than the slow one reads all that it receives. */
 static bool keeps_up(const struct member_load *peer, const struct member_load *slow)
 {
-    return peer->progress <= MODEL_KEEPS_UP &&
-           peer->lag * slow->write_milli * LAGGING_PEER_RATIO <= slow->lag * peer->write_milli &&
-           peer->lag * 1e6 <= peer->write_milli * GROUP_MIN_OBSERVED_MS;
+    double limit_ms = MAX(PEER_LAG_MS, slow->lag * 1e6 / slow->write_milli / 4);
+    return peer->progress <= MODEL_KEEPS_UP && peer->lag * 1e6 <= peer->write_milli * limit_ms;
 }
 
 /* Returns what the peer reads if that is clearly more than the slow member does, and otherwise 0.
@@ -496,5 +496,6 @@ bool group_judge_has_unexplained_backlog(const struct model_group *g)
     return group_diagnosis_of(g)->cause <= GROUP_CAUSE_MAY_BE_STUCK && g->eta_ms <= 0 &&
            ARRAY_ANY(o, g->offsets, g->offset_count,
                      o->progress == MODEL_PROGRESS_UNKNOWN && o->history != NULL &&
-                         g->offsets_read_ms - o->history->backlog_commit_ms < GROUP_MIN_STALL_MS);
+                         o->history->was_busy &&
+                         g->offsets_read_ms - o->history->commit_ms < GROUP_MIN_STALL_MS);
 }

@@ -17,7 +17,7 @@ struct group_diagnosis group_judge(const struct model *m, const struct model_gro
 void group_judge_all(struct model *draft);
 /* Returns true if a few more samples may give the group a more exact diagnosis. */
 bool group_judge_needs_samples(const struct model_group *g);
-/* Returns true if the group has no diagnosis, although a recent commit has left an old backlog. */
+/* Returns true if the group has no diagnosis, although a recent commit has left a backlog. */
 bool group_judge_has_unexplained_backlog(const struct model_group *g);
 /* Returns the partition with the most lag among the *count that have the group's status, or NULL.
  */

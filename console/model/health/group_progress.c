@@ -124,11 +124,6 @@ static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t 
     }
 }
 
-static bool continues_backlog(const struct commit_history *h, const struct model_offset *o)
-{
-    return h->has_stalled || o->committed - h->commits.latest.offset < h->commits.latest.lag;
-}
-
 /* Compares the lag after a commit, which was from `least` to the sampled lag, with earlier ones. */
 static void update_trend(struct commit_history *h, const struct step *s, int64_t least)
 {
@@ -167,7 +162,7 @@ static void update_trend(struct commit_history *h, const struct step *s, int64_t
     }
     h->tolerated_ms =
         is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
-    if (!is_current && (is_late || continues_backlog(h, o))) {
+    if (!is_current && (is_late || h->has_stalled)) {
         h->backlog_commit_ms = s->now_ms;
     }
 }
