@@ -201,7 +201,9 @@ class Group:
 
     def is_balanced(self):
         owned = [member.partitions for member in self.members]
-        return sorted(sum(owned, [])) == list(self.topic.partitions) and max(map(len, owned)) - min(map(len, owned)) <= 1
+        # The uniform assignor balances all topics together, and the members report only the first.
+        is_even = ',' in self.options.get('topics', '') or max(map(len, owned)) - min(map(len, owned)) <= 1
+        return sorted(sum(owned, [])) == list(self.topic.partitions) and is_even
 
     def wait_healthy(self):
         wait_until('group %s is balanced and has caught up' % self.name, lambda: self.is_balanced() and self.is_caught_up(), 240)

@@ -124,6 +124,13 @@ static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t 
     }
 }
 
+/* A record of unknown age predates the observation, which proves little at first. */
+static bool leaves_old_backlog(const struct commit_history *h, const struct step *s)
+{
+    int64_t age_ms = model_known(s->offset->lag_ms) ? s->offset->lag_ms : s->now_ms - h->first_ms;
+    return h->has_stalled || age_ms >= BEHIND_MS;
+}
+
 /* Compares the lag after a commit, which was from `least` to the sampled lag, with earlier ones. */
 static void update_trend(struct commit_history *h, const struct step *s, int64_t least)
 {
@@ -162,7 +169,7 @@ static void update_trend(struct commit_history *h, const struct step *s, int64_t
     }
     h->tolerated_ms =
         is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
-    if (!is_current && (is_late || h->has_stalled)) {
+    if (!is_current && leaves_old_backlog(h, s)) {
         h->backlog_commit_ms = s->now_ms;
     }
 }
