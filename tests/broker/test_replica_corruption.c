@@ -1051,31 +1051,63 @@ static void add_unless_records(void *ctx, const char *path, UNUSED const uint8_t
     }
 }
 
-/* The leader has lost its first segment, and every file that shows where the log began. */
-static void test_unknown_start_is_not_adopted_by_followers(void **state)
+/* The leader loses its first segment, and every file that shows how far the log was synced. */
+static void lose_start_and_checkpoints(int lost_records, bool keeps_epochs)
 {
-    (void)state;
     struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
     struct sim_node *node = brokers_get(t, 1)->node;
     LOCAL_BYTES(paths);
     brokers_create_topic(t, "t");
     brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
     brokers_run(t, 1000);
-    brokers_produce(t, "t", 5);
+    brokers_produce(t, "t", lost_records);
     log_roll(replica_log(brokers_replica(t, 1, "t")));
-    brokers_produce(t, "t", RECORDS - 5);
+    if (lost_records < RECORDS) {
+        brokers_produce(t, "t", RECORDS - lost_records);
+    }
+    brokers_run(t, 1000);
+    if (lost_records == RECORDS) { /* Broker 1 must return as the leader. */
+        brokers_stop(t, 2);
+    }
     brokers_stop(t, 1);
     sim_disk_walk(node, "/data/b", add_unless_records, &paths);
     for (size_t at = 0; at < paths.size; at += strlen((char *)paths.data + at) + 1) {
-        sim_disk_remove(node, (char *)paths.data + at);
+        const char *path = (char *)paths.data + at;
+        if (!keeps_epochs || strstr(path, "leader-epoch") == NULL) {
+            sim_disk_remove(node, path);
+        }
+    }
+    if (lost_records == RECORDS) { /* The first write to the new segment has failed. */
+        sim_disk_put(node, "/data/b/t-0/00000000000000000020.log", "", 0);
     }
     brokers_start(t, 1);
+    if (lost_records == RECORDS) {
+        brokers_start(t, 2);
+    }
     brokers_await_isr(t, 1, "t", 2);
     brokers_run(t, 2000);
     brokers_stop(t, 2);
     brokers_await_isr(t, 1, "t", 1);
     assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
     three_brokers_free(t);
+}
+
+static void test_unknown_start_is_not_adopted_by_followers(void **state)
+{
+    (void)state;
+    lose_start_and_checkpoints(5, false);
+}
+
+static void test_start_before_empty_segment_is_repaired(void **state)
+{
+    (void)state;
+    lose_start_and_checkpoints(RECORDS, true);
+}
+
+static void test_start_before_empty_segment_is_repaired_without_epochs(void **state)
+{
+    (void)state;
+    lose_start_and_checkpoints(RECORDS, false);
 }
 
 /* The copy that replaces a removed one must survive a power failure. */
@@ -1265,6 +1297,8 @@ TEST_MAIN()
         cmocka_unit_test(test_unexplained_gap_waits_for_a_silent_replica),
         cmocka_unit_test(test_sole_replica_takes_unexplained_gap_for_compaction),
         cmocka_unit_test(test_unknown_start_is_not_adopted_by_followers),
+        cmocka_unit_test(test_start_before_empty_segment_is_repaired),
+        cmocka_unit_test(test_start_before_empty_segment_is_repaired_without_epochs),
         cmocka_unit_test(test_new_copy_of_meta_properties_is_durable),
         cmocka_unit_test(test_follower_restarts_during_copy),
         SLOW_TEST(cmocka_unit_test(test_recovering_leader_meets_damaged_source)),

@@ -306,6 +306,13 @@ static bool has_records(const struct log_facts *facts)
     return ARRAY_ANY(segment, facts->segments, facts->segment_count, segment->summary.size > 0);
 }
 
+/* A full truncation empties the file of leader epochs before it creates the new segment. An empty
+ * segment alone proves nothing, because a roll leaves one too. */
+static bool was_fully_truncated(const struct log_facts *facts)
+{
+    return !has_records(facts) && facts->epoch_file.is_valid && facts->epoch_file.epochs.count == 0;
+}
+
 /* Judges offsets before the first segment that nothing shows to have been deleted. */
 static struct log_range judge_missing_start(const struct log_facts *facts, struct log_range range,
                                             enum range_evidence evidence)
@@ -321,7 +328,8 @@ static struct log_range judge_missing_start(const struct log_facts *facts, struc
     bool can_repair = facts->traits.keeps_damage;
     if (evidence == EVIDENCE_NONE || !(was_synced || has_index)) {
         /* The first segment would become the log start offset, which followers adopt. */
-        bool must_ask = can_repair && !facts->traits.is_tiered && has_records(facts);
+        bool must_ask = can_repair && !facts->traits.is_tiered && facts->segment_count > 0 &&
+                        (has_index || !was_fully_truncated(facts));
         return with_verdict(range, RANGE_UNKNOWN, EVIDENCE_NONE,
                             must_ask ? ACTION_PLACEHOLDER : ACTION_REPORT);
     }

@@ -296,11 +296,47 @@ static void one_source_shows_that_a_first_segment_had_records(void **state)
     }
 }
 
+static void only_a_full_truncation_explains_an_empty_first_segment(void **state)
+{
+    (void)state;
+    static const struct {
+        bool has_epoch_file;
+        bool has_epoch;
+        bool has_index;
+        enum range_action action;
+    } cases[] = {{true, false, false, ACTION_REPORT},
+                 {true, true, false, ACTION_PLACEHOLDER},
+                 {true, false, true, ACTION_PLACEHOLDER},
+                 {false, false, false, ACTION_PLACEHOLDER}};
+    int64_t bases[] = {START, END};
+    struct segment_facts empty = {.summary = {.base_offset = END, .end_offset = END},
+                                  .continuation = -1};
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        struct log_facts facts = {.traits.keeps_damage = true,
+                                  .checkpoints = {.recovery_point = -1, .start_offset = START},
+                                  .files = {.segments = {&bases[1], 1, 0},
+                                            .indexes = {bases, cases[i].has_index, 0},
+                                            .local_start = -1},
+                                  .epoch_file.is_valid = cases[i].has_epoch_file,
+                                  .segments = &empty,
+                                  .segment_count = 1};
+        if (cases[i].has_epoch) {
+            assert_true(epochs_assign(&facts.epoch_file.epochs, 0, START));
+        }
+        struct log_plan plan = judge_log(&facts);
+        assert_true(plan.count > 0 && plan.ranges[0].first_offset == START);
+        assert_int_equal(plan.ranges[0].action, cases[i].action);
+        mem_free(plan.ranges);
+        epochs_free(&facts.epoch_file.epochs);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(no_combination_loses_a_record_without_a_report)),
         cmocka_unit_test(one_source_shows_that_a_first_segment_had_records),
+        cmocka_unit_test(only_a_full_truncation_explains_an_empty_first_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
