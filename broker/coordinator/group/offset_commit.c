@@ -340,14 +340,12 @@ static enum kafka_error write_records(struct commit *commit)
     return KAFKA_NONE;
 }
 
-/* The omitted records are taken to have the average size of the others. */
-static void report_too_large(const struct commit *commit)
+/* The append fails, and estimates the whole commit's size from the records that were encoded. */
+static enum kafka_error refuse_too_large(struct commit *commit)
 {
-    size_t each_bytes = commit->string_bytes / commit->records.count + RECORD_OVERHEAD_MAX_BYTES;
-    size_t bytes = each_bytes * (commit->records.count + (size_t)commit->batch.omitted_count);
-    group_events_refuse(
-        commit->batch.shard, commit->group, commit->group_id,
-        (struct refused_write){WRITE_COMMIT, KAFKA_MESSAGE_TOO_LARGE, .bytes = (int64_t)bytes});
+    encode_records(commit, &commit->batch);
+    commit->batch.encoding_failed = true;
+    return group_events_append(&commit->batch, commit->group, commit->group_id, WRITE_COMMIT);
 }
 
 static void finish_commit(struct commit *commit, struct coordinator_call *call,
@@ -362,7 +360,7 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
     if (error == KAFKA_NONE) {
         error = write_records(commit);
     } else if (error == KAFKA_MESSAGE_TOO_LARGE && commit->records.count > 0) {
-        report_too_large(commit);
+        error = refuse_too_large(commit);
     }
     if (error == KAFKA_NONE && commit->reset_count > 0) {
         record_resets(commit, call);
