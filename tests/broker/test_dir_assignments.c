@@ -84,7 +84,7 @@ static void publish_partition_of(struct fake_voters *t, struct uuid topic, int32
     record.topic_id = topic;
     record.leader = 2;
     record.leader_epoch = leader_epoch;
-    record.partition_epoch = 0;
+    record.partition_epoch = leader_epoch; /* Each election raises both. */
     record.replicas.items = ids;
     record.replicas.count = 2;
     record.isr = (__typeof__(record.isr)){ids, 2};
