@@ -102,6 +102,21 @@ static void test_configured_socket_timeout_is_honoured(void **state)
     three_brokers_free(f.cluster);
 }
 
+/* A batch above the limit of a response moves the partition to the catch-up fetcher. */
+static void test_half_open_connection_of_a_partition_with_large_batches(void **state)
+{
+    (void)state;
+    struct fixture f = begin("replica.fetch.response.max.bytes=10");
+    await_follower(&f);
+    brokers_produce(f.cluster, "t", 1);
+    brokers_run(f.cluster, 1000);
+    sim_strand(f.follower->node, f.leader->node, BROKER_PORT, SIM_NEITHER_NOTICES);
+    assert_int_equal(brokers_produce_acks(f.cluster, f.leader_id, "t", 1), 0);
+    brokers_run(f.cluster, 2200);
+    assert_int_equal(replica_high_watermark(brokers_replica(f.cluster, f.leader_id, "t")), 5);
+    three_brokers_free(f.cluster);
+}
+
 /* The follower has no other partition to fetch, so only its probes show that it is running. */
 static void check_slow_sync(struct fixture *f)
 {
@@ -209,6 +224,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_default_timeout),
+        cmocka_unit_test(test_half_open_connection_of_a_partition_with_large_batches),
         SLOW_TEST(cmocka_unit_test(test_follower_with_large_response_stays_in_sync)),
         cmocka_unit_test(test_syncing_follower_stays_in_sync),
         cmocka_unit_test(test_probes_continue_after_denial),

@@ -299,17 +299,35 @@ static int64_t response_due_ms(const struct fetcher *fetcher)
     return call != NULL ? MAX(call->due_ms, fetcher->responded_ms) : INT64_MAX;
 }
 
-static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
+static bool is_silent(const struct fetcher *fetcher, int64_t at_ms, int32_t doublings)
 {
-    if (fetcher->manager->config.replication.is_socket_timeout_fixed) {
-        return false;
-    }
-    int32_t doublings = fetcher->overdue_doublings +
-                        (fetcher->channel == RPC_CHANNEL_CATCH_UP ? CATCH_UP_DOUBLINGS : 0);
     /* After a failover, the leader may have to check every partition of the session. */
     int64_t since_ms =
         at_ms - ((int64_t)OVERDUE_MS << doublings) - fetcher->session_count / CHECKS_PER_MS;
     return response_due_ms(fetcher) <= since_ms && progress_ms(fetcher) <= since_ms;
+}
+
+/* A partition with large batches uses the catch-up fetcher although it has caught up. */
+static bool delays_producers(const struct fetcher *fetcher)
+{
+    if (fetcher->channel != RPC_CHANNEL_CATCH_UP) {
+        return true;
+    }
+    LIST_FOREACH_ENTRY(following, &fetcher->members, const struct following, node) {
+        if (following->isolated_until_ms != INT64_MIN &&
+            log_assigned_end(following->replica->log) >= following->leader_high_watermark) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
+{
+    return !fetcher->manager->config.replication.is_socket_timeout_fixed &&
+           is_silent(fetcher, at_ms, fetcher->overdue_doublings) &&
+           (is_silent(fetcher, at_ms, fetcher->overdue_doublings + CATCH_UP_DOUBLINGS) ||
+            delays_producers(fetcher));
 }
 
 struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
