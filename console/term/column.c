@@ -3,7 +3,6 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/security.h"
 #include "console/base/time_format.h"
-#include "console/term/table.h"
 
 struct column column_bind(struct column column)
 {
@@ -52,6 +51,38 @@ void column_fill(const struct column *column, const struct model *m, const struc
     if (c->stale_ms > 0) {
         CELL_ADD(c, STYLE_WARNING, " (%s ago)", TEXT_AGE(c->stale_ms));
     }
+}
+
+bool column_reads_field(const struct column *column)
+{
+    /* A function may reword a state, but it only decorates a name or a number. */
+    return column->field != NULL && (column->value == NULL || column->align == TEXT_NAME ||
+                                     column->field->unit >= UNIT_DECIMAL);
+}
+
+struct field_value column_read(const struct column *column, const struct model *m,
+                               const struct row *row, struct arena *arena, enum field_unit *unit)
+{
+    if (column_reads_field(column)) {
+        const void *item = column->item != NULL ? column->item(row) : row->item;
+        struct field_value value =
+            read_field(column, (struct field_source){m, row->owner, item, arena});
+        *unit = column->field->unit;
+        bool is_none = (*unit == UNIT_TEXT_OR_NONE && value.text == NULL) ||
+                       (*unit == UNIT_TIME_OR_0 && value.number == 0);
+        return is_none ? value_number(MODEL_NONE) : value;
+    }
+    struct cell c = {0};
+    column_fill(column, m, row, &c);
+    *unit = c.unit;
+    if (c.unit != UNIT_TEXT) {
+        return (struct field_value){c.number, .stale_ms = c.stale_ms,
+                                    .is_lower_bound = c.is_lower_bound};
+    }
+    if (str_equal(c.text, glyph(GLYPH_MISSING)) || str_equal(c.text, glyph(GLYPH_DENIED))) {
+        return value_number(MODEL_UNKNOWN);
+    }
+    return c.text[0] == '\0' ? value_number(MODEL_NONE) : value_text(arena_strdup(arena, c.text));
 }
 
 /* Shows a list as "1,2", and a map as "cleanup.policy=compact, retention.ms=3600000". */
@@ -139,6 +170,8 @@ void cell_value(struct cell *c, enum field_unit unit, struct field_value value)
         show_entries(c, unit == UNIT_MAP, value);
     } else {
         show_number(c, unit, value.number);
+        c->number = value.number;
+        c->unit = unit;
     }
     if (model_known(value.number) && (value.is_lower_bound || value.is_estimate)) {
         text_format(
@@ -159,4 +192,56 @@ void cell_sort_by(struct cell *c, int64_t number)
 {
     c->number = number;
     c->numeric = true;
+}
+
+void cell_text(struct cell *c, const char *text)
+{
+    text = text == NULL ? glyph(GLYPH_MISSING) : text;
+    *(char *)mempcpy(c->text, text, strnlen(text, sizeof c->text - 1)) = '\0';
+}
+
+void cell_number(struct cell *c, int64_t number)
+{
+    text_number(number, c->text);
+    cell_sort_by(c, number);
+    c->unit = UNIT_COUNT;
+    if (!model_known(number)) {
+        c->style = STYLE_DIM;
+    }
+}
+
+void cell_id(struct cell *c, int64_t id)
+{
+    cell_number(c, id);
+    c->unit = UNIT_ID;
+    c->names = true;
+}
+
+void cell_size(struct cell *c, int64_t bytes)
+{
+    cell_number(c, bytes);
+    c->unit = UNIT_BYTES;
+    text_size(bytes, c->text);
+}
+
+void cell_meter(struct cell *c, int64_t value, int64_t total)
+{
+    cell_sort_by(c, value);
+    c->meter_total = total > 0 ? total : 1;
+}
+
+void cell_group_digits(struct cell *c)
+{
+    if (c->numeric && !c->names) {
+        text_group_digits(c->text);
+    }
+}
+
+void cell_estimate(struct cell *c, int64_t time_ms)
+{
+    cell_number(c, time_ms);
+    c->unit = UNIT_ESTIMATE;
+    if (model_known(time_ms)) {
+        text_format(c->text, "%s%s", time_ms == 0 ? "" : "~", TEXT_AGE(time_ms));
+    }
 }

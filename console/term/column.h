@@ -27,6 +27,7 @@ struct cell {
     bool numeric;   /* Unless `names` is set, a number in `text` is drawn with separators. */
     /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
     bool names;
+    enum field_unit unit; /* Of `number`, or UNIT_TEXT if that is at most a sort key. */
     bool is_lower_bound;
     bool
         lists_keys; /* The text is ASCII, and has pairs of a key and its label, two spaces apart. */
@@ -91,6 +92,12 @@ struct column column_bind(struct column column);
 /* Fills an empty cell of a bound column. `m` is the snapshot of the row. */
 void column_fill(const struct column *column, const struct model *m, const struct row *row,
                  struct cell *c);
+/* Returns the value behind a cell, for filters and scripts, and stores its unit. The value borrows
+ * from the row and from `arena`. */
+struct field_value column_read(const struct column *column, const struct model *m,
+                               const struct row *row, struct arena *arena, enum field_unit *unit);
+/* Returns true if that value is the field's, and false if it is what the cell shows. */
+bool column_reads_field(const struct column *column);
 
 /* Helpers with which a column's value function fills its cell. */
 void cell_value(struct cell *c, enum field_unit unit, struct field_value value);
@@ -98,3 +105,13 @@ void cell_styled(struct cell *c, enum style style, const char *text);
 /* Appends printf-style text, and sets the style of the whole cell. */
 #define CELL_ADD(c, style_, ...) (text_add((c)->text, __VA_ARGS__), (void)((c)->style = (style_)))
 void cell_sort_by(struct cell *c, int64_t number); /* Leaves the text as it is. */
+void cell_text(struct cell *c, const char *text);  /* NULL is shown as unknown. */
+void cell_number(struct cell *c, int64_t number);
+void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
+void cell_size(struct cell *c, int64_t bytes);
+/* Makes the cell a meter, whose preferred width is its column's max_cells. */
+void cell_meter(struct cell *c, int64_t value, int64_t total);
+/* Adds thousands separators to the text of a quantity, as the screen shows it. */
+void cell_group_digits(struct cell *c);
+/* Formats an estimated duration, such as "~12s". */
+void cell_estimate(struct cell *c, int64_t time_ms);

@@ -125,8 +125,7 @@ static void grow_columns(struct table *t, int columns, width_function *wanted)
     }
 }
 
-/* Hides columns of at least `min_rank`, highest rank first, until the table fits. */
-static void hide_columns(struct table *t, int columns, int min_rank)
+void layout_hide_columns(struct table *t, int columns, int min_rank)
 {
     while (total_cells(t) > columns) {
         int last = -1;
@@ -152,7 +151,7 @@ static void narrow_table(struct table *t, int columns)
                  {least_width, 1}};
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
         shrink_columns(t, columns, steps[i].floor);
-        hide_columns(t, columns, steps[i].min_rank);
+        layout_hide_columns(t, columns, steps[i].min_rank);
     }
 }
 
@@ -199,7 +198,7 @@ static void swap_columns(struct table *t, int columns)
         t->widths[c] = t->widths[c] == 0 ? compact_width(t, c) : 0;
     }
     shrink_columns(t, columns, least_width);
-    hide_columns(t, columns, 1);
+    layout_hide_columns(t, columns, 1);
 }
 
 /* Spreads the columns over a wide window, but not so far that a row is hard to follow. */

@@ -15,6 +15,8 @@ enum {
 /* Chooses each column's display width (t->widths) from the width of its content (t->content), so
  * that the table fits a terminal that is `columns` characters wide. */
 void layout_columns(struct table *t, int columns);
+/* Hides columns of at least `min_rank`, highest rank first, until the table fits. */
+void layout_hide_columns(struct table *t, int columns, int min_rank);
 /* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
  * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
 void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);

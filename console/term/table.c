@@ -1,6 +1,7 @@
 #include "console/term/table.h"
 
 #include "console/model/snapshot/model.h"
+#include "console/term/filter.h"
 
 enum { WHEEL_ROWS = 3 };
 
@@ -20,18 +21,9 @@ void table_set_columns(struct table *t, const struct column *columns, int column
     }
 }
 
-static void clear_search(struct table *t)
-{
-    if (t->has_search) {
-        regfree(&t->search);
-    }
-    t->has_search = false;
-}
-
 void table_free(struct table *t)
 {
     row_selection_clear(&t->also_kept);
-    clear_search(t);
     row_selection_clear(&t->marks);
     mem_free(t->rows);
     mem_free(t->shown);
@@ -43,66 +35,6 @@ void table_get_cell(const struct table *t, int column, const struct row *row, st
 {
     *cell = (struct cell){.style = STYLE_NORMAL};
     column_fill(&t->columns[column], t->model, row, cell);
-}
-
-/* In UTF-8, REG_ICASE is several times slower than matching text in lower case. */
-static char *lower_ascii(char *text)
-{
-    for (char *c = text; *c != '\0'; c++) {
-        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
-    }
-    return text;
-}
-
-/* Returns true if the filter matches the end of a row's "NAME-NUMBER" or "NAME:NUMBER", the forms
- * in which events and commands name a partition. "orders-3" must not match orders-30. */
-static bool matches_partition(const struct table *t, const struct row *row)
-{
-    struct cell name;
-    struct cell number;
-    regmatch_t match;
-    if (t->column_count < 2 || t->columns[0].align != TEXT_NAME) {
-        return false;
-    }
-    table_get_cell(t, 1, row, &number);
-    if (!number.names) {
-        return false;
-    }
-    table_get_cell(t, 0, row, &name);
-    size_t separator = strlen(name.text);
-    text_add(name.text, "%c%s", t->search_separator, number.text);
-    /* A filter that is still being typed ends at the separator. */
-    return regexec(&t->search, lower_ascii(name.text), 1, &match, 0) == 0 &&
-           (size_t)match.rm_so <= separator &&
-           (name.text[match.rm_eo] == '\0' || (size_t)match.rm_eo == separator + 1);
-}
-
-/* Matches the text of the row's cells, with numbers as they are drawn if `grouped` is set. */
-static bool matches_cells(const struct table *t, const struct row *row, bool grouped)
-{
-    char line[TABLE_MAX_COLUMNS * 64] = "";
-    size_t at = 0;
-    struct cell cell;
-    for (int c = 0; c < t->column_count && at < sizeof line - 2; c++) {
-        table_get_cell(t, c, row, &cell);
-        if (grouped) {
-            cell_group_digits(&cell);
-        }
-        size_t size = strnlen(cell.text, sizeof line - 2 - at);
-        memcpy(line + at, cell.text, size);
-        at += size;
-        line[at++] = ' ';
-    }
-    line[at] = '\0';
-    return regexec(&t->search, lower_ascii(line), 0, NULL, 0) == 0;
-}
-
-static bool matches(const struct table *t, const struct row *row)
-{
-    bool found = matches_cells(t, row, false) ||
-                 (t->search_has_comma && matches_cells(t, row, true)) ||
-                 (t->search_separator != '\0' && matches_partition(t, row));
-    return found != t->search_inverse;
 }
 
 struct sort_item {
@@ -120,19 +52,28 @@ static int compare_items(const void *a, const void *b, void *is_descending)
     return order == 0 ? COMPARE(x->row, y->row) : *(bool *)is_descending ? -order : order;
 }
 
-static void sort_shown(struct table *t)
+static struct sort_item read_sort_item(const struct table *t, const struct column *column,
+                                       size_t row)
 {
-    if (t->sort_column < 0 || t->shown_count < 2) {
-        return;
+    enum field_unit unit =
+        column->value == NULL && column->field != NULL ? column->field->unit : UNIT_TEXT;
+    if (unit >= UNIT_COUNT && unit < UNIT_VALUES) { /* A number need not be formatted. */
+        LOCAL_ARENA(arena);
+        return (struct sort_item){
+            row, column_read(column, t->model, &t->rows[row], &arena, &unit).number, NULL};
     }
-    AUTO_FREE struct sort_item *items = mem_array(t->shown_count, sizeof *items);
-    struct cell cell;
+    struct cell cell = {0};
+    column_fill(column, t->model, &t->rows[row], &cell);
+    return (struct sort_item){row, cell.number, cell.numeric ? NULL : mem_strdup(cell.text)};
+}
+
+void table_sort_shown(struct table *t, const struct column *column, bool is_descending)
+{
+    AUTO_FREE struct sort_item *items = mem_array(t->shown_count + 1, sizeof *items);
     for (size_t i = 0; i < t->shown_count; i++) {
-        table_get_cell(t, t->sort_column, &t->rows[t->shown[i]], &cell);
-        items[i] = (struct sort_item){t->shown[i], cell.number,
-                                      cell.numeric ? NULL : mem_strdup(cell.text)};
+        items[i] = read_sort_item(t, column, t->shown[i]);
     }
-    qsort_r(items, t->shown_count, sizeof *items, compare_items, &t->sort_descending);
+    qsort_r(items, t->shown_count, sizeof *items, compare_items, &is_descending);
     for (size_t i = 0; i < t->shown_count; i++) {
         t->shown[i] = items[i].row;
         mem_free(items[i].text);
@@ -175,16 +116,23 @@ static void refresh_shown(struct table *t)
 {
     mem_free(t->shown);
     t->shown = mem_array(t->row_count + 1, sizeof *t->shown);
-    t->shown_count = 0;
-    for (size_t i = 0; i < t->row_count; i++) {
+    t->shown_count = t->undecided_count = 0;
+    /* A view may have changed its columns, so the filter is compiled each time. */
+    struct filter *filter = filter_new(t, t->filter, &t->filter_error);
+    for (size_t i = 0; filter != NULL && i < t->row_count; i++) {
         const struct row *row = &t->rows[i];
         bool is_kept = t->keep == NULL || t->keep(row) ||
                        row_selection_has(&t->also_kept, row->id.name, row->id.number);
-        if (is_kept && (t->filter[0] == '\0' || matches(t, row))) {
+        enum filter_result result = is_kept ? filter_test(filter, row) : FILTER_REJECTED;
+        t->undecided_count += result == FILTER_UNDECIDED;
+        if (result == FILTER_MATCHED) {
             t->shown[t->shown_count++] = i;
         }
     }
-    sort_shown(t);
+    filter_free(filter);
+    if (t->sort_column >= 0) {
+        table_sort_shown(t, &t->columns[t->sort_column], t->sort_descending);
+    }
     find_selected(t);
     remember_selected(t);
 }
@@ -232,40 +180,24 @@ void table_release_rows(struct table *t)
 
 enum err table_filter(struct table *t, const char *expression, struct err_text *text)
 {
-    regex_t regex;
-    bool inverse = expression[0] == '!';
-    const char *pattern = expression + (inverse ? 1 : 0);
-    if (pattern[0] != '\0') {
-        bool needs_flag =
-            ARRAY_ANY(c, pattern, strlen(pattern), (uint8_t)*c > '~' || *c == '[' || *c == '\\');
-        int status = needs_flag
-                         ? regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE)
-                         : regcomp(&regex, lower_ascii(TEXT_FORMAT("%s", pattern)), REG_EXTENDED);
-        if (status != 0) {
-            char why[100];
-            regerror(status, &regex, why, sizeof why);
-            return ERR_FAIL(text, ERR_INVALID, "filter %s: %s", pattern, why);
-        }
-        const char *separator = strchr(pattern, strchr(pattern, ':') != NULL ? ':' : '-');
-        clear_search(t);
-        t->search = regex;
-        t->has_search = true;
-        t->search_inverse = inverse;
-        t->search_has_comma = strchr(pattern, ',') != NULL;
-        t->search_separator = *(separator == NULL ? "" : separator);
-    }
-    snprintf(t->filter, sizeof t->filter, "%s", pattern[0] == '\0' ? "" : expression);
+    snprintf(t->filter, sizeof t->filter, "%s", expression);
     memset(t->content, 0, sizeof t->content);
     refresh_shown(t);
+    if (t->filter_error.text[0] != '\0') {
+        return ERR_FAIL(text, ERR_INVALID, "filter, at character %zu: %s",
+                        t->filter_error.offset + 1, t->filter_error.text);
+    }
+    if (t->filter[0] != '\0') {
+        memcpy(t->search, t->filter, sizeof t->search);
+    }
     return ERR_NONE;
 }
 
-/* Returns true if the column holds quantities, which sort in descending order by default. */
-static bool holds_quantities(const struct table *t, int column)
+bool table_holds_quantities(const struct table *t, const struct column *column)
 {
     struct cell cell = {.numeric = false};
     if (t->row_count > 0) {
-        table_get_cell(t, column, &t->rows[0], &cell);
+        column_fill(column, t->model, &t->rows[0], &cell);
     }
     return cell.numeric && !cell.names;
 }
@@ -273,8 +205,9 @@ static bool holds_quantities(const struct table *t, int column)
 void table_sort_by(struct table *t, int column)
 {
     ASSERT(column >= -1 && column < t->column_count);
-    t->sort_descending = column >= 0 && (column == t->sort_column ? !t->sort_descending
-                                                                  : holds_quantities(t, column));
+    t->sort_descending =
+        column >= 0 && (column == t->sort_column ? !t->sort_descending
+                                                 : table_holds_quantities(t, &t->columns[column]));
     t->sort_column = column;
     refresh_shown(t);
 }
@@ -379,13 +312,16 @@ void table_mark_range(struct table *t)
 
 static void go_to_match(struct table *t, size_t step)
 {
-    for (size_t i = 1; t->has_search && i <= t->shown_count; i++) {
+    struct filter_error error;
+    struct filter *filter = t->search[0] != '\0' ? filter_new(t, t->search, &error) : NULL;
+    for (size_t i = 1; filter != NULL && i <= t->shown_count; i++) {
         size_t at = (t->selected + i * step) % t->shown_count;
-        if (matches(t, &t->rows[t->shown[at]])) {
+        if (filter_test(filter, &t->rows[t->shown[at]]) == FILTER_MATCHED) {
             table_select(t, at);
-            return;
+            break;
         }
     }
+    filter_free(filter);
 }
 
 bool table_mark(struct table *t, enum input input)
@@ -437,7 +373,7 @@ void table_print_csv_field(FILE *to, const char *text)
 
 /* Returns the width of the widest cell, except for cells that are far wider than the median. Any
  * client can choose such a name, and it must not push every other row off the terminal. */
-static int printed_width(struct table *t, int column)
+int table_printed_width(const struct table *t, int column)
 {
     enum { ALWAYS_ALIGNED_CELLS = 64 };
     struct cell cell;
@@ -464,7 +400,7 @@ void table_print(struct table *t, FILE *to)
     char line[TABLE_MAX_COLUMNS * TEXT_MAX];
     int widths[TABLE_MAX_COLUMNS] = {0};
     for (int c = 0; c < t->column_count; c++) {
-        widths[c] = printed_width(t, c);
+        widths[c] = table_printed_width(t, c);
     }
     for (size_t i = 0; i <= t->shown_count; i++) {
         size_t at = 0;
@@ -482,53 +418,5 @@ void table_print(struct table *t, FILE *to)
             at--;
         }
         fprintf(to, "%.*s\n", (int)at, line);
-    }
-}
-
-void cell_text(struct cell *c, const char *text)
-{
-    text = text == NULL ? glyph(GLYPH_MISSING) : text;
-    *(char *)mempcpy(c->text, text, strnlen(text, sizeof c->text - 1)) = '\0';
-}
-
-void cell_number(struct cell *c, int64_t number)
-{
-    text_number(number, c->text);
-    cell_sort_by(c, number);
-    if (!model_known(number)) {
-        c->style = STYLE_DIM;
-    }
-}
-
-void cell_id(struct cell *c, int64_t id)
-{
-    cell_number(c, id);
-    c->names = true;
-}
-
-void cell_size(struct cell *c, int64_t bytes)
-{
-    cell_number(c, bytes);
-    text_size(bytes, c->text);
-}
-
-void cell_meter(struct cell *c, int64_t value, int64_t total)
-{
-    cell_sort_by(c, value);
-    c->meter_total = total > 0 ? total : 1;
-}
-
-void cell_group_digits(struct cell *c)
-{
-    if (c->numeric && !c->names) {
-        text_group_digits(c->text);
-    }
-}
-
-void cell_estimate(struct cell *c, int64_t time_ms)
-{
-    cell_number(c, time_ms);
-    if (model_known(time_ms)) {
-        text_format(c->text, "%s%s", time_ms == 0 ? "" : "~", TEXT_AGE(time_ms));
     }
 }

@@ -4,14 +4,17 @@
  * are added, removed or reordered. If that row disappears, the cursor keeps its position. */
 #pragma once
 
-#include <regex.h>
-
 #include "console/term/column.h"
 #include "console/term/key_bindings.h"
 #include "console/term/row_selection.h"
 #include "console/term/screen.h"
 
-enum { TABLE_MAX_COLUMNS = 24, TABLE_FILTER_BYTES = 201 };
+enum { TABLE_MAX_COLUMNS = 24, TABLE_FILTER_BYTES = 512 };
+
+struct filter_error {
+    size_t offset;       /* Of the mistake in the expression, in bytes. */
+    char text[TEXT_MAX]; /* Sanitized; "" if the expression is valid. */
+};
 
 /* A width that shrinks only after a delay; see layout_hold_width. */
 struct held_width {
@@ -34,6 +37,8 @@ struct table {
     const struct column *declared; /* As given to table_set_columns(). */
     struct column columns[TABLE_MAX_COLUMNS]; /* Bound copies, which a view may adjust. */
     int column_count;
+    const struct field_table *fields; /* Of the rows' items, or NULL. */
+    bool exports_columns;             /* JSON and CSV have the columns instead of those fields. */
     struct row *rows;
     size_t row_count;
     size_t row_capacity;
@@ -56,12 +61,10 @@ struct table {
     int sort_column;
     bool sort_descending;
     char filter[TABLE_FILTER_BYTES];
-    /* The last filter pattern. The "next match" key still uses it after the filter is cleared. */
-    regex_t search;
-    bool has_search;
-    bool search_inverse;
-    bool search_has_comma;
-    char search_separator; /* The ':' or '-' in the pattern, or '\0'. */
+    struct filter_error filter_error;
+    size_t undecided_count; /* The rows that the filter hides only because a value is unknown. */
+    /* The last filter. The "next match" key still uses it after the filter is cleared. */
+    char search[TABLE_FILTER_BYTES];
     struct marks marks;
     bool stale; /* The data is stale, so cells that look healthy are dimmed. */
     /* True if the user has switched to the columns that are normally hidden for lack of screen
@@ -86,15 +89,18 @@ void table_end(struct table *t);
  * is refilled. */
 void table_release_rows(struct table *t);
 
-/* Filters rows by a case-insensitive extended regular expression. A leading '!' inverts it, and ""
- * clears it. If a row starts with a name and an identifier, "orders-3" matches exactly that row. An
- * invalid expression returns ERR_INVALID and leaves the filter unchanged. */
+/* Filters rows by an expression of filter.h; "" clears the filter. An invalid expression selects no
+ * row, sets t->filter_error and returns ERR_INVALID. */
 enum err table_filter(struct table *t, const char *expression, struct err_text *text);
 /* Sorts by the next (step 1) or previous (step -1) visible column. Quantities sort in descending
  * order. Stepping past the last column restores the load order. */
 void table_sort_step(struct table *t, int step);
 /* Sorts by `column`, or in the load order if it is -1. Choosing it again reverses the order. */
 void table_sort_by(struct table *t, int column);
+/* Sorts the shown rows once, by a bound column that need not be one of the table's. */
+void table_sort_shown(struct table *t, const struct column *column, bool is_descending);
+/* Returns true if the column holds quantities, which sort in descending order by default. */
+bool table_holds_quantities(const struct table *t, const struct column *column);
 /* Moves the cursor; `page` is the number of visible rows. Returns false if `input` is not a
  * movement. */
 bool table_move(struct table *t, enum input input, int page);
@@ -119,19 +125,10 @@ void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned
 /* Prints all rows that pass the filter, and cuts no text. A cell that is far wider than the rest of
  * its column shifts only its own row. */
 void table_print(struct table *t, FILE *to);
+/* Returns the width, in cells, that table_print() gives to a column. */
+int table_printed_width(const struct table *t, int column);
 /* Prints sanitized text as a CSV field, quoting it where RFC 4180 requires. */
 void table_print_csv_field(FILE *to, const char *text);
 
 /* Computes one cell of `row`. */
 void table_get_cell(const struct table *t, int column, const struct row *row, struct cell *cell);
-
-void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
-void cell_number(struct cell *c, int64_t number);
-void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
-void cell_size(struct cell *c, int64_t bytes);
-/* Makes the cell a meter, whose preferred width is its column's max_cells. */
-void cell_meter(struct cell *c, int64_t value, int64_t total);
-/* Adds thousands separators to the text of a quantity, as the screen shows it. */
-void cell_group_digits(struct cell *c);
-/* Formats an estimated duration, such as "~12s". */
-void cell_estimate(struct cell *c, int64_t time_ms);

@@ -1,4 +1,5 @@
 /* Passes each key to the open dialog, or else to the operation that it is bound to. */
+#include "console/term/filter.h"
 #include "console/ui/commands.h"
 #include "console/ui/menu.h"
 #include "console/ui/ui_internal.h"
@@ -121,8 +122,7 @@ static void prompt_input(struct ui *ui, int key)
     enum prompt_event event = prompt_key(&ui->prompt, key);
     if (ui->prompt.lead == '/') {
         if (event == PROMPT_EDITED) {
-            /* Apply the filter as the user types. Ignore errors, since the pattern may be
-             * incomplete. */
+            /* The filter applies as the user types, and prompt_draw() shows its mistake. */
             view_filter(v, ui->prompt.text, NULL);
         } else if (event == PROMPT_CANCELLED) {
             view_filter(v, ui->saved_filter, NULL);
@@ -134,12 +134,17 @@ static void prompt_input(struct ui *ui, int key)
     }
 }
 
+static void complete_filter(const void *ui, struct prompt_choices *choices)
+{
+    filter_complete(&ui_view(ui)->table, choices);
+}
+
 /* Opens the table filter prompt. It starts empty, because users replace a filter more often than
  * they extend it. */
 static void open_filter(struct ui *ui)
 {
     memcpy(ui->saved_filter, ui_view(ui)->table.filter, sizeof ui->saved_filter);
-    prompt_open(&ui->prompt, '/', "", NULL, NULL);
+    prompt_open(&ui->prompt, '/', "", complete_filter, ui);
 }
 
 static void toggle_problem_filter(struct ui *ui)

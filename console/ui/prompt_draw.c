@@ -74,6 +74,32 @@ static void draw_choices(const struct prompt *p, struct screen *s, struct area a
     }
 }
 
+/* Draws the completions once Tab has been pressed, or else points at the filter's mistake. */
+static int draw_filter_help(const struct ui *ui, struct screen *s, int row)
+{
+    const struct prompt *p = &ui->prompt;
+    const struct filter_error *error = &ui_view(ui)->table.filter_error;
+    int columns = screen_columns(s);
+    if (p->choice >= 0) {
+        int rows = MIN(p->choices.count, MAX_ARGUMENT_ROWS);
+        panel_draw(
+            s, (struct area){row - rows - 1, 0, rows + 1, columns},
+            (struct panel_frame){.title = "PATTERN, or NAME with = != < <= > >= ~ and a value"});
+        draw_choices(p, s, (struct area){row - rows, 0, rows, columns});
+        return row - rows - 1;
+    }
+    if (error->text[0] == '\0' || p->text[0] == '\0') {
+        return row;
+    }
+    screen_put(s, row - 2, 0, STYLE_WARNING,
+               text_fit(error->text, columns, TEXT_LEFT, TEXT_BUFFER));
+    if (text_cells(p->text) <= columns - 4) { /* A longer input may have scrolled. */
+        int cells = text_cells(TEXT_FORMAT("%.*s", (int)error->offset, p->text));
+        screen_put(s, row - 1, 1 + cells, STYLE_WARNING, glyph(GLYPH_DOWN));
+    }
+    return row - 2;
+}
+
 int prompt_draw(const struct ui *ui, struct screen *s, int row)
 {
     const struct prompt *p = &ui->prompt;
@@ -85,7 +111,7 @@ int prompt_draw(const struct ui *ui, struct screen *s, int row)
     command_split(p->text, &w);
     draw_input(ui, &w, s, row);
     if (p->lead != ':') {
-        return row;
+        return draw_filter_help(ui, s, row);
     }
     const struct command *c =
         command_resolve(ui->grammar, w.words, w.count, &call) ? call.command : NULL;

@@ -240,6 +240,9 @@ static const char *incomplete_reason(const struct ui *ui, char hidden[TEXT_MAX])
 /* Returns the text that explains why the table is empty. */
 static const char *empty_table_text(const struct view *v)
 {
+    if (v->table.filter_error.text[0] != '\0') {
+        return "(the filter is invalid)";
+    }
     if (v->registry != NULL && (v->registry->is_pending || v->registry->error.text[0] != '\0')) {
         return v->registry->is_pending ? "(not loaded yet)" : "(failed to load)";
     }
@@ -308,7 +311,7 @@ static const struct hint *special_hints(const struct ui *ui)
 {
     static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
     static const struct hint filter[] = {
-        {"Enter", "apply"}, {"Esc", "cancel"}, {"Up", "history"}, {0}};
+        {"Enter", "apply"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "history"}, {0}};
     static const struct hint command[] = {
         {"Enter", "run"}, {"Esc", "cancel"}, {"Down Tab", "select"}, {"Up", "history"}, {0}};
     static const struct hint picker[] = {

@@ -12,6 +12,7 @@ static void time_value(const struct row *row, struct cell *c)
     const struct model_event *e = row->item;
     cell_text(c, time_format_near(e->at_ms, model_now_ms(row->owner), TEXT_BUFFER));
     cell_sort_by(c, e->at_ms);
+    c->unit = UNIT_TIME;
 }
 
 static enum style style_of(const struct model_event *e)

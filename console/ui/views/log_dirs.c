@@ -65,9 +65,11 @@ static void last_scrub_value(const struct row *row, struct cell *c)
     int64_t completed_ms = damage_integrity_of(d)->scrub_completed_ms;
     if (completed_ms <= 0) {
         cell_number(c, d->integrity == NULL ? MODEL_UNKNOWN : MODEL_NONE);
+        c->unit = UNIT_DURATION;
         return;
     }
     cell_number(c, b->dirs_read_ms > completed_ms ? b->dirs_read_ms - completed_ms : 0);
+    c->unit = UNIT_DURATION;
     text_add(text_age(c->number, c->text), " ago");
 }
 

@@ -95,6 +95,8 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
         }
     }
     cell_sort_by(c, model_worst_lag(p));
+    c->unit = UNIT_COUNT;
+    c->is_lower_bound = totals_follower_lag(p, 1).is_lower_bound;
     c->style = level >= SLOW ? STYLE_WARNING : model_known(lag.records) ? STYLE_NORMAL : STYLE_DIM;
     if (troubled > 1) {
         text_add(c->text, "%d followers behind", troubled);

@@ -247,6 +247,7 @@ static void use_of_limit_value(const struct row *row, struct cell *c)
         int percent = limit >= 1 ? (int)MIN(100 * (double)e->used / limit, INT32_MAX) : 100;
         text_add(c->text, "%d%%", percent);
         cell_sort_by(c, percent);
+        c->unit = UNIT_COUNT;
         c->style = is_used_up(row) ? STYLE_WARNING : STYLE_NORMAL;
     }
 }

@@ -104,6 +104,7 @@ struct view *view_new(const struct view_target *to)
         v->records = record_list_new(&query);
     }
     table_init(&v->table, v->ops->columns, v->ops->column_count);
+    v->table.fields = v->ops->fields;
     return v;
 }
 

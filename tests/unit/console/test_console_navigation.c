@@ -1,4 +1,5 @@
 /* Tests the tab bar, the overview's panels, the detail panes, the leader picker and the prompt. */
+#include <regex.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -112,7 +112,7 @@ static void test_hot_partition_and_top_client_open_their_views(void **state)
     model_find_partition(m, "orders", 0)->rate_milli = 10000;
     model_find_partition(m, "orders", 1)->rate_milli = 90000;
     show(m);
-    keys("/^ *(hot|top)\n");
+    keys("/'^ *(hot|top)'\n");
     assert_true(shows("orders-1") && shows("90 rec/s") && shows("crawler"));
     assert_true(shows("50% from crawler") || screen_columns(screen) < 120);
     keys("\n");

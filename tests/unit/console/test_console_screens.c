@@ -388,9 +388,11 @@ static void test_filter_and_back(void **state)
     assert_int_equal(ui_view(&ui)->table.shown_count, 2);
     keys("/");
     ui_key(&ui, KEY_CTRL('u'), 24);
-    keys("[\n");
-    assert_true(shows("filter [: "));
-    keys("i");
+    keys("[");
+    assert_true(shows("invalid regular expression") && shows("(the filter is invalid)"));
+    keys("\n");
+    assert_true(shows("filter, at character 1: "));
+    keys("/!ORD\ni");
     assert_false(shows("__consumer_offsets"));
     keys(":partitions audit\n:nonsense\n");
     assert_true(shows("unknown command nonsense"));

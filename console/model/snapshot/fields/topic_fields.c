@@ -102,6 +102,7 @@ GETTER(get_partition_high_watermark,
 GETTER(get_partition_tiering, value_object(tiering_applies(it) ? tiering_of(it) : NULL))
 GETTER(get_partition_traffic_in, model_partition_throughput(it).bytes_in)
 GETTER(get_partition_traffic_out, model_partition_throughput(it).bytes_out)
+GETTER(get_partition_lag, totals_follower_lag(it, 1))
 GETTER(get_partition_lag_bytes, estimate_lag_bytes(it))
 GETTER(get_partition_local_start, tiering_local_start(it))
 GETTER(get_partition_state, model_fault_name(model_partition_fault(it)))
@@ -141,6 +142,7 @@ struct field_table partition_fields = TABLE(
         "`ok`, `slow-follower`, `under-replicated`, `under-min-isr` or `offline`")},
     {DERIVED(get_partition_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes in")},
     {DERIVED(get_partition_traffic_out), COLUMN("traffic_out", BYTE_RATE, "bytes out")},
+    {DERIVED(get_partition_lag), COLUMN("lag", COUNT, "lag")},
     {DERIVED(get_partition_lag_bytes), COLUMN("lag_bytes", BYTES, "lag bytes")},
     {DERIVED(get_partition_local_start), COLUMN("local_start", COUNT, "local start")},
     {DERIVED(get_partition_age), COLUMN("age_ms", DURATION, "age")},
