@@ -4,6 +4,7 @@
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
+#include <uv.h>
 
 #include "common/base/crash.h"
 #include "common/base/version.h"
@@ -11,6 +12,7 @@
 #include "common/secrets/secrets.h"
 #include "console/app/command_table.h"
 #include "console/app/interactive_main_loop.h"
+#include "console/app/list_options.h"
 #include "console/app/options.h"
 #include "console/app/print_view_once.h"
 #include "console/app/commands.h"
@@ -28,11 +30,24 @@ static int report_usage_error(const char *message, bool check)
     return check ? CHECK_UNKNOWN : 2;
 }
 
+/* With --watch, repeats the function until it reports invalid usage or the output fails. */
+static int run_function(const struct options *o)
+{
+    for (;;) {
+        list_options_begin_output(o);
+        int status = o->command->run(o);
+        if (!o->list.watches || status == 2 || fflush(stdout) != 0 || ferror(stdout)) {
+            return status;
+        }
+        uv_sleep((unsigned)o->interval_ms);
+    }
+}
+
 static int dispatch(struct options *o, char next[APP_NEXT_BYTES])
 {
     const struct command *c = o->command;
     return c->opens_console  ? app_run(o, next)
-           : c->run != NULL  ? c->run(o)
+           : c->run != NULL  ? run_function(o)
            : c->view != NULL ? print_view_run(o)
                              : run_action(o);
 }

@@ -3,6 +3,7 @@
 #include "common/wire/messages/list_blocked_principals.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/app/csv_output.h"
+#include "console/app/list_options.h"
 #include "console/cluster/session.h"
 #include "console/model/snapshot/backup.h"
 #include "console/model/text/gaps.h"
@@ -65,6 +66,7 @@ static bool read_listing(struct backup_listing *l, const struct options *o, cons
     }
     l->view.ops = arena_dup(&l->arena, &(struct view_ops){.fields = fields}, sizeof *l->view.ops);
     table_init(&l->view.table, columns, count);
+    l->view.table.fields = fields;
     table_begin(&l->view.table);
     return true;
 }
@@ -74,7 +76,9 @@ static int print_listing(struct backup_listing *l, const struct options *o, int 
 {
     struct table *t = &l->view.table;
     table_end(t);
-    if (o->format == FORMAT_JSON) {
+    if (!list_options_apply(o, t)) {
+        status = 2;
+    } else if (o->format == FORMAT_JSON) {
         json_text_print_new(json_of_view(&l->view), stdout);
     } else if (o->format == FORMAT_CSV) {
         csv_print(&l->view, &(struct gaps){0}, stdout);

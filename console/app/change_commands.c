@@ -2,7 +2,10 @@
 #include "console/actions/journal/journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
+#include "console/app/csv_output.h"
+#include "console/app/list_options.h"
 #include "console/app/print_view_once.h"
+#include "console/base/json_strings.h"
 
 void change_commands_print_json(const struct view *v, FILE *to)
 {
@@ -34,9 +37,16 @@ static int print_changes(const struct options *o, const char *id)
     struct view *v = view_new(&VIEW_TARGET(id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id));
     view_read_changes(v);
     bool complete = v->history->error.text[0] == '\0';
-    if (o->format == FORMAT_JSON) {
+    bool has_options = list_options_are_given(o);
+    if (has_options && !list_options_apply(o, &v->table)) {
+        view_free(v);
+        return 2;
+    }
+    if (has_options && o->format == FORMAT_JSON) {
+        json_text_print_new(json_of_view(v), stdout);
+    } else if (o->format == FORMAT_JSON) {
         change_commands_print_json(v, stdout);
-    } else if (id == NULL) {
+    } else if (id == NULL && !has_options) {
         print_list(v->history);
     } else {
         print_view_table(v, stdout);

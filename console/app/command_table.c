@@ -189,7 +189,7 @@ static const struct command commands[] = {
 
     {"topic list", "", "list the topics", .view = &view_topics},
     {"topic describe", "TOPIC", "show a topic's partitions and replicas", .view = &view_partitions,
-     .prepare = print_view_prepare_details, .example = "orders"},
+     .prepare = print_view_prepare_details, .options = "filter", .example = "orders"},
     {"topic create", "NAME [PARTITIONS [REPLICAS]] [KEY=VALUE]...",
      "create a topic; omitted values are the cluster's defaults", .action = &action_topic_create,
      .prepare = options_merge_new_topic, .options = "partitions replication-factor config",
@@ -201,7 +201,7 @@ static const struct command commands[] = {
      "NAME may be a topic id or a pattern",
      .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
     {"topic list-deleted", "", "list the deleted topics that are held, backed up or being purged",
-     .run = backup_list_deleted_topics, .formats = "csv"},
+     .run = backup_list_deleted_topics, .options = "filter", .formats = "csv"},
     {"topic undelete", "HELD-TOPIC...",
      "bring back held topics with their settings and group offsets; give a name, a topic id or a "
      "pattern such as 'app-*'",
@@ -315,8 +315,8 @@ static const struct command commands[] = {
     {"backup list", "[NAME]...",
      "list the topics of a backup with their recovery points, or the partitions of some; exits "
      "with 1 if it has a problem",
-     .run = backup_list_run, .options = "source source-cluster verify at points", .formats = "csv",
-     .example = "'*' --source cluster-1/"},
+     .run = backup_list_run, .options = "source source-cluster verify at points filter",
+     .formats = "csv", .example = "'*' --source cluster-1/"},
     {"backup restore", "NAME... [KEY=VALUE]...",
      "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
      "replaces a setting",
@@ -339,7 +339,7 @@ static const struct command commands[] = {
     {"group list", "", "list the groups with their lag", .view = &view_groups,
      .prepare = once_prepare_group_list, .options = "details"},
     {"group describe", "GROUP", "show a group's members, offsets and lag", .view = &view_group,
-     .example = "billing"},
+     .options = "filter", .example = "billing"},
     {"group list-members", "GROUP", "list a group's members with their partitions or tasks",
      .view = &view_group_members, .example = "billing"},
     {"group list-tasks", "GROUP", "list the active and standby tasks of a streams group",
@@ -492,7 +492,7 @@ static const struct command commands[] = {
     {"user unblock", "USER", "let a blocked user log in again", .action = &action_user_unblock,
      .example = "alice"},
     {"user list-blocked", "", "list the blocked users", .run = backup_list_blocked_users,
-     .formats = "csv"},
+     .options = "filter", .formats = "csv"},
 
     {"acl list", "[USER] [RESOURCE]...", "list all ACLs, or those that apply to a user or resource",
      .view = &view_acls, .example = "topic:orders"},

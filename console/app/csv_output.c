@@ -33,10 +33,12 @@ json_t *json_of_view(const struct view *v)
 {
     const char *const *lists = sources[v->id].lists;
     json_t *rows = json_array();
-    if (v->ops->fields != NULL) {
+    if (v->ops->fields != NULL || v->table.exports_columns) {
         for (size_t i = 0; i < v->table.shown_count; i++) {
             const struct row *row = &v->table.rows[v->table.shown[i]];
-            if (row->item != NULL) { /* A row of wrapped text has none. */
+            if (v->table.exports_columns) {
+                json_array_append_new(rows, json_of_columns(&v->table, row));
+            } else if (row->item != NULL) { /* A row of wrapped text has none. */
                 json_array_append_new(
                     rows, json_of_struct(v->ops->fields, v->model, row->owner, row->item));
             }
@@ -165,7 +167,11 @@ void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
     bool is_incomplete = gaps->counts[GAP_INCOMPLETE] > 0;
     json_auto_t *rows = json_of_view(v);
     json_auto_t *columns = json_object();
-    if (t != NULL) {
+    if (v->table.exports_columns) {
+        json_auto_t *header = json_of_columns(&v->table, NULL);
+        add_row_columns(columns, header, true);
+        t = NULL;
+    } else if (t != NULL) {
         add_field_columns(columns, t);
     }
     if (is_incomplete && json_array_size(rows) == 0) {

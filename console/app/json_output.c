@@ -14,6 +14,7 @@
 #include "console/base/json_strings.h"
 #include "console/model/snapshot/transactions.h"
 #include "console/model/text/summary_fields.h"
+#include "console/term/filter.h"
 #include "console/ui/views/security.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
@@ -84,22 +85,43 @@ static void annotate(json_t *object, const char *name, const char *key, json_t *
     journal_set(json_object_get(object, name), key, number);
 }
 
+static void add_value(json_t *object, const char *key, const struct field *f,
+                      const struct field_source *at, struct field_value value)
+{
+    journal_set(object, key, encode_value(f, at, value));
+    if (model_known(value.number) && value.is_lower_bound) {
+        annotate(object, "lower_bounds", key, encode_value(f, at, value_number(value.number)));
+    }
+    if (value.stale_ms > 0) {
+        annotate(object, "stale_ms", key, json_integer(value.stale_ms));
+    }
+}
+
 static json_t *encode_struct(const struct field_table *t, const struct field *outer,
                              const struct field_source *at)
 {
     json_t *object = json_object();
     for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
         const char *key = field_json_key(f, outer);
-        if (key == NULL) {
-            continue;
+        if (key != NULL) {
+            add_value(object, key, f, at, field_read(f, at));
         }
-        struct field_value value = field_read(f, at);
-        journal_set(object, key, encode_value(f, at, value));
-        if (model_known(value.number) && value.is_lower_bound) {
-            annotate(object, "lower_bounds", key, encode_value(f, at, value_number(value.number)));
-        }
-        if (value.stale_ms > 0) {
-            annotate(object, "stale_ms", key, json_integer(value.stale_ms));
+    }
+    return object;
+}
+
+json_t *json_of_columns(const struct table *t, const struct row *row)
+{
+    LOCAL_ARENA(arena);
+    json_t *object = json_object();
+    FOR_EACH(c, t->columns, t->column_count) {
+        struct field f = column_reads_field(c) ? *c->field : (struct field){0};
+        struct field_value value =
+            row != NULL ? column_read(c, t->model, row, &arena, &f.unit) : value_number(MODEL_NONE);
+        f.unit = f.of != NULL && f.unit != UNIT_MAP ? UNIT_COUNT : f.unit; /* As in the cell. */
+        if (c->title[0] != '\0') {
+            add_value(object, text_or(c->key, filter_name_of(c->title, TEXT_BUFFER)), &f,
+                      &(struct field_source){0}, value);
         }
     }
     return object;

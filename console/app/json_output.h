@@ -15,6 +15,8 @@ struct json_t *json_document(const struct model *m, const struct view_target *ta
 struct json_t *json_of_struct(const struct field_table *t, const struct model *m,
                               const void *parent, const void *item);
 struct json_t *json_of_contexts(const struct view_contexts *c);
+/* Returns an object with the table's columns for `row`, or with nulls if that is NULL. */
+struct json_t *json_of_columns(const struct table *t, const struct row *row);
 /* Adds `incomplete` and `not_checked` to an object, if they apply. */
 void json_add_gaps(struct json_t *object, const struct gaps *gaps);
 /* Each of these prints one JSON document followed by a newline. */

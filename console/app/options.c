@@ -218,6 +218,15 @@ static const struct option_row rows[] = {
      OFFSET(redact)},
     {"wait", 0, NULL, "first wait until the check passes or --timeout expires",
      OFFSET(wait_healthy)},
+    {"filter", 0, "FILTER",
+     "list only the rows that match all terms, such as 'orders size>1GB'. A term is a pattern, or "
+     "a column with =, !=, <, <=, >, >= or ~ and a value; ! negates it",
+     OFFSET(list.filter)},
+    {"sort", 0, "COLUMN[:asc|desc]", "sort by a column; quantities descend by default",
+     OFFSET(list.sort)},
+    {"columns", 0, "COLUMN[,...]|all",
+     "print these columns or JSON fields; write _ for a space in a heading", OFFSET(list.columns)},
+    {"watch", 0, NULL, "print the list again after each --interval", OFFSET(list.watches)},
     {"details", 0, NULL, "also describe each listed object", OFFSET(details)},
     {"broker", 0, "BROKER[,...]", "the brokers, or dedicated controllers, to include",
      OFFSET(brokers), .at_prompt = true},
@@ -302,7 +311,7 @@ static const struct option_row rows[] = {
     {"commands", 0, NULL, "print all suggested moves as a shell script", OFFSET(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "
-     "15 to 30, or 80 for group check; 0 does not wait)",
+     "15 to 30, or 80 for group check; 0 does not wait). Lists measure rates only if it is given",
      .parse = parse_sample, .is_general = true},
     {"dry-run", 0, NULL,
      "preview a change without making it; the broker validates new topics, partitions, settings "
@@ -425,6 +434,8 @@ bool option_applies(const struct option_row *row, const struct command *command)
     }
     return row->is_general || (row->parse == parse_format && !command->opens_console) ||
            command_list_contains(command->options, row->name) ||
+           (options_is_list(command) &&
+            command_list_contains("filter sort columns watch interval", row->name)) ||
            command_list_contains(implied, row->name);
 }
 
@@ -727,6 +738,9 @@ static enum err prepare_command(struct options *o, struct err_text *text)
     if (!options_format_applies(o->format, c)) {
         return ERR_FAIL(text, ERR_INVALID, "--format %s does not apply to %s; use table or json",
                         format_names[o->format], c->name);
+    }
+    if (o->list.watches && o->replay != NULL) {
+        return ERR_FAIL(text, ERR_INVALID, "--watch needs a live cluster; omit --replay");
     }
     o->view = c->view == NULL ? VIEW_OVERVIEW : view_id_of(c->view);
     enum err e = c->prepare == NULL ? ERR_NONE : c->prepare(o, text);

@@ -44,6 +44,14 @@ struct record_options {
     bool tail; /* The command is "topic tail". */
 };
 
+/* The options of the list commands. Strings are NULL unless given. */
+struct list_options {
+    const char *filter;
+    const char *sort;
+    const char *columns;
+    bool watches;
+};
+
 struct options {
     /* The command to run. With `help`, it is NULL if words[0] is a noun or
      * OPTIONS_HELP_PAGE. */
@@ -59,6 +67,7 @@ struct options {
         int config_count;
     } new_topic;
     struct record_options records;
+    struct list_options list;
     /* The options of "cluster init". Its --config is in new_topic. */
     struct {
         struct layout_request layout;
@@ -137,6 +146,14 @@ enum err options_merge_measure(struct options *o, struct err_text *text);
 /* Treats the command's argument as the value of --replay. */
 enum err options_take_replay_argument(struct options *o, struct err_text *text);
 enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);
+
+/* Returns true if the command takes the options of struct list_options. A verb that starts with
+ * "list" implies them if the command has a view. */
+static inline bool options_is_list(const struct command *c)
+{
+    return (command_view(c) != NULL && strstr(c->name, " list") != NULL) ||
+           command_list_contains(c->options, "filter");
+}
 
 /* Returns how long a stage of a poll waits for a slow broker in a shell command. */
 static inline int64_t options_stage_ms(const struct options *o)

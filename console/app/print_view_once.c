@@ -6,6 +6,7 @@
 #include "console/actions/journal/journal_notices.h"
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
+#include "console/app/list_options.h"
 #include "console/app/listing_gaps.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/app/poll_priorities.h"
@@ -40,6 +41,10 @@ struct once {
     bool announced; /* The user has been told about the wait. */
     struct session session;
     bool rejected; /* True if authentication failed, so retrying is pointless. */
+    /* For --watch: prints a snapshot, and returns false to end the command. May be NULL. */
+    bool (*print)(struct once *o, const struct model *m);
+    struct view_target *target;
+    int status; /* The exit status for the last snapshot that was printed. */
 };
 
 void print_view_table(struct view *v, FILE *out)
@@ -103,40 +108,53 @@ static void print_overrides(const struct model_settings *s, FILE *to)
     fprintf(to, "%s\n\n", s == NULL || s->read_ms == 0 ? " unknown" : count == 0 ? " none" : "");
 }
 
-/* Prints one view of cluster state `m` as a table, JSON or CSV. */
-static void print_model(const struct model *m, const struct view_target *target,
-                        const struct options *o, const struct gaps *gaps, FILE *to)
+static void print_text(struct view *v, const struct options *o, const struct gaps *gaps, FILE *to)
 {
-    const struct view_ops *ops = view_ops_of(target->id);
-    enum output_format format = o->format;
-    if (format == FORMAT_JSON) {
-        json_print(m, target, gaps, to);
-        return;
-    }
-    if (format == FORMAT_CSV) {
-        struct view *v = view_new(target);
-        view_show(v, m);
-        csv_print(v, gaps, to);
-        view_free(v);
-        return;
-    }
+    const struct view_ops *ops = v->ops;
+    const struct model *m = v->model;
     if (ops->object == OBJECT_CLUSTER) {
         fprintf(to, "cluster  %s\n",
                 m->cluster_id == NULL ? glyph(GLYPH_MISSING) : TEXT_SAFE(m->cluster_id));
     }
     if (describes_topic(o)) {
-        print_overrides(model_find_settings(m, target->topic, MODEL_NO_BROKER), to);
+        print_overrides(model_find_settings(m, v->scope.topic, MODEL_NO_BROKER), to);
     }
-    print_view(m, target, to);
-    for (int i = 0; o->details && ops->rows == OBJECT_GROUP && i < m->group_count; i++) {
-        struct view_target group = VIEW_TARGET(VIEW_GROUP, .group = m->groups[i].group);
-        fprintf(to, "\ngroup %s\n", TEXT_SAFE(m->groups[i].group));
+    print_view_table(v, to);
+    for (size_t i = 0; o->details && ops->rows == OBJECT_GROUP && i < v->table.shown_count; i++) {
+        const char *name = v->table.rows[v->table.shown[i]].id.name;
+        struct view_target group = VIEW_TARGET(VIEW_GROUP, .group = name);
+        fprintf(to, "\ngroup %s\n", TEXT_SAFE(name));
         print_view(m, &group, to);
     }
     /* A terminal shows the same line from standard error. */
     if (!isatty(fileno(to)) || !isatty(STDERR_FILENO)) {
         listing_gaps_print_footer(gaps, to);
     }
+}
+
+/* Prints one view of `m` as a table, JSON or CSV. Returns false after printing a usage error. */
+static bool print_model(const struct model *m, const struct view_target *target,
+                        const struct options *o, const struct gaps *gaps, FILE *to)
+{
+    if (o->format == FORMAT_JSON && !list_options_are_given(o)) {
+        json_print(m, target, gaps, to);
+        return true;
+    }
+    struct view *v = view_new(target);
+    view_show(v, m);
+    if (!list_options_apply(o, &v->table)) {
+        view_free(v);
+        return false;
+    }
+    if (o->format == FORMAT_JSON) {
+        json_print_listing(json_of_view(v), v->ops->fields, gaps, to);
+    } else if (o->format == FORMAT_CSV) {
+        csv_print(v, gaps, to);
+    } else {
+        print_text(v, o, gaps, to);
+    }
+    view_free(v);
+    return true;
 }
 
 /* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
@@ -172,7 +190,7 @@ static void explain_undecided_groups(const struct options *o, const struct model
 {
     int count =
         ARRAY_SUM(int, g, m->groups, m->group_count, !g->muted && needs_samples(m, g, false));
-    if (count > 0 && o->replay == NULL && o->format == FORMAT_TABLE &&
+    if (count > 0 && o->replay == NULL && !o->list.watches && o->format == FORMAT_TABLE &&
         o->sample_ms < GROUP_MIN_OBSERVED_MS) {
         PRINT_ERROR("the status of %s group%s with lag takes %d s to observe; add --sample %d",
                     TEXT_COUNT(count), count == 1 ? "" : "s", GROUP_MIN_OBSERVED_MS / 1000,
@@ -263,7 +281,7 @@ static int64_t view_duration_ms(const struct options *o, const struct model *m)
  * still loading. */
 static int64_t listing_duration_ms(const struct options *o, const struct model *m)
 {
-    enum { RETRY_MS = 2000 };
+    enum { RETRY_MS = 2000, RATE_SAMPLE_MS = 5000 };
     struct command_target target;
     struct err_text text;
     /* The first poll ends before its probe shows whether a fenced broker is running. */
@@ -276,6 +294,10 @@ static int64_t listing_duration_ms(const struct options *o, const struct model *
                    command_target_parse(&target, o->command, o->words, o->word_count, &text) &&
                    listing_gaps_find(m, &target.view, 0).counts[GAP_INCOMPLETE] > 0;
     int64_t duration_ms = view_duration_ms(o, m);
+    if (!o->has_default_sample && (view_ops_of(o->view)->parts >> MODEL_OFFSETS & 1) != 0 &&
+        options_is_list(o->command)) {
+        duration_ms = MAX(duration_ms, MIN(o->sample_ms, RATE_SAMPLE_MS));
+    }
     return retries ? MAX(duration_ms, MIN(o->sample_ms, RETRY_MS)) : duration_ms;
 }
 
@@ -316,10 +338,26 @@ static void continue_or_stop(struct once *o)
     }
 }
 
+/* A watch keeps its session, so that it has rates and outlasts an outage of the cluster. */
+static void continue_watching(struct once *o, const char *why)
+{
+    session_clear_deadline(&o->session);
+    poll_set_interval(o->session.poll, o->options->interval_ms);
+    if (why[0] != '\0') {
+        PRINT_ERROR("%s", TEXT_SAFE(why));
+    } else if (!o->print(o, o->session.model)) {
+        o->print = NULL;
+        o->duration_ms = NULL;
+        session_stop(&o->session);
+    }
+}
+
 static void on_poll_ended(void *ctx, const char *why)
 {
     struct once *o = ctx;
-    if (why[0] == '\0' && o->session.model != NULL) {
+    if (o->print != NULL && o->session.model != NULL) {
+        continue_watching(o, why);
+    } else if (why[0] == '\0' && o->session.model != NULL) {
         continue_or_stop(o);
     }
     if (why[0] != '\0' && poll_auth_failed(o->session.poll)) {
@@ -380,51 +418,58 @@ static const struct model *add_connect_results(struct once *o, const struct mode
     return draft;
 }
 
-int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
-                       once_duration *duration_ms, const struct model **m,
-                       char why[ONCE_ERROR_BYTES])
+static int run_poller(struct once *o, struct poll_scope *scope, const struct model **m,
+                      char why[ONCE_ERROR_BYTES])
 {
     static const struct session_events events = {.snapshot = on_snapshot,
                                                  .poll_ended = on_poll_ended};
-    struct once o = {.options = options, .duration_ms = duration_ms};
+    const struct options *options = o->options;
     struct err_text text;
-    session_open(&o.session, &events, &o);
+    session_open(&o->session, &events, o);
     /* A slow broker is what a report of health is about, so it must not delay one. */
     bool reports_health =
         options->check || (options->command != NULL && options->command->view != NULL &&
                            options->command->view->object == OBJECT_CLUSTER);
     int64_t stage_ms = options_stage_ms(options);
-    if (session_start_poller(&o.session, &options->target,
+    if (session_start_poller(&o->session, &options->target,
                              reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms,
                              options->timeout_ms, &text) != ERR_NONE) {
         PRINT_ERROR("%s", text.text);
         poll_scope_free(scope);
-        session_close(&o.session);
+        session_close(&o->session);
         return 2;
     }
-    o.began_ms = uv_now(&o.session.loop);
-    session_set_deadline(&o.session, options->timeout_ms);
-    poll_set_interval(o.session.poll, POLL_MIN_GAP_MS);
+    o->began_ms = uv_now(&o->session.loop);
+    session_set_deadline(&o->session, options->timeout_ms);
+    poll_set_interval(o->session.poll, POLL_MIN_GAP_MS);
     scope->standard_apis = options->target.standard_apis;
     struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
     bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
     scope->connect = connect_config_list(scope->connect, endpoints) > 0 ? scope->connect : NULL;
-    poll_set_scope(o.session.poll, scope);
+    poll_set_scope(o->session.poll, scope);
     struct journal_notices notices = {0};
-    poll_set_annotator(o.session.poll, reports_health ? journal_notices_apply : NULL, &notices);
-    session_run(&o.session);
-    format_poll_error(&o, options, why);
-    *m = o.session.model == NULL ? NULL : model_ref(o.session.model);
-    if (poll_connect_poller(o.session.poll) != NULL && (*m != NULL || shows_connect)) {
-        *m = add_connect_results(&o, *m,
+    poll_set_annotator(o->session.poll, reports_health ? journal_notices_apply : NULL, &notices);
+    session_run(&o->session);
+    format_poll_error(o, options, why);
+    *m = o->session.model == NULL ? NULL : model_ref(o->session.model);
+    if (poll_connect_poller(o->session.poll) != NULL && (*m != NULL || shows_connect)) {
+        *m = add_connect_results(o, *m,
                                  shows_connect ||
                                      (options->check && options->check_group == NULL &&
                                       model_evaluate_health(*m) != MODEL_HEALTH_CRITICAL));
     }
     journal_notices_free(&notices);
-    session_close(&o.session);
+    session_close(&o->session);
     identify_contexts_remember(&options->target, *m == NULL ? NULL : (*m)->cluster_id);
     return 0;
+}
+
+int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
+                       once_duration *duration_ms, const struct model **m,
+                       char why[ONCE_ERROR_BYTES])
+{
+    return run_poller(&(struct once){.options = options, .duration_ms = duration_ms}, scope, m,
+                      why);
 }
 
 /* Loads the last cluster state in the --replay recording into *m. Returns the exit status: 0, or 2
@@ -465,7 +510,9 @@ static int print_snapshot(const struct options *o, const struct model *m,
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
         return 3;
     }
-    print_model(m, target, o, gaps, stdout);
+    if (!print_model(m, target, o, gaps, stdout)) {
+        return 2;
+    }
     if (fflush(stdout) != 0) {
         return 1;
     }
@@ -513,24 +560,21 @@ int print_contexts_run(const struct options *o)
     session_set_deadline(&r.session, o->timeout_ms);
     r.contexts = multi_cluster_monitor_new(&r.session.loop, on_contexts, &r);
     session_run(&r.session);
-    if (o->format == FORMAT_JSON) {
-        json_text_print_new(json_of_contexts(multi_cluster_monitor_rows(r.contexts)), stdout);
+    struct view *v = view_new(&(struct view_target){.id = VIEW_CONTEXTS});
+    v->contexts = multi_cluster_monitor_rows(r.contexts);
+    view_reload(v);
+    int status =
+        ARRAY_ALL(c, v->contexts->items, v->contexts->count, model_known(c->age_ms)) ? 0 : 3;
+    if (!list_options_apply(o, &v->table)) {
+        status = 2;
+    } else if (o->format == FORMAT_JSON) {
+        json_text_print_new(json_of_view(v), stdout);
+    } else if (o->format == FORMAT_CSV) {
+        csv_print(v, &(struct gaps){0}, stdout);
     } else {
-        struct view *v = view_new(&(struct view_target){.id = VIEW_CONTEXTS});
-        v->contexts = multi_cluster_monitor_rows(r.contexts);
-        view_reload(v);
-        if (o->format == FORMAT_CSV) {
-            csv_print(v, &(struct gaps){0}, stdout);
-        } else {
-            table_print(&v->table, stdout);
-        }
-        view_free(v);
+        table_print(&v->table, stdout);
     }
-    int status = 0;
-    const struct view_contexts *rows = multi_cluster_monitor_rows(r.contexts);
-    for (int i = 0; i < rows->count; i++) {
-        status = model_known(rows->items[i].age_ms) ? status : 3;
-    }
+    view_free(v);
     multi_cluster_monitor_stop(r.contexts);
     session_close(&r.session);
     multi_cluster_monitor_free(r.contexts);
@@ -586,6 +630,32 @@ static bool parse_target(const struct options *o, struct command_target *out, st
            print_view_select_events(o, clock_ms(), &out->view, text);
 }
 
+static unsigned printed_parts(const struct options *o)
+{
+    return view_ops_of(o->view)->parts | (describes_topic(o) ? 1u << MODEL_SETTINGS : 0);
+}
+
+/* Prints a snapshot and its gaps, and returns the exit status. */
+static int print_listing(const struct options *o, const struct model *m, struct view_target *target)
+{
+    unsigned parts = printed_parts(o);
+    struct gaps gaps = listing_gaps_find(m, target, parts);
+    /* A controller endpoint reports only the quorum, not cluster metadata. */
+    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || m->timeline != NULL ||
+                    view_ops_of(o->view)->rows == OBJECT_QUORUM_NODE ||
+                    (parts >> MODEL_CONNECT & 1) != 0;
+    int status = has_data ? print_snapshot(o, m, target, &gaps) : 3;
+    report_gaps(&gaps);
+    return status;
+}
+
+static bool print_watched(struct once *o, const struct model *m)
+{
+    list_options_begin_output(o->options);
+    o->status = print_listing(o->options, m, o->target);
+    return o->status != 2 && !ferror(stdout);
+}
+
 int print_view_run(const struct options *options)
 {
     const struct model *m = NULL;
@@ -593,13 +663,13 @@ int print_view_run(const struct options *options)
     struct command_target parsed;
     struct err_text text;
     const struct view_ops *ops = view_ops_of(options->view);
-    unsigned parts = ops->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
     if (!parse_target(options, &parsed, &text)) {
         PRINT_ERROR("%s", text.text);
         return 2;
     }
     struct view_target target = parsed.view;
-    struct poll_scope scope = {.everything = ops->object != OBJECT_GROUP, .parts = parts};
+    struct poll_scope scope = {.everything = ops->object != OBJECT_GROUP,
+                               .parts = printed_parts(options)};
     if (ops->object == OBJECT_GROUP && options->replay == NULL) {
         poll_scope_add_group(&scope, target.group);
     }
@@ -616,23 +686,20 @@ int print_view_run(const struct options *options)
         poll_scope_free(&scope);
         return 2;
     }
-    int load_status = options->replay != NULL
-                          ? load_last_snapshot(options, &m)
-                          : poll_snapshot_once(options, &scope, listing_duration_ms, &m, why);
+    struct once once = {options, listing_duration_ms,
+                        .print = options->list.watches ? print_watched : NULL, .target = &target};
+    int load_status = options->replay != NULL ? load_last_snapshot(options, &m)
+                                              : run_poller(&once, &scope, &m, why);
     poll_scope_free(&scope);
     if (load_status != 0) {
         return load_status;
     }
-    if (m == NULL) {
+    int status = 3;
+    if (m == NULL || once.print != NULL) { /* A watch that has not ended itself has failed. */
         PRINT_ERROR("%s", why);
-        return 3;
+    } else {
+        status = options->list.watches ? once.status : print_listing(options, m, &target);
     }
-    struct gaps gaps = listing_gaps_find(m, &target, parts);
-    /* A controller endpoint reports only the quorum, not cluster metadata. */
-    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || m->timeline != NULL ||
-                    ops->rows == OBJECT_QUORUM_NODE || (parts >> MODEL_CONNECT & 1) != 0;
-    int status = has_data ? print_snapshot(options, m, &target, &gaps) : 3;
-    report_gaps(&gaps);
     model_unref(m);
     return status;
 }

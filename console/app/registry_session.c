@@ -6,6 +6,7 @@
 #include "common/base/list.h"
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
+#include "console/app/list_options.h"
 #include "console/app/listing_gaps.h"
 #include "console/app/record_session.h"
 #include "console/cluster/registry_api.h"
@@ -301,7 +302,10 @@ int registry_session_run(const struct options *o)
         send_queued(s);
         session_run(&session); /* The loop ends when no request is left. */
     } while (s->reader.is_pending);
-    registry_session_print(v, o->format, stdout);
+    bool is_valid = list_options_apply(o, &v->table);
+    if (is_valid) {
+        registry_session_print(v, o->format, stdout);
+    }
     const struct registry_check *check = v->ops->fields == &registry_check_fields ? v->extra : NULL;
     int status = fflush(stdout) != 0 ? 3 : check != NULL && !check->is_compatible;
     if (s->reader.error.text[0] != '\0') {
@@ -311,5 +315,5 @@ int registry_session_run(const struct options *o)
     view_free(v);
     registry_session_free(s);
     session_close(&session);
-    return status;
+    return is_valid ? status : 2;
 }

@@ -1,0 +1,12 @@
+/* Applies --filter, --sort, --columns and --watch to the output of a list command. */
+#pragma once
+
+#include "console/app/options.h"
+
+/* Returns true if an option chooses rows, their order or columns. */
+bool list_options_are_given(const struct options *o);
+/* Filters and sorts a loaded table, and leaves it the columns to print: the chosen ones, or those
+ * that fit a terminal. It must not be reloaded. Returns false after printing a usage error. */
+bool list_options_apply(const struct options *o, struct table *t);
+/* With --watch, separates the next table from the one before: a terminal is cleared. */
+void list_options_begin_output(const struct options *o);
