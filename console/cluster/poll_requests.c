@@ -218,6 +218,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         if (poll_part_in_scope(p, MODEL_MEMBERS)) {
             poll_request_backlogs(p);
         }
+        poll_request_newest_records(p);
         break;
     case STAGE_IDLE:
     case STAGE_COUNT:

@@ -83,3 +83,11 @@ def test_rates_need_a_sample_or_a_watch(node):
         finally:
             watch.kill()
     assert node.command(*args, '--sample', '5') == 'topic\nold.v2\n'
+
+
+@pytest.mark.parametrize('apis', [[], ['--standard-apis']])
+def test_topics_show_their_use(node, apis):
+    new, old, empty = rows(node, 'topic', 'list', '--filter', 'v2', *apis)
+    assert [(t['records'], t['readers'], t['retention_ms']) for t in (new, old)] == [(3, 1, DAY_MS), (2, 0, None)]
+    assert (new['idle_ms'] // DAY_MS, old['idle_ms'] // DAY_MS, empty['idle_ms']) == (0, 40, None)
+    assert rows(node, 'topic', 'list', '--filter', 'idle>30d readers=0', '--columns', 'topic', *apis) == [dict(topic='old.v2')]

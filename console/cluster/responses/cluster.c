@@ -217,6 +217,9 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     /* A different topic id means that the topic was recreated, so the old data does not apply. */
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
     keep_configs(draft, t, previous);
+    if (previous != NULL) {
+        t->newest_record = previous->newest_record;
+    }
     if (from->error_code != KAFKA_NONE) {
         t->denied = is_authorization_error(from->error_code);
         t->error = kafka_error_name(from->error_code);

@@ -326,6 +326,13 @@ struct model_topic {
     /* Its retention.ms and retention.bytes; MODEL_NONE if that limit deletes nothing. */
     int64_t retention_ms;
     int64_t retention_bytes;
+    /* The last lookup of its newest record; read it with topic_usage_idle_ms(). Not recorded. */
+    struct {
+        int64_t requested_ms;   /* Unix time, or 0 before the first lookup. */
+        int64_t end_offset_sum; /* The sum of the high watermarks at that time. */
+        int64_t timestamp_ms;   /* The largest in the responses, or MODEL_NONE. */
+        int64_t missing_count;  /* The partitions whose timestamp has not arrived. */
+    } newest_record;
     bool unclean_election; /* Its unclean.leader.election.enable; false if unknown. */
     bool is_tiered;        /* Its remote.storage.enable; false if unknown. */
     bool throttled;        /* The topic has throttled replicas configured. */

@@ -3,26 +3,17 @@
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/tiering.h"
-#include "console/model/snapshot/totals.h"
+#include "console/model/snapshot/topic_usage.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
-
-/* The groups that have committed offsets for a topic. This is the owner of the topic's row. */
-struct consumers {
-    const struct model *m;
-    const struct model_group *slowest; /* The group with the most lag on this topic, or NULL. */
-    struct field_value lag;
-    int count;
-    bool has_connectors;
-};
 
 DEFINE_STYLE(style_topic, struct model_topic, it->internal ? STYLE_DIM : STYLE_NORMAL)
 
 static int count_unresponsive_leaders(const struct row *row)
 {
     const struct model_topic *t = row->item;
-    const struct consumers *of = row->owner;
+    const struct topic_readers *of = row->owner;
     return ARRAY_SUM(int, partition, t->partitions, t->partition_count,
                      model_leader_is_unresponsive(of->m, partition));
 }
@@ -35,7 +26,7 @@ static bool has_uneven_replicas(const struct model_topic *t)
 
 static void state_value(const struct row *row, struct cell *c)
 {
-    const struct consumers *of = row->owner;
+    const struct topic_readers *of = row->owner;
     int unresponsive = count_unresponsive_leaders(row);
     const struct model_topic *t = row->item;
     int faulty = 0;
@@ -65,18 +56,12 @@ static void state_value(const struct row *row, struct cell *c)
     }
 }
 
-static void consumer_lag_value(const struct row *row, struct cell *c)
-{
-    const struct consumers *of = row->owner;
-    cell_value(c, UNIT_COUNT, of->lag);
-}
-
 static void groups_value(const struct row *row, struct cell *c)
 {
-    const struct consumers *of = row->owner;
+    const struct topic_readers *of = row->owner;
     cell_text(c, of->slowest == NULL ? "" : of->slowest->group);
-    if (of->count > 1) {
-        text_add(c->text, " (of %d)", of->count);
+    if (of->count.number > 1) {
+        text_add(c->text, " (of %d)", (int)of->count.number);
     }
 }
 
@@ -90,8 +75,12 @@ static const struct column columns[] = {
     {FIELD(topic, "traffic_in"), 12, 0, TEXT_RIGHT, 9},
     {FIELD(topic, "traffic_out"), 9, 0, TEXT_RIGHT, 10},
     {FIELD(topic, "worst_lag"), 12, 0, TEXT_RIGHT, 6},
-    {"consumer lag", 12, 0, TEXT_RIGHT, 1, .value = consumer_lag_value},
+    {FIELD(topic, "consumer_lag"), 12, 0, TEXT_RIGHT, 1},
     {"slowest group", 13, 32, TEXT_NAME, 7, .value = groups_value},
+    {FIELD(topic, "readers"), 7, 0, TEXT_RIGHT, 9},
+    {FIELD(topic, "records"), 7, 0, TEXT_RIGHT, 9},
+    {FIELD(topic, "idle_ms"), 4, 0, TEXT_RIGHT, 7},
+    {FIELD(topic, "retention_ms"), 9, 0, TEXT_RIGHT, 10},
     {FIELD(topic, "state"), 8, 32, TEXT_LEFT, 0, state_value},
     {FIELD(topic, "overrides"), 9, 24, TEXT_LEFT, 10},
 };
@@ -102,46 +91,9 @@ static const struct column tiering_columns[] = {
 };
 static const struct column exposure_column = {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT, 5};
 
-/* Adds the group to each topic that it reads. A group's offsets are sorted by topic. */
-static void add_group(const struct model *m, const struct model_group *g,
-                      struct consumers *by_topic)
-{
-    for (int i = 0; i < g->offset_count;) {
-        const char *topic = g->offsets[i].topic;
-        struct field_value lag = value_number(MODEL_NONE);
-        for (; i < g->offset_count && strcmp(g->offsets[i].topic, topic) == 0; i++) {
-            value_add(&lag, totals_offset_lag(&g->offsets[i]));
-        }
-        const struct model_topic *t = model_find_topic(m, topic);
-        if (t != NULL) {
-            struct consumers *of = &by_topic[t - m->topics];
-            lag.is_lower_bound = lag.is_lower_bound || totals_unassigned_records(g, t) != 0;
-            of->count++;
-            of->slowest = of->slowest == NULL || lag.number > of->lag.number ? g : of->slowest;
-            value_raise(&of->lag, value_read_at(lag, m, g->offsets_read_ms));
-        }
-    }
-}
-
-/* Returns an array with one entry per topic, which the caller frees. */
-static struct consumers *find_consumers(const struct model *m)
-{
-    struct consumers *by_topic = mem_array((size_t)m->topic_count + 1, sizeof *by_topic);
-    bool all_read = model_freshness_of(m, 1u << MODEL_GROUPS).complete &&
-                    ARRAY_ALL(group, m->groups, m->group_count, group->offsets_state == MODEL_READ);
-    for (int i = 0; i < m->topic_count; i++) {
-        by_topic[i].m = m;
-        by_topic[i].lag = value_number(all_read ? MODEL_NONE : MODEL_UNKNOWN);
-    }
-    for (int i = 0; i < m->group_count; i++) {
-        add_group(m, &m->groups[i], by_topic);
-    }
-    return by_topic;
-}
-
 static void connectors_value(const struct row *row, struct cell *c)
 {
-    const struct consumers *of = row->owner;
+    const struct topic_readers *of = row->owner;
     cell_text(c,
               of->has_connectors ? connect_describe_topic(of->m, row->id.name, TEXT_BUFFER) : "");
 }
@@ -151,16 +103,8 @@ static const struct column connectors_column = {"connectors", 10, 30,
 
 static void load(struct view *v)
 {
-    struct consumers *by_topic = find_consumers(v->model);
+    struct topic_readers *by_topic = topic_usage_find_readers(v->model);
     v->extra = by_topic;
-    FOR_EACH_CONNECTOR(c, v->model) {
-        FOR_EACH(used, c->topics, c->topic_count) {
-            const struct model_topic *t = model_find_topic(v->model, used->name);
-            if (t != NULL) {
-                by_topic[t - v->model->topics].has_connectors = true;
-            }
-        }
-    }
     if (v->model->connect != NULL) {
         view_insert_columns(v, "size", &connectors_column, 1);
     }

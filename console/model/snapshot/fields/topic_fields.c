@@ -3,6 +3,7 @@
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/topic_usage.h"
 #include "console/model/snapshot/totals.h"
 
 /* Estimates the largest follower lag in bytes from the average record size. */
@@ -170,7 +171,7 @@ struct field_table reassignment_fields = TABLE(
 );
 #undef OWNER
 
-#define OWNER struct model_topic
+#define OWNER struct model_topic /* Its parent is a topic_readers. */
 GETTER(get_topic_partitions,
        it->error == NULL ? it->partition_count : it->denied ? MODEL_DENIED : MODEL_UNKNOWN)
 GETTER(get_topic_replication_factor, model_lowest_replication_factor(it))
@@ -187,6 +188,10 @@ GETTER(get_topic_state,
        it->error == NULL ? model_fault_name(model_worst_fault(it, &(int){0})) : NULL)
 GETTER(get_topic_rate, model_topic_throughput(it).rate_milli)
 GETTER(get_topic_traffic_in, model_topic_throughput(it).bytes_in)
+GETTER(get_topic_records, topic_usage_count_records(it))
+GETTER(get_topic_idle, topic_usage_idle_ms(m, it))
+GETTER(get_topic_readers, PARENT(topic_readers)->count)
+GETTER(get_topic_consumer_lag, PARENT(topic_readers)->lag)
 struct field_table topic_fields = TABLE(
     {1, AT(name), FIELD_NAME, TOPIC, OUTPUT("topic", TEXT, "topic", "The name")},
     {2, AT(id), FIELD_BYTES, JSON("topic_id", UUID, "The id")},
@@ -196,7 +201,9 @@ struct field_table topic_fields = TABLE(
         "Lowest replica count of any partition, excluding replicas that are being added")},
     {6, AT(min_insync), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("min_insync_replicas", COUNT, "min ISR", "The value of `min.insync.replicas`")},
-    {12, AT(retention_ms), FIELD_NUMBER, MODEL_UNKNOWN},
+    {12, AT(retention_ms), FIELD_NUMBER, MODEL_UNKNOWN,
+        OUTPUT("retention_ms", DURATION, "retention",
+        "The value of `retention.ms`; `null` if records do not expire")},
     {13, AT(retention_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
     {DERIVED(get_topic_size_bytes), .is_exact_in_json = true, OUTPUT("size_bytes", BYTES, "size",
         "Total size of all replicas on the brokers' disks; `null` if any size is unknown")},
@@ -212,6 +219,14 @@ struct field_table topic_fields = TABLE(
         JSON("bytes_out_per_second", BYTE_RATE, "The sum over its partitions")},
     {DERIVED(get_topic_worst_lag), OUTPUT("worst_lag", COUNT, "follower lag",
         "Largest follower lag; `null` if some lags are unknown and the others are zero")},
+    {DERIVED(get_topic_records), OUTPUT("records", COUNT, "records",
+        "Offsets in the logs, including transaction markers and compacted records")},
+    {0, AT(newest_record), FIELD_BYTES, .get = get_topic_idle, OUTPUT("idle_ms", DURATION, "idle",
+        "Age of the largest record timestamp; 0 while records arrive, and `null` without records")},
+    {DERIVED(get_topic_readers), OUTPUT("readers", COUNT, "readers",
+        "Groups with committed offsets or assigned partitions in the topic")},
+    {DERIVED(get_topic_consumer_lag),
+        OUTPUT("consumer_lag", COUNT, "consumer lag", "The largest lag of one of those groups")},
     {0, AT(overrides), FIELD_OPTIONAL, .of = &setting_list_fields, .get = get_topic_overrides,
         OUTPUT("overrides", MAP, "overrides", "The topic-level settings")},
     {DERIVED(get_topic_state), OUTPUT("state", TEXT, "state",

@@ -1,0 +1,24 @@
+/* Whether a topic is in use: its records, its last write and the groups that read it. */
+#pragma once
+
+#include "console/model/snapshot/field_value.h"
+
+/* The groups that have offsets or assigned partitions in a topic. This is the parent of a topic in
+ * topic_fields. */
+struct topic_readers {
+    const struct model *m;
+    const struct model_group *slowest; /* The group with the most lag on this topic, or NULL. */
+    struct field_value lag;
+    struct field_value count; /* A lower bound unless all groups were read. */
+    bool has_connectors;
+};
+
+/* Returns an array with one entry per topic of `m`, which the caller frees. */
+struct topic_readers *topic_usage_find_readers(const struct model *m);
+/* Returns the offsets between the log start offsets and the high watermarks. */
+struct field_value topic_usage_count_records(const struct model_topic *t);
+/* Returns the sum of the high watermarks, or MODEL_UNKNOWN if one is unknown. */
+int64_t topic_usage_sum_end_offsets(const struct model_topic *t);
+/* Returns the age of the largest record timestamp: 0 while the topic has a produce rate, MODEL_NONE
+ * without records, and MODEL_UNKNOWN unless every leader has responded since the last write. */
+int64_t topic_usage_idle_ms(const struct model *m, const struct model_topic *t);
