@@ -195,7 +195,7 @@ static const struct command commands[] = {
      .prepare = options_merge_new_topic, .options = "partitions replication-factor config",
      .example = "orders 6 3 retention.ms=7d"},
     {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
-     .confirm = "TOPIC", .example = "orders --confirm orders"},
+     .options = "filter", .confirm = "TOPIC", .example = "orders --confirm orders"},
     {"topic adopt", "NAME...",
      "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
      "NAME may be a topic id or a pattern",
@@ -228,7 +228,8 @@ static const struct command commands[] = {
     {"topic alter-config", "TOPIC KEY[=VALUE]...",
      "change a topic's retention or other settings; KEY without a value removes the override. "
      "TOPIC may be a quoted pattern such as 'orders.*'",
-     .action = &action_topic_config, .confirm = "TOPIC when reducing retention",
+     .action = &action_topic_config, .options = "filter",
+     .confirm = "TOPIC when reducing retention",
      .example = "orders retention.ms=14d segment.bytes=256MiB"},
     {"topic tail", "TOPIC[-PARTITION] [FROM]",
      "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
@@ -365,7 +366,8 @@ static const struct command commands[] = {
      "create a share group that starts at TO, which is as in `group reset`",
      .action = &action_create_share_group, .example = "workers earliest jobs"},
     {"group delete", "GROUP", "delete an empty group and its offsets",
-     .action = &action_group_delete, .confirm = "GROUP", .example = "billing --confirm billing"},
+     .action = &action_group_delete, .options = "filter", .confirm = "GROUP",
+     .example = "billing --confirm billing"},
     {"group remove-member", "GROUP MEMBER|all",
      "remove a member without waiting for its session to expire; MEMBER is a member id or an "
      "instance id",

@@ -13,7 +13,7 @@ bool list_options_are_given(const struct options *o)
     return o->list.filter != NULL || o->list.sort != NULL || o->list.columns != NULL;
 }
 
-static bool filter_rows(struct table *t, const char *expression)
+bool list_options_filter(struct table *t, const char *expression)
 {
     if (table_filter(t, expression, NULL) != ERR_NONE) {
         int cells = text_cells(TEXT_FORMAT("%.*s", (int)t->filter_error.offset, expression));
@@ -90,7 +90,7 @@ bool list_options_apply(const struct options *o, struct table *t)
 {
     const struct list_options *l = &o->list;
     struct winsize terminal;
-    if ((l->filter != NULL && !filter_rows(t, l->filter)) ||
+    if ((l->filter != NULL && !list_options_filter(t, l->filter)) ||
         (l->sort != NULL && !sort_rows(t, l->sort))) {
         return false;
     }

@@ -8,5 +8,7 @@ bool list_options_are_given(const struct options *o);
 /* Filters and sorts a loaded table, and leaves it the columns to print: the chosen ones, or those
  * that fit a terminal. It must not be reloaded. Returns false after printing a usage error. */
 bool list_options_apply(const struct options *o, struct table *t);
+/* Likewise, for only a filter. */
+bool list_options_filter(struct table *t, const char *expression);
 /* With --watch, separates the next table from the one before: a terminal is cleared. */
 void list_options_begin_output(const struct options *o);

@@ -3,6 +3,7 @@
 #include <getopt.h>
 
 #include "common/base/ini.h"
+#include "console/actions/engine/marked.h"
 #include "console/app/command_table.h"
 #include "console/base/clock.h"
 #include "console/base/time_format.h"
@@ -219,7 +220,7 @@ static const struct option_row rows[] = {
     {"wait", 0, NULL, "first wait until the check passes or --timeout expires",
      OFFSET(wait_healthy)},
     {"filter", 0, "FILTER",
-     "list only the rows that match all terms, such as 'orders size>1GB'. A term is a pattern, or "
+     "select the rows that match all terms, such as 'orders size>1GB'. A term is a pattern, or "
      "a column with =, !=, <, <=, >, >= or ~ and a value; ! negates it",
      OFFSET(list.filter)},
     {"sort", 0, "COLUMN[:asc|desc]", "sort by a column; quantities descend by default",
@@ -434,7 +435,7 @@ bool option_applies(const struct option_row *row, const struct command *command)
     }
     return row->is_general || (row->parse == parse_format && !command->opens_console) ||
            command_list_contains(command->options, row->name) ||
-           (options_is_list(command) &&
+           (options_is_list(command) && !command_is_action(command) &&
             command_list_contains("filter sort columns watch interval", row->name)) ||
            command_list_contains(implied, row->name);
 }
@@ -731,6 +732,14 @@ bool options_format_applies(enum output_format format, const struct command *c)
 static enum err prepare_command(struct options *o, struct err_text *text)
 {
     const struct command *c = o->command;
+    if (command_is_action(c) && o->list.filter != NULL) {
+        if (o->word_count == OPTIONS_MAX_WORDS ||
+            (o->word_count > 0 && strchr(c->synopsis, ' ') == NULL)) {
+            return ERR_FAIL(text, ERR_INVALID, "%s takes either a name or --filter", c->name);
+        }
+        memmove(o->words + 1, o->words, (size_t)o->word_count++ * sizeof *o->words);
+        o->words[0] = MARKED_ARGUMENT;
+    }
     struct command form = command_form(c, o->words, o->word_count);
     if (!command_check_count(&form, o->word_count, text)) {
         return ERR_INVALID;

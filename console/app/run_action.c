@@ -4,11 +4,15 @@
 #include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/marked.h"
 #include "console/actions/journal/journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
 #include "console/app/json_output.h"
+#include "console/app/list_options.h"
+#include "console/app/poll_priorities.h"
 #include "console/app/print_action.h"
+#include "console/app/print_view_once.h"
 #include "console/cluster/config/password_source.h"
 #include "console/base/clock.h"
 
@@ -117,6 +121,53 @@ static int run_spec(const struct options *o, struct journal *journal, struct act
     return status;
 }
 
+/* Gives `spec` the rows of `v` that pass --filter as its marks. Returns an exit status. */
+static int mark_shown_rows(const struct options *o, struct view *v, struct action_spec *spec)
+{
+    const struct table *t = &v->table;
+    if (!list_options_filter(&v->table, o->list.filter)) {
+        return RUN_ACTION_USAGE;
+    }
+    if (t->shown_count == 0 || t->shown_count > MARKED_MAX_OBJECTS) {
+        return run_action_fail(o, RUN_ACTION_FAILED,
+                               TEXT_FORMAT("the filter selects %zu %s, but must select 1 to %d",
+                                           t->shown_count, v->ops->name, MARKED_MAX_OBJECTS));
+    }
+    spec->marks = arena_array(&spec->arena, t->shown_count, sizeof *spec->marks);
+    FOR_EACH(index, t->shown, t->shown_count) {
+        spec->marks[spec->mark_count++] =
+            (struct action_mark){arena_strdup(&spec->arena, t->rows[*index].id.name), -1};
+    }
+    return RUN_ACTION_DONE;
+}
+
+static int64_t explicit_sample_ms(const struct options *o, UNUSED const struct model *m)
+{
+    return o->has_default_sample ? 0 : o->sample_ms;
+}
+
+/* The filter is evaluated once, so that no object can join the selection after the preview. */
+static int select_objects(const struct options *o, struct action_spec *spec)
+{
+    struct view_target target = VIEW_TARGET(spec->group[0] != '\0' ? VIEW_GROUPS : VIEW_TOPICS);
+    struct poll_scope scope = {.parts = view_ops_of(target.id)->parts, .everything = true};
+    const struct model *m = NULL;
+    char why[ONCE_ERROR_BYTES];
+    poll_scope_add_view_settings(&scope, &target);
+    if (poll_snapshot_once(o, &scope, explicit_sample_ms, &m, why) != 0) {
+        return RUN_ACTION_USAGE;
+    }
+    if (m == NULL) {
+        return run_action_fail(o, RUN_ACTION_UNKNOWN, why);
+    }
+    struct view *v = view_new(&target);
+    view_show(v, m);
+    int status = mark_shown_rows(o, v, spec);
+    view_free(v);
+    model_unref(m);
+    return status;
+}
+
 static int run_command(const struct options *o, struct journal *journal)
 {
     struct action_spec spec = {0};
@@ -132,6 +183,11 @@ static int run_command(const struct options *o, struct journal *journal)
     if (e != ERR_NONE) {
         return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
                                text.text);
+    }
+    int status = o->list.filter != NULL ? select_objects(o, &spec) : RUN_ACTION_DONE;
+    if (status != RUN_ACTION_DONE) {
+        action_spec_free(&spec);
+        return status;
     }
     spec.copy = o->copy;
     spec.recovery = o->recovery;

@@ -1,6 +1,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/marked.h"
 #include "console/actions/journal/journal.h"
 #include "console/term/row_selection.h"
 #include "console/ui/commands.h"
@@ -61,16 +62,16 @@ static size_t marked_count(const struct ui *ui)
     return row_selection_count(&ui_view(ui)->table.marks);
 }
 
-/* Copies the topics, partitions or brokers that the user marked in the table to `spec`. */
+/* Copies the objects that the user marked in the table to `spec`. */
 static void add_marks(const struct ui *ui, struct action_spec *spec)
 {
     const struct view *v = ui_view(ui);
     spec->marks = arena_array(&spec->arena, marked_count(ui) + 1, sizeof *spec->marks);
     FOR_EACH(row, v->table.rows, v->table.row_count) {
         if (row_selection_has(&v->table.marks, row->id.name, row->id.number)) {
-            spec->marks[spec->mark_count++] =
-                (struct action_mark){arena_strdup(&spec->arena, row->id.name),
-                                     v->ops->rows == OBJECT_TOPIC ? -1 : (int32_t)row->id.number};
+            spec->marks[spec->mark_count++] = (struct action_mark){
+                arena_strdup(&spec->arena, row->id.name),
+                (v->ops->rows & (OBJECT_TOPIC | OBJECT_GROUP)) != 0 ? -1 : (int32_t)row->id.number};
         }
     }
 }
@@ -173,6 +174,16 @@ static bool takes_marks(const struct ui *ui, const struct command *c, const char
                                      str_equal(v->scope.group, words[0])));
 }
 
+/* Returns true if the command is for the marked topics or groups of the open view. */
+static bool names_marked_rows(const struct ui *ui, const struct command *c,
+                              const struct action_spec *spec)
+{
+    enum object_kind rows = ui_view(ui)->ops->rows;
+    const char *name = rows == OBJECT_TOPIC ? spec->topic : rows == OBJECT_GROUP ? spec->group : "";
+    return marked_count(ui) > 0 && str_equal(name, MARKED_ARGUMENT) &&
+           command_list_contains(c->options, "filter");
+}
+
 /* A command that omits its partition, broker or group applies to the selected one. */
 static void start_command(struct ui *ui, const struct command *c, const char *const words[],
                           int count, bool is_forced)
@@ -205,7 +216,13 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
         return;
     }
     spec.copy.skips_handover = is_forced;
-    if (takes_marks(ui, c, words) && spec.topic[0] == '\0') {
+    bool is_bulk = names_marked_rows(ui, c, &spec);
+    if (is_bulk && marked_count(ui) > MARKED_MAX_OBJECTS) {
+        UI_WARN(ui, "%s takes at most %d rows; mark fewer", c->name, MARKED_MAX_OBJECTS);
+        action_spec_free(&spec);
+        return;
+    }
+    if (is_bulk || (takes_marks(ui, c, words) && spec.topic[0] == '\0')) {
         add_marks(ui, &spec);
     }
     open_action(ui, &spec);

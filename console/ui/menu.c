@@ -2,6 +2,7 @@
  * frame, because each poll replaces the objects. */
 #include "console/ui/menu.h"
 
+#include "console/actions/engine/marked.h"
 #include "console/model/text/security_syntax.h"
 #include "console/term/panel.h"
 #include "console/ui/commands.h"
@@ -79,9 +80,11 @@ static const char *fill_placeholder(struct arena *arena, const char *at, const s
     if (starts_with(at, "{user}")) {
         return security_escape(arena, security_user_name(o->name));
     }
+    if (o->name == NULL && !starts_with(at, "{names}")) {
+        return MARKED_ARGUMENT;
+    }
     if (o->name == NULL) {
         const char *names = "";
-        ASSERT(starts_with(at, "{names}"));
         FOR_EACH(row, o->view->table.rows, o->view->table.row_count) {
             if (object_includes_row(o, row) && strlen(names) < PROMPT_MAX_BYTES) {
                 names = arena_printf(arena, "%s %s", names, command_quote(arena, row->id.name));

@@ -249,6 +249,22 @@ static void switch_cluster(struct ui *ui, const struct object *o)
     action_dialog_quit(ui);
 }
 
+static const char *require_topic_marks(const struct object *o)
+{
+    return o->mark_count > 1 && o->kind != OBJECT_TOPIC ? "several rows are marked; U unmarks them"
+                                                        : NULL;
+}
+
+/* Earlier marks are dropped, so that the selection is exactly what the filter shows. */
+static void mark_shown(struct ui *ui, UNUSED const struct object *o)
+{
+    struct table *t = &ui_view(ui)->table;
+    row_selection_clear(&t->marks);
+    FOR_EACH(index, t->shown, t->shown_count) {
+        row_selection_set(&t->marks, t->rows[*index].id.name, t->rows[*index].id.number, true);
+    }
+}
+
 static void mark_range(struct ui *ui, UNUSED const struct object *o)
 {
     table_mark_range(&ui_view(ui)->table);
@@ -313,13 +329,16 @@ const struct row_action row_actions[] = {
     {IN_TOPIC | OBJECT_RECORD_LIST, "search the records", .line = "search "},
 
     {OBJECT_TOPIC, "create a topic", "topic create ", .input = INPUT_CREATE},
-    {IN_TOPIC, "change the topic's retention", .line = "topic alter-config {name} retention.ms="},
-    {IN_TOPIC, "edit a setting of the topic", "topic alter-config {name} ", .input = INPUT_EDIT},
+    {IN_TOPIC, "change the topic's retention", .line = "topic alter-config {name} retention.ms=",
+     .takes_marks = true, .find_obstacle = require_topic_marks},
+    {IN_TOPIC, "edit a setting of the topic", "topic alter-config {name} ", .input = INPUT_EDIT,
+     .takes_marks = true, .find_obstacle = require_topic_marks},
     {OBJECT_TOPIC, "add partitions", .line = "topic add-partitions {name} "},
     {OBJECT_PARTITION, "add partitions", "topic add-partitions {name} ", .input = INPUT_CREATE},
     {IN_TOPIC, "change the replication factor", .line = "topic set-replicas {name} "},
     {IN_TOPIC, "truncate: remove old records", .line = "topic truncate {id} "},
-    {OBJECT_TOPIC, "delete the topic", "topic delete {id}", .input = INPUT_DELETE},
+    {OBJECT_TOPIC, "delete the topic", "topic delete {id}", .input = INPUT_DELETE,
+     .takes_marks = true},
     {OBJECT_TOPIC, "undelete a topic", "topic undelete ", ONLY_BARNABAS},
     {OBJECT_SET_ASIDE, "undelete its topic", "topic undelete {name}", .format = format_undelete,
      .find_obstacle = require_topic},
@@ -352,7 +371,8 @@ const struct row_action row_actions[] = {
     {OBJECT_GROUP, "edit a setting", "group alter-config {id} ", .input = INPUT_EDIT},
     {OBJECT_GROUP, "create a share group", "group create-share ", .input = INPUT_CREATE,
      .hint = "share group"},
-    {OBJECT_GROUP, "delete the group", "group delete {id}", .input = INPUT_DELETE},
+    {OBJECT_GROUP, "delete the group", "group delete {id}", .input = INPUT_DELETE,
+     .takes_marks = true},
     {OBJECT_TRANSACTION, "abort the transaction", "transaction abort {id}", .input = INPUT_CANCEL,
      .hint = "abort"},
     {OBJECT_CLIENT, "set a quota", "quota set {id} ", INPUT_EDIT, .format = format_client_quota,
@@ -464,6 +484,7 @@ const struct row_action row_actions[] = {
     {OBJECT_SCREEN, "undo the last change", "change undo last", .input = INPUT_UNDO},
     {OBJECT_SCREEN, "list past changes", .line = "change list"},
     {OBJECT_SCREEN, "mark the rows from the last mark", .run = mark_range},
+    {OBJECT_SCREEN, "mark all rows that pass the filter", .run = mark_shown},
     {OBJECT_SCREEN, "pause or resume refreshing", .line = "pause"},
     {OBJECT_SCREEN, "choose the refresh interval", .run = choose_interval},
     {OBJECT_SCREEN, "show or hide the detail pane", .run = toggle_details},

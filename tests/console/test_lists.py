@@ -91,3 +91,57 @@ def test_topics_show_their_use(node, apis):
     assert [(t['records'], t['readers'], t['retention_ms']) for t in (new, old)] == [(3, 1, DAY_MS), (2, 0, None)]
     assert (new['idle_ms'] // DAY_MS, old['idle_ms'] // DAY_MS, empty['idle_ms']) == (0, 40, None)
     assert rows(node, 'topic', 'list', '--filter', 'idle>30d readers=0', '--columns', 'topic', *apis) == [dict(topic='old.v2')]
+
+
+def names(node, noun, expression):
+    return sorted(row[noun] for row in rows(node, noun, 'list', '--sample', '0', '--filter', expression))
+
+
+@pytest.mark.slow
+def test_bulk_deletion_spares_topics_in_use_and_can_be_undone(node):
+    for name, *settings in map(str.split, ('x.a', 'x.b', 'x.unheld deleted.topic.retention.ms=0', '_x.state', 'x.read', 'x.tailed',
+                                           'x.table cleanup.policy=compact,delete')):
+        node.command('topic', 'create', name, '1', '1', *settings)
+    for topic in 'x.read', 'x.tailed':
+        node.kcat('-P', '-t', topic, data=b'a\n')
+    for group in 'gone-1', 'gone-2':
+        node.kcat('-G', group, '-X', 'auto.offset.reset=earliest', '-e', 'x.read')
+    node.kcat('-C', '-t', 'x.tailed', '-e')
+    delete = 'topic', 'delete', '--filter', 'topic~x[.]'
+    assert {row['name']: row['skip_reason'] or row['old'][:6] for row in rows(node, *delete, '--dry-run')['changes']} == {
+        'x.a': 'held f', 'x.b': 'held f', 'x.unheld': 'cannot', '_x.state': 'internal', 'x.table': 'compacted',
+        'x.read': 'a group has offsets in it', 'x.tailed': 'a consumer reads it'}
+    assert run(node, *delete, '--confirm', '2-topics')[0] != 0
+    node.command(*delete, '--confirm', '3-topics')
+    assert names(node, 'topic', 'x[.]') == ['_x.state', 'x.read', 'x.table', 'x.tailed']
+    assert 'x.unheld  left out: the topic is not held' in run(node, 'change', 'undo', 'last')[1]
+    assert names(node, 'topic', 'x[.][abu]') == ['x.a', 'x.b']
+
+    node.command('topic', 'alter-config', '--filter', 'x[.][ab]', 'retention.ms=1h', '--confirm', 'cluster')
+    assert names(node, 'topic', 'retention=1h') == ['x.a', 'x.b']
+    node.command('change', 'undo', 'last')
+    assert names(node, 'topic', 'retention=1h') == []
+
+    node.command('group', 'delete', '--filter', 'gone', '--confirm', '2-groups')
+    assert names(node, 'group', 'members=0') == ['billing']
+
+
+@pytest.mark.slow
+def test_marked_topics_are_checked_again_before_their_deletion(node):
+    for name in 'tmp-a', 'tmp-b':
+        node.command('topic', 'create', name, '1', '1')
+    terminal = node.terminal(columns=80, rows=24)
+    terminal.expect('Overview')
+    terminal.keys('3', '/tmp records=0', 'Enter')
+    terminal.expect('^tmp-a.*\ntmp-b')
+    terminal.keys('a', 'mark all', 'Enter', 'C-d')
+    terminal.expect('tmp-b +held for')
+    node.command('topic', 'create', 'tmp-late', '1', '1')
+    node.kcat('-P', '-t', 'tmp-a', data=b'a\n')
+    for outcome in 'The cluster changed, so nothing was sent', '2 of 2 deleted':
+        assert names(node, 'topic', 'tmp') == ['tmp-a', 'tmp-b', 'tmp-late']
+        terminal.keys('y')
+        terminal.expect('2-topics')
+        terminal.keys('2-topics', 'Enter')
+        terminal.expect(outcome)
+    assert names(node, 'topic', 'tmp') == ['tmp-late']

@@ -2,6 +2,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/leader_moves.h"
+#include "console/actions/engine/marked.h"
 #include "console/actions/engine/record_loss.h"
 #include "console/model/snapshot/clients.h"
 #include "console/base/config_value.h"
@@ -66,10 +67,11 @@ void consequences_require_confirmation(struct action_plan *plan, const struct ac
 {
     if (plan->confirm_name[0] == '\0') {
         text_format(plan->confirm_name, "%s",
-                    spec->topic[0] != '\0'            ? spec->topic
-                    : spec->group[0] != '\0'          ? spec->group
-                    : spec->broker != MODEL_NO_BROKER ? TEXT_NUMBER(spec->broker)
-                                                      : "cluster");
+                    str_equal(spec->topic, MARKED_ARGUMENT) ? "cluster"
+                    : spec->topic[0] != '\0'                ? spec->topic
+                    : spec->group[0] != '\0'                ? spec->group
+                    : spec->broker != MODEL_NO_BROKER       ? TEXT_NUMBER(spec->broker)
+                                                            : "cluster");
     }
 }
 

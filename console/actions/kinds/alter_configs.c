@@ -11,6 +11,7 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/marked.h"
 #include "console/actions/engine/record_loss.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
@@ -97,6 +98,32 @@ static bool has_pattern(const struct action_spec *spec)
     return strpbrk(spec->topic, "*?[") != NULL;
 }
 
+/* The marked topics are treated as a pattern. An undo has their names in the journal's rows. */
+static int count_marked(const struct action_spec *spec)
+{
+    return spec->undo ? spec->entry->row_count : spec->mark_count;
+}
+
+/* A space and a config may follow the name. */
+static const char *marked_name(const struct action_spec *spec, int index)
+{
+    return spec->undo ? spec->entry->rows[index].topic : spec->marks[index].topic;
+}
+
+static bool selects_topic(const struct action_spec *spec, const struct model_topic *t)
+{
+    if (!str_equal(spec->topic, MARKED_ARGUMENT)) {
+        return model_topic_matches(t, spec->topic);
+    }
+    for (int i = 0; !t->internal && i < count_marked(spec); i++) {
+        const char *name = marked_name(spec, i);
+        if (starts_with(name, t->name) && strcspn(name, " ") == strlen(t->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the dead-letter topic that the spec gives a group (KIP-1191), or NULL. */
 static const char *dead_letter_topic(const struct action_spec *spec)
 {
@@ -119,6 +146,11 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
         poll_scope_add_loggers(scope, spec->broker);
     } else if (spec->group[0] != '\0') {
         poll_scope_add_named_settings(scope, resource_of(spec), spec->group);
+    } else if (str_equal(spec->topic, MARKED_ARGUMENT)) {
+        for (int i = 0; i < count_marked(spec); i++) {
+            char *name = TEXT_FORMAT("%s", marked_name(spec, i));
+            poll_scope_add_settings(scope, strsep(&name, " "), MODEL_NO_BROKER);
+        }
     } else {
         poll_scope_add_settings(scope, spec->topic, spec->broker);
     }
@@ -442,7 +474,7 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
     const struct action_spec *spec = pl->spec;
     *count = spec->topic[0] == '\0';
     for (int i = 0; spec->topic[0] != '\0' && i < pl->model->topic_count; i++) {
-        *count += model_topic_matches(&pl->model->topics[i], spec->topic);
+        *count += selects_topic(spec, &pl->model->topics[i]);
     }
     if (*count == 0 && !spec->undo) {
         return ERR_FAIL(text, NULL,
@@ -545,12 +577,16 @@ static bool plan_changes(struct action_plan *plan, const struct action_spec *spe
     if (name == NULL) {
         return false;
     }
+    if (spec->marks != NULL) {
+        text_format(plan->title, "Alter configs of %d of %d selected topics", count,
+                    spec->mark_count);
+    }
     action_resource_begin(plan, (spec->undo ? spec->entry->row_count : count * list->count) + 1);
     for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
         add_undo_row(&pl, &spec->entry->rows[i]);
     }
     for (int i = 0; !spec->undo && spec->topic[0] != '\0' && i < m->topic_count; i++) {
-        if (model_topic_matches(&m->topics[i], spec->topic)) {
+        if (selects_topic(spec, &m->topics[i])) {
             add_resource(&pl, &m->topics[i]);
         }
     }
@@ -576,7 +612,7 @@ static bool config_fresh(const struct action_spec *spec, const struct model *m, 
     bool is_topic = resource_of(spec) == CONFIG_RESOURCE_TOPIC;
     bool is_fresh = action_cluster_fresh(spec, m, since_ms, why);
     for (int i = 0; is_fresh && i < (is_topic ? m->topic_count : 1); i++) {
-        if (is_topic && !model_topic_matches(&m->topics[i], spec->topic)) {
+        if (is_topic && !selects_topic(spec, &m->topics[i])) {
             continue;
         }
         const struct model_settings *s =

@@ -3,10 +3,21 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/bulk_delete.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/base/advice.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/topology.h"
+
+static enum err resolve_deletion(struct action_spec *spec, UNUSED const struct model *m,
+                                 UNUSED struct err_text *text)
+{
+    if (spec->marks != NULL) {
+        spec->group[0] = '\0';
+        action_spec_set_kind(spec, &bulk_delete_groups);
+    }
+    return ERR_NONE;
+}
 
 static bool has_internal_topics(const struct model_topology *t)
 {
@@ -89,6 +100,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 ACTION_KIND(action_group_delete) = {
     .name = "group-delete",
     .arguments = {action_spec_set_group},
+    .resolve = resolve_deletion,
     .poll_scope = action_poll_group,
     ACTION_READS_GROUP,
     .plan = plan_deletion,

@@ -5,6 +5,7 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
+#include "console/actions/kinds/bulk_delete.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/base/time_format.h"
@@ -13,7 +14,11 @@
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
                                  UNUSED struct err_text *text)
 {
-    if (m->healing != NULL) {
+    if (spec->marks != NULL) {
+        spec->topic[0] = '\0';
+        action_spec_set_kind(spec,
+                             m->healing != NULL ? &bulk_delete_held_topics : &bulk_delete_topics);
+    } else if (m->healing != NULL) {
         action_spec_set_kind(spec, &action_topic_hold);
     }
     return ERR_NONE;

@@ -137,6 +137,20 @@ static bool choose_topics(struct chosen_topics *chosen,
     return is_found;
 }
 
+/* Adds the topics that the journal's entry has deleted. Returns false if none of them is held. */
+static bool choose_journaled(struct chosen_topics *chosen, struct action_plan *plan,
+                             const struct action_spec *spec, struct err_text *text)
+{
+    err_set(text, "the change has deleted no topic");
+    FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
+        if (row->skip_reason == NULL &&
+            !choose_topics(chosen, spec->queried, UUID_TEXT(&row->topic_id), text)) {
+            action_leave_out(plan, row->topic, -1, "the topic is not held");
+        }
+    }
+    return chosen->count > 0;
+}
+
 static void conclude(struct action_plan *plan, const struct action_spec *spec,
                      const struct chosen_topics *chosen)
 {
@@ -163,12 +177,12 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, struct err_text *text)
 {
     const struct list_deleted_topics_response *held = spec->queried;
-    const char *id = spec->undo ? uuid_format(&spec->entry->rows->topic_id, TEXT_BUFFER) : NULL;
-    struct selection words =
-        spec->undo ? (struct selection){&id, 1} : *(struct selection *)spec->data;
+    const struct selection *words = spec->data;
     struct chosen_topics chosen = {0};
     ITEMS_RESERVE(&plan->arena, chosen, held->topics.count);
-    if (!ARRAY_ALL(word, words.items, words.count, choose_topics(&chosen, held, *word, text))) {
+    if (spec->undo ? !choose_journaled(&chosen, plan, spec, text)
+                   : !ARRAY_ALL(word, words->items, words->count,
+                                choose_topics(&chosen, held, *word, text))) {
         return false;
     }
     if (chosen.count == 1) {
