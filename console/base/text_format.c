@@ -189,8 +189,18 @@ static const char *placeholder_text(int64_t value)
 
 char *text_number(int64_t value, char out[TEXT_MAX])
 {
-    return model_known(value) ? text_format(out, "%" PRId64, value)
-                              : strncpy(out, placeholder_text(value), TEXT_MAX - 1);
+    if (value < 0) {
+        return model_known(value) ? text_format(out, "%" PRId64, value)
+                                  : strncpy(out, placeholder_text(value), TEXT_MAX - 1);
+    }
+    /* A filter formats several numbers of every row, for which printf is too slow. */
+    char digits[sizeof "9223372036854775807"] = "";
+    size_t start = sizeof digits - 1;
+    do {
+        digits[--start] = (char)('0' + value % 10);
+        value /= 10;
+    } while (value > 0);
+    return memcpy(out, digits + start, sizeof digits - start);
 }
 
 char *text_group_digits(char text[TEXT_MAX])

@@ -315,10 +315,13 @@ static bool matches_partition(const struct table *t, const struct term *term, co
 
 static bool matches_row(const struct table *t, struct term *term, const struct row *row)
 {
-    /* Formatting the numbers would take most of the time of a search for a name. */
+    /* Formatting the numbers would take most of the time of a search. Sizes, rates and times are
+     * rounded in their cells, so comparisons serve them better. */
     bool searches_numbers = isdigit((uint8_t)term->text[strspn(term->text, "^(")]);
     for (int i = 0; i < t->column_count; i++) {
-        if (t->columns[i].align == TEXT_RIGHT && !searches_numbers) {
+        const struct field *f = t->columns[i].field;
+        if (t->columns[i].align == TEXT_RIGHT &&
+            !(searches_numbers && (f == NULL || f->unit < UNIT_BYTES))) {
             continue;
         }
         struct cell cell = {0};

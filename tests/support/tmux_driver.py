@@ -53,7 +53,7 @@ class Terminal:
         cursor to the row that it is on, if there is one yet.
         """
         self.expect(re.escape(text))
-        self.keys('/' + text, 'Enter')
+        self.keys('/"%s"' % text, 'Enter')
 
     def quit(self):
         """Presses q, and waits until the console has written its recording and ended."""
