@@ -118,7 +118,7 @@ json_t *json_of_columns(const struct table *t, const struct row *row)
         struct field f = column_reads_field(c) ? *c->field : (struct field){0};
         struct field_value value =
             row != NULL ? column_read(c, t->model, row, &arena, &f.unit) : value_number(MODEL_NONE);
-        f.unit = f.of != NULL && f.unit != UNIT_MAP ? UNIT_COUNT : f.unit; /* As in the cell. */
+        f.unit = f.unit >= UNIT_LIST ? UNIT_COUNT : f.unit; /* As in the cell. */
         if (c->title[0] != '\0') {
             add_value(object, text_or(c->key, filter_name_of(c->title, TEXT_BUFFER)), &f,
                       &(struct field_source){0}, value);

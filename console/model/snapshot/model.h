@@ -316,6 +316,14 @@ struct model_partition {
 
 enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
 
+/* The last lookup of a topic's newest record; read it with topic_usage_idle_ms(). */
+struct newest_record {
+    int64_t requested_ms;   /* Unix time, or 0 before the first lookup. */
+    int64_t end_offset_sum; /* The sum of the high watermarks at that time. */
+    int64_t timestamp_ms;   /* The largest in the responses, or MODEL_NONE. */
+    int64_t missing_count;  /* The partitions whose timestamp has not arrived. */
+};
+
 struct model_topic {
     const char *name;
     struct uuid id;
@@ -326,16 +334,10 @@ struct model_topic {
     /* Its retention.ms and retention.bytes; MODEL_NONE if that limit deletes nothing. */
     int64_t retention_ms;
     int64_t retention_bytes;
-    /* The last lookup of its newest record; read it with topic_usage_idle_ms(). Not recorded. */
-    struct {
-        int64_t requested_ms;   /* Unix time, or 0 before the first lookup. */
-        int64_t end_offset_sum; /* The sum of the high watermarks at that time. */
-        int64_t timestamp_ms;   /* The largest in the responses, or MODEL_NONE. */
-        int64_t missing_count;  /* The partitions whose timestamp has not arrived. */
-    } newest_record;
-    bool unclean_election; /* Its unclean.leader.election.enable; false if unknown. */
-    bool is_tiered;        /* Its remote.storage.enable; false if unknown. */
-    bool throttled;        /* The topic has throttled replicas configured. */
+    struct newest_record newest_record; /* Not recorded. */
+    bool unclean_election;              /* Its unclean.leader.election.enable; false if unknown. */
+    bool is_tiered;                     /* Its remote.storage.enable; false if unknown. */
+    bool throttled;                     /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
     /* The configs that are set on the topic. NULL unless poll_scope.topic_settings has asked for

@@ -83,9 +83,9 @@ static void test_marked_rows(void **state)
 static void test_single_row_actions_reject_multiple_marks(void **state)
 {
     (void)state;
-    static const char *const tries[] = {"3Ug  \004",
+    static const char *const tries[] = {"4Ug  aretention\n",
                                         "5Ug  o",
-                                        "5Ug  \004",
+                                        "5Ug  =",
                                         "5Ug  :group reset latest\n",
                                         "2Ug  aevac\n",
                                         "2Ug  \004",

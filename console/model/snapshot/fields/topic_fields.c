@@ -171,6 +171,8 @@ struct field_table reassignment_fields = TABLE(
 );
 #undef OWNER
 
+static struct field_table newest_record_fields = OPAQUE(struct newest_record);
+
 #define OWNER struct model_topic /* Its parent is a topic_readers. */
 GETTER(get_topic_partitions,
        it->error == NULL ? it->partition_count : it->denied ? MODEL_DENIED : MODEL_UNKNOWN)
@@ -221,7 +223,7 @@ struct field_table topic_fields = TABLE(
         "Largest follower lag; `null` if some lags are unknown and the others are zero")},
     {DERIVED(get_topic_records), OUTPUT("records", COUNT, "records",
         "Offsets in the logs, including transaction markers and compacted records")},
-    {0, AT(newest_record), FIELD_BYTES, .get = get_topic_idle, OUTPUT("idle_ms", DURATION, "idle",
+    {DERIVED(get_topic_idle), OUTPUT("idle_ms", DURATION, "idle",
         "Age of the largest record timestamp; 0 while records arrive, and `null` without records")},
     {DERIVED(get_topic_readers), OUTPUT("readers", COUNT, "readers",
         "Groups with committed offsets or assigned partitions in the topic")},
@@ -247,6 +249,7 @@ struct field_table topic_fields = TABLE(
     {11, AT(unsafe_cleanup), FIELD_NUMBER},
     {0, ARRAY(throttled_replicas), FIELD_TEXT},
     {0, AT(advised_replicas), FIELD_NUMBER},
+    {0, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
     {0, AT(is_idle), FIELD_FLAG},
     {0, AT(idle_not_preferred), FIELD_NUMBER},
 );
