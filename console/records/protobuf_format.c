@@ -10,7 +10,7 @@
 #include "console/records/protobuf/protoc.h"
 #include "console/records/protobuf_json.h"
 
-enum { MAX_INDEXES = 100, LENGTH_DELIMITED_FIELD_1 = 0x0a };
+enum { SMALLEST_TAG = 0x08, LENGTH_DELIMITED_FIELD_1 = 0x0a };
 
 /* A registry does not say what the schema's own file is called. */
 static const char root_name[] = "(schema)";
@@ -25,6 +25,7 @@ enum path_mode {
 };
 
 struct compiled {
+    bool is_local; /* The files are not those that the records' indexes refer to. */
     enum path_mode path_mode;
     struct err_text first_error; /* That of PATHS_AS_GIVEN. */
     struct protobuf_pool *pool;
@@ -211,6 +212,7 @@ enum err protobuf_format_compile_files(void **state, struct setting_list files,
     struct compiled *c = *state;
     if (c == NULL) {
         c = *state = mem_zalloc(sizeof *c);
+        c->is_local = true;
         if (!start_files(c, files, directories, &arena, now_ms, error)) {
             return ERR_INVALID;
         }
@@ -252,38 +254,113 @@ static const struct protobuf_type *nested_message(const struct protobuf_type *ou
     return count == 1 || count > index ? declared : NULL;
 }
 
-/* Returns the message type of `data`, and stores the message's bytes, which follow any indexes. */
+/* Reads Confluent's message indexes. Returns their message, or NULL. */
+static const struct protobuf_type *take_indexes(const struct protobuf_type *file,
+                                                struct wire_in *in)
+{
+    int64_t count = wire_get_varint(in);
+    const struct protobuf_type *type = count == 0 ? nested_message(file, 0) : file;
+    in->error = count < 0 ? ERR_CORRUPT : in->error;
+    for (int64_t i = 0; i < count && in->error == ERR_NONE; i++) {
+        int64_t index = wire_get_varint(in);
+        type = type != NULL ? nested_message(type, index) : NULL;
+    }
+    return in->error == ERR_NONE ? type : NULL;
+}
+
+/* Returns the number of messages with a simple name, and stores one. A message hides those of the
+ * same name that are nested more deeply. */
+static int find_simple_name(const struct protobuf_type *outer, struct wire_str name,
+                            const struct protobuf_type **found)
+{
+    int count = 0;
+    for (size_t i = 0; i < outer->nested_count; i++) {
+        const char *dot = strrchr(outer->nested[i]->name, '.');
+        if (wire_str_is(name, dot != NULL ? dot + 1 : outer->nested[i]->name)) {
+            *found = outer->nested[i];
+            return 1;
+        }
+        count += find_simple_name(outer->nested[i], name, found);
+    }
+    return count;
+}
+
+/* Reads Apicurio's type reference, if there is one: a length-delimited message whose field 1 is a
+ * simple name. Returns as find_simple_name() does. */
+static int take_type_reference(const struct protobuf_type *file, struct wire_in *in,
+                               const struct protobuf_type **found)
+{
+    struct wire_in rest = *in;
+    uint64_t size = wire_get_uvarint(&rest);
+    size_t left = wire_in_left(&rest);
+    bool has_tag = wire_get_i8(&rest) == LENGTH_DELIMITED_FIELD_1;
+    uint64_t name_size = wire_get_uvarint(&rest);
+    if (rest.error != ERR_NONE || !has_tag || name_size > wire_in_left(&rest) ||
+        size != left - wire_in_left(&rest) + name_size) {
+        return 0;
+    }
+    struct wire_str name = {(const char *)wire_get_raw(&rest, (size_t)name_size),
+                            (int32_t)name_size};
+    int count = find_simple_name(file, name, found);
+    *in = count > 0 ? rest : *in;
+    return count;
+}
+
+/* Reads what follows a schema id. Returns false if that does not try to name one message. Otherwise
+ * `type` is the message, or NULL if the file lacks it. */
+static bool take_framing(const struct protobuf_type *file, struct wire_in *in,
+                         const struct protobuf_type **type)
+{
+    int count = take_type_reference(file, in, type);
+    if (count > 0) {
+        *type = count == 1 ? *type : NULL;
+        return count == 1;
+    }
+    struct wire_in rest = *in;
+    *type = take_indexes(file, &rest);
+    /* No message starts like a count of up to three indexes. */
+    if (*type == NULL && (wire_in_left(in) == 0 || in->at[0] >= SMALLEST_TAG)) {
+        *type = nested_message(file, 0);
+        return false;
+    }
+    *in = rest;
+    take_type_reference(file, in, &(const struct protobuf_type *){NULL});
+    return true;
+}
+
+static const struct protobuf_type *find_message(const struct compiled *c, const char *name,
+                                                struct err_text *error)
+{
+    const struct protobuf_type *file = protobuf_pool_last_file(c->pool);
+    const struct protobuf_type *type = protobuf_pool_find(c->pool, message_text_bytes(name));
+    err_set(type == NULL ? error : NULL,
+            "there is no message \"%s\"; give --value-message or --key-message a full name%s%s",
+            name, file->nested_count > 0 ? ", such as " : "",
+            file->nested_count > 0 ? file->nested[0]->name : "");
+    return type;
+}
+
+/* Returns the message type of `data`, and stores the message's bytes, which follow any framing. */
 static const struct protobuf_type *select_message(const struct compiled *c,
                                                   const struct schema_data *data,
                                                   struct wire_bytes *bytes, struct err_text *error)
 {
-    int64_t indexes[MAX_INDEXES] = {0};
     bool in_header = data->header_rest.size >= 0;
     struct wire_bytes frame = in_header ? data->header_rest : data->payload;
     struct wire_in in = wire_in_of(frame.data, (size_t)frame.size);
-    int64_t count = data->has_id ? wire_get_varint(&in) : 0;
-    for (int64_t i = 0; i < count && i < MAX_INDEXES; i++) {
-        indexes[i] = wire_get_varint(&in);
-    }
-    if (in.error != ERR_NONE || count < 0 || count > MAX_INDEXES) {
+    const struct protobuf_type *type = NULL;
+    bool is_named = data->has_id && take_framing(protobuf_pool_last_file(c->pool), &in, &type);
+    if (in.error != ERR_NONE) {
         return ERR_FAIL(error, NULL, "the message indexes after the schema id are malformed");
     }
     *bytes = in_header ? data->payload : (struct wire_bytes){in.at, (int32_t)wire_in_left(&in)};
-    const struct protobuf_type *file = protobuf_pool_last_file(c->pool);
-    const struct protobuf_type *type;
-    if (data->message != NULL) {
-        type = protobuf_pool_find(c->pool, message_text_bytes(data->message));
-        err_set(type == NULL ? error : NULL,
-                "there is no message \"%s\"; give --value-message or --key-message a full name%s%s",
-                data->message, file->nested_count > 0 ? ", such as " : "",
-                file->nested_count > 0 ? file->nested[0]->name : "");
-        return type;
+    if (data->message != NULL && (c->is_local || (!is_named && data->message[0] != '\0'))) {
+        return find_message(c, data->message, error);
     }
-    type = nested_message(file, indexes[0]); /* No indexes stand for the first message. */
-    for (int64_t i = 1; i < count && type != NULL; i++) {
-        type = nested_message(type, indexes[i]);
-    }
-    err_set(type == NULL ? error : NULL, "the schema has no message at the record's indexes");
+    err_set(type == NULL ? error : NULL, "%s",
+            is_named
+                ? "the schema has no message at the record's indexes"
+                : "the record does not identify one message; use --value-message or --key-message");
     return type;
 }
 

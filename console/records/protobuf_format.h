@@ -1,6 +1,7 @@
 /* The Protobuf format. A schema's file is .proto text, which protoc compiles, or a base64
  * FileDescriptorProto, as confluent-kafka registers it and format=serialized returns it. The schema
- * id is followed by message indexes, which select one of the file's messages. */
+ * id is followed by what selects one of the file's messages: indexes (Confluent), a simple name
+ * (Apicurio 3), both, or nothing (KafkaJS). */
 #pragma once
 
 #include "common/base/config.h"

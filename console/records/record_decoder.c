@@ -286,7 +286,8 @@ static enum err look_up(struct record_decoder *d, const struct message *m, enum 
 {
     *l = (struct lookup){.name.part = part,
                          .data = {.payload = part == MESSAGE_KEY ? m->key.raw : m->value.raw,
-                                  .header_rest = find_id_header(m, part)}};
+                                  .header_rest = find_id_header(m, part),
+                                  .message = d->local_messages[part]}};
     if (l->data.payload.size < 0) {
         return ERR_NONE;
     }
@@ -307,7 +308,6 @@ static enum err look_up(struct record_decoder *d, const struct message *m, enum 
                             message_part_name(part), MAX_SCHEMAS);
         }
     } else if (d->local_messages[part] != NULL) {
-        l->data.message = d->local_messages[part];
         l->schema = &d->local;
     } else if (l->data.has_id) {
         e = ERR_FAIL(error, ERR_NOT_FOUND, "no registry is configured; use --schema-registry URL");

@@ -97,6 +97,17 @@ class Schemas(RecordsTest):
         for self.registry.dialect in 'confluent', 'redpanda', 'apicurio', 'karapace':
             self.assertEqual(self.values(*self.url), ['{"to":{"name":"Oslo"}}', '{"a": 1}', ORDER, '{"id":5}', '{"sku":"x"}', '{"sku":"y"}'])
 
+    def test_other_framings(self):
+        """The framings are those of Apicurio 3.1.7, also with send-indexes, and of @kafkajs/confluent-schema-registry 4.1.0."""
+        shop = self.registry.add('shop', 'syntax = "proto3"; package shop; message Order { string id = 1; message Id {} } '
+                                         'message Customer { string name = 1; message Id {} }', 'PROTOBUF')
+        self.append(*[framed(shop, data) for data in (b'\7\n\5Order\n\1a', b'\n\n\x08Customer\n\1b', b'\2\0\7\n\5Order\n\1c', b'\n\6abcdef', b'')])
+        named = ['{"id":"a"}', '{"name":"b"}', '{"id":"c"}']
+        self.assertEqual(self.values(*self.url), named + ['{"id":"abcdef"}', '{"id":""}'])
+        self.assertEqual(self.values(*self.url, '--value-message', 'shop.Customer'), named + ['{"name":"abcdef"}', '{"name":""}'])
+        self.append(framed(shop, b'\4\n\2Id'))
+        self.assert_not_decoded('does not identify one message', *self.url)
+
     def test_text_as_registries_rewrite_it(self):
         """Karapace 6.2 moves nested messages after the maps. Confluent's Java serializer spells a map out."""
         moved = self.registry.add('moved', 'syntax = "proto3"; message A { map<int32, int32> a = 1; map<int32, int32> b = 2; '
