@@ -35,7 +35,7 @@ module(console_cluster FOLDERS cluster USES console_config console_responses LIN
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
   LINKS PkgConfig::PROTOBUF_C)
-module(console_records FOLDERS records USES console_cluster console_protobuf
+module(console_records FOLDERS records USES console_cluster console_protobuf regex
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZLIB ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)

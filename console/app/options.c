@@ -411,6 +411,11 @@ static const struct option_row rows[] = {
      OFFSET(records.committed)},
     {"key-separator", 0, "TEXT", "split each record into key and value at the first TEXT",
      OFFSET(records.key_separator)},
+    {"value-schema", 0, "SCHEMA",
+     "encode each value, given as JSON, with a schema of the registry: an id, SUBJECT[:VERSION], "
+     "or latest for the subject TOPIC-value",
+     OFFSET(records.value_schema)},
+    {"key-schema", 0, "SCHEMA", "like --value-schema, for keys", OFFSET(records.key_schema)},
     {"tombstone", 0, NULL, "produce a null value, which deletes --key from a compacted topic",
      OFFSET(records.tombstone)},
     {.name = NULL},

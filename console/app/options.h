@@ -28,6 +28,8 @@ struct record_options {
     const char *texts[QUERY_MAX_TERMS];
     int text_count;
     const char *input_format;
+    const char *key_schema;
+    const char *value_schema;
     const char *to_context;
     const char *resume;
     const char *partitioner;

@@ -3,14 +3,15 @@
 #include <jansson.h>
 
 #include "console/base/clock.h"
+#include "console/base/text_format.h"
 #include "console/model/text/command.h"
 
 #define HEADER_FIELDS "key key_hex value value_hex"
 #define RECORD_FIELDS                                                                              \
     HEADER_FIELDS                                                                                  \
-    " partition offset timestamp_ms compression transaction marker value_bytes headers"
-#define DECODED_FIELDS                                                                             \
-    "key_decoded key_schema_id key_schema_guid value_decoded value_schema_id value_schema_guid"
+    " partition offset timestamp_ms compression transaction marker value_bytes headers"            \
+    " key_decoded key_prefix_hex key_schema key_schema_id key_schema_guid"                         \
+    " value_decoded value_prefix_hex value_schema value_schema_id value_schema_guid"
 
 bool record_input_detect(struct wire_bytes input, bool *is_json)
 {
@@ -42,12 +43,6 @@ static bool check_fields(json_t *object, const char *known, struct err_text *err
 {
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
         const char *name = json_object_iter_key(at);
-        if (command_list_contains(DECODED_FIELDS, name)) {
-            return ERR_FAIL(
-                error, false,
-                "the record was decoded with a schema, so its bytes cannot be restored; "
-                "use topic consume --no-decode, or topic copy");
-        }
         if (!command_list_contains(known, name)) {
             return ERR_FAIL(error, false, "unknown field \"%.80s\"", name);
         }
@@ -56,12 +51,11 @@ static bool check_fields(json_t *object, const char *known, struct err_text *err
     return json_object_get(object, "value") != NULL || get_field(object, "value_hex") != NULL;
 }
 
-static bool parse_bytes(const json_t *object, enum message_part part, struct arena *arena,
+static bool parse_bytes(const json_t *object, const char *name, struct arena *arena,
                         struct wire_bytes *out, struct err_text *error)
 {
-    const char *name = message_part_name(part);
     const json_t *text = get_field(object, name);
-    const json_t *hex = get_field(object, part == MESSAGE_KEY ? "key_hex" : "value_hex");
+    const json_t *hex = get_field(object, TEXT_FORMAT("%s_hex", name));
     const char *data = json_string_value(hex != NULL ? hex : text);
     size_t size = json_string_length(hex != NULL ? hex : text);
     if (text == NULL && hex == NULL) {
@@ -84,6 +78,37 @@ static bool parse_bytes(const json_t *object, enum message_part part, struct are
     return true;
 }
 
+static bool parse_field(const json_t *object, const char *name, struct arena *arena,
+                        struct message_field *field, const char **schema, struct err_text *error)
+{
+    const json_t *own_schema = get_field(object, TEXT_FORMAT("%s_schema", name));
+    const json_t *id = get_field(object, TEXT_FORMAT("%s_schema_id", name));
+    struct wire_bytes prefix;
+    if (own_schema != NULL && json_string_length(own_schema) == 0) {
+        return ERR_FAIL(error, false, "\"%s_schema\" must be a string, such as \"latest\", or null",
+                        name);
+    }
+    *schema = own_schema != NULL ? arena_strdup(arena, json_string_value(own_schema)) : *schema;
+    if (!parse_bytes(object, name, arena, &field->raw, error) ||
+        !parse_bytes(object, TEXT_FORMAT("%s_prefix", name), arena, &prefix, error)) {
+        return false;
+    }
+    bool is_decoded = prefix.size >= 0 || id != NULL ||
+                      get_field(object, TEXT_FORMAT("%s_decoded", name)) != NULL ||
+                      get_field(object, TEXT_FORMAT("%s_schema_guid", name)) != NULL;
+    if (!is_decoded || *schema != NULL || field->raw.size < 0) {
+        return true;
+    }
+    if (prefix.size < 0 || field->raw.size == 0) {
+        return ERR_FAIL(error, false,
+                        "a decoded %s needs JSON text, and \"%s_prefix_hex\" or --%s-schema", name,
+                        name, name);
+    }
+    *field = (struct message_field){
+        .raw = prefix, .decoded = field->raw, .schema_id = (int32_t)json_integer_value(id)};
+    return true;
+}
+
 static bool parse_headers(const json_t *headers, struct arena *arena, struct message *m,
                           struct err_text *error)
 {
@@ -93,8 +118,8 @@ static bool parse_headers(const json_t *headers, struct arena *arena, struct mes
         json_t *header = json_array_get(headers, (size_t)i);
         struct wire_bytes name;
         if (!check_fields(header, HEADER_FIELDS, error) ||
-            !parse_bytes(header, MESSAGE_KEY, arena, &name, error) ||
-            !parse_bytes(header, MESSAGE_VALUE, arena, &m->headers[i].value, error)) {
+            !parse_bytes(header, "key", arena, &name, error) ||
+            !parse_bytes(header, "value", arena, &m->headers[i].value, error)) {
             err_wrap(error, "header %d", (int)i + 1);
             return false;
         }
@@ -114,7 +139,7 @@ static bool is_absent_or_count(const json_t *value, int64_t max)
 }
 
 static bool parse_record(json_t *object, struct arena *arena, struct message *m,
-                         struct err_text *error)
+                         const char *schemas[MESSAGE_PART_COUNT], struct err_text *error)
 {
     const json_t *partition = get_field(object, "partition");
     const json_t *timestamp = get_field(object, "timestamp_ms");
@@ -137,15 +162,15 @@ static bool parse_record(json_t *object, struct arena *arena, struct message *m,
         err_set(error, "the record's transaction was not committed; use topic consume --committed");
     } else {
         return check_fields(object, RECORD_FIELDS, error) &&
-               parse_bytes(object, MESSAGE_KEY, arena, &m->key.raw, error) &&
-               parse_bytes(object, MESSAGE_VALUE, arena, &m->value.raw, error) &&
+               parse_field(object, "key", arena, &m->key, &schemas[MESSAGE_KEY], error) &&
+               parse_field(object, "value", arena, &m->value, &schemas[MESSAGE_VALUE], error) &&
                parse_headers(get_field(object, "headers"), arena, m, error);
     }
     return false;
 }
 
 enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct message *out,
-                            struct err_text *error)
+                            const char *schemas[MESSAGE_PART_COUNT], struct err_text *error)
 {
     struct wire_str text = {(const char *)line.data, line.size};
     while (text.size > 0 && memchr(", \t\r", text.data[text.size - 1], 4) != NULL) {
@@ -162,7 +187,7 @@ enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct 
         return ERR_FAIL(error, ERR_INVALID, "expected one JSON object per line: %s", syntax.text);
     }
     enum err e = !json_is_string(get_field(object, "marker"))
-                     ? (parse_record(object, arena, out, error) ? ERR_NONE : ERR_INVALID)
+                     ? (parse_record(object, arena, out, schemas, error) ? ERR_NONE : ERR_INVALID)
                      : ERR_NOT_FOUND;
     json_decref(object);
     return e;

@@ -7,8 +7,9 @@
 bool record_input_detect(struct wire_bytes input, bool *is_json);
 /* Parses one line of `topic consume` or `topic tail` into `out`, whose data goes into `arena`. Only
  * the value is required: the partition defaults to ANY_PARTITION, and the timestamp to now.
+ * Pass the result to record_decoder_encode(). The schemas that the line names replace `schemas`.
  *
  * Returns ERR_NOT_FOUND for a blank line, a bracket or a transaction marker. Returns ERR_INVALID,
- * with the reason, if the line is malformed, was decoded with a schema, or was not committed. */
+ * with the reason, if the line is malformed or was not committed. */
 enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct message *out,
-                            struct err_text *error);
+                            const char *schemas[MESSAGE_PART_COUNT], struct err_text *error);

@@ -48,6 +48,9 @@ static void set_field(struct record_output *out, json_t *object, const char *nam
     }
     if (field->decoded.size > 0) {
         json_object_set_new(object, TEXT_FORMAT("%s_decoded", name), json_true());
+        struct wire_bytes prefix = {field->raw.data, field->prefix_size};
+        json_object_set_new(object, TEXT_FORMAT("%s_prefix_hex", name),
+                            json_string(line_of(out, prefix, RECORD_FORMAT_HEX)));
     }
     if (field->schema_id > 0) {
         json_object_set_new(object, TEXT_FORMAT("%s_schema_id", name),

@@ -7,8 +7,10 @@
 #include "console/app/destination.h"
 #include "console/app/record_input.h"
 #include "console/cluster/session.h"
+#include "console/base/clock.h"
 #include "console/base/json_strings.h"
 #include "console/records/key_scan.h"
+#include "console/records/record_decoder.h"
 #include "console/records/topic_client.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
@@ -20,6 +22,7 @@ struct produce {
     struct query destination;
     struct session session;
     struct record_producer *producer;
+    struct record_decoder *schemas;
     struct partitioner_choice choice; /* Its text is empty until the choice has been made. */
     struct record_header headers[QUERY_MAX_TERMS];
     struct message *pending; /* The records point into the arguments or the input buffer. */
@@ -28,7 +31,8 @@ struct produce {
     int64_t completed; /* The length of the prefix of the input that has been produced. */
     struct err_text input_error;
 
-    /* For JSON, which is read twice: to validate all of it, and to produce it. */
+    /* JSON and input with a schema are read twice: to validate all, and to produce. */
+    bool has_format;
     bool is_json;
     struct destination topic;
     struct arena parsed;
@@ -78,6 +82,40 @@ static void choose_partitioner(struct produce *p, const struct message *m)
     }
 }
 
+static bool has_schema(const struct record_options *r)
+{
+    return r->key_schema != NULL || r->value_schema != NULL;
+}
+
+static bool encode(struct produce *p, struct message *m, const char *schemas[MESSAGE_PART_COUNT],
+                   struct err_text *error)
+{
+    enum err e = ERR_NONE;
+    for (enum message_part part = 0; part < MESSAGE_PART_COUNT && e == ERR_NONE; part++) {
+        while ((e = record_decoder_encode(p->schemas, m, part, schemas[part], clock_ms(),
+                                          &p->parsed, error)) == ERR_BUSY) {
+            if (interrupted) {
+                return ERR_FAIL(error, false, "interrupted");
+            }
+            uv_sleep(RECORD_DECODER_POLL_MS);
+            uv_update_time(&p->session.loop);
+        }
+    }
+    return e == ERR_NONE;
+}
+
+static void accept_record(struct produce *p, const struct message *m, struct wire_bytes line)
+{
+    if (p->options->dry_run) {
+        p->completed++;
+    } else if (p->spool != NULL) {
+        fwrite(line.data, 1, (size_t)line.size, p->spool);
+        fputc('\n', p->spool);
+    } else {
+        *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = *m;
+    }
+}
+
 static void add_record(struct produce *p, struct wire_bytes line)
 {
     const struct record_options *r = &p->options->records;
@@ -86,25 +124,28 @@ static void add_record(struct produce *p, struct wire_bytes line)
                         .value.raw = line,
                         .headers = p->headers,
                         .header_count = r->header_count};
+    struct err_text error;
+    int64_t number =
+        p->spool != NULL ? p->line_number : p->completed + (int64_t)p->pending_count + 1;
     if (r->key_separator != NULL) {
         const uint8_t *at =
             memmem(line.data, (size_t)line.size, r->key_separator, strlen(r->key_separator));
         if (at == NULL) {
             err_set(&p->input_error, "record %" PRId64 " does not contain the key separator",
-                    p->completed + (int64_t)p->pending_count + 1);
+                    number);
             return;
         }
         m.key.raw = (struct wire_bytes){line.data, (int32_t)(at - line.data)};
         at += strlen(r->key_separator);
         m.value.raw = (struct wire_bytes){at, (int32_t)(line.data + line.size - at)};
     }
-    choose_partitioner(p, &m);
-    if (p->options->dry_run) {
-        p->completed++;
+    if (!encode(p, &m, (const char *[]){r->key_schema, r->value_schema}, &error)) {
+        err_set(&p->input_error, "record %" PRId64 ": %s", number, TEXT_SAFE(error.text));
         return;
     }
-    *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = m;
-    if (p->pending_count == MAX_PENDING) {
+    choose_partitioner(p, &m);
+    accept_record(p, &m, line);
+    if (p->pending_count == MAX_PENDING && p->has_format) { /* Arguments are all checked first. */
         flush(p);
     }
 }
@@ -123,7 +164,11 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
 {
     struct message m = {0};
     struct err_text error;
-    enum err e = record_input_parse(line, &p->parsed, &m, &error);
+    const char *schemas[] = {p->options->records.key_schema, p->options->records.value_schema};
+    enum err e = record_input_parse(line, &p->parsed, &m, schemas, &error);
+    if (e == ERR_NONE && !encode(p, &m, schemas, &error)) {
+        e = ERR_INVALID;
+    }
     if (!p->options->records.keep_partitions) {
         m.partition = p->destination.partition;
     } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
@@ -135,22 +180,17 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
     if (e == ERR_INVALID ||
         (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {
         err_set(&p->input_error, "line %" PRId64 ": %s", p->line_number, TEXT_SAFE(error.text));
-    } else if (e == ERR_NONE && p->options->dry_run) {
-        p->completed++;
-    } else if (e == ERR_NONE && p->spool != NULL) {
-        fprintf(p->spool, "%.*s\n", (int)line.size, (const char *)line.data);
     } else if (e == ERR_NONE) {
-        *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = m;
+        accept_record(p, &m, line);
     }
 }
 
-static void begin_json(struct produce *p)
+static void open_spool(struct produce *p)
 {
     char path[PATH_MAX];
     const char *directory = getenv("TMPDIR");
     snprintf(path, sizeof path, "%s/barnabas-XXXXXX",
              directory != NULL && directory[0] != '\0' ? directory : "/tmp");
-    destination_init(&p->topic, &p->session, p->options, p->producer);
     int fd = mkstemp(path);
     p->spool = fd < 0 ? NULL : fdopen(fd, "w");
     if (p->spool == NULL || unlink(path) != 0) {
@@ -174,8 +214,12 @@ static bool choose_format(struct produce *p, const struct bytes *input)
                        : "");
     }
     if (p->is_json) {
-        begin_json(p);
+        destination_init(&p->topic, &p->session, p->options, p->producer);
     }
+    if (p->is_json || has_schema(r)) {
+        open_spool(p);
+    }
+    p->has_format = true;
     return true;
 }
 
@@ -202,7 +246,7 @@ static void produce_lines(struct produce *p, struct bytes *input, size_t searche
 static void produce_file(struct produce *p, int fd)
 {
     LOCAL_BYTES(input);
-    bool has_format = p->is_json;
+    bool has_format = p->has_format;
     bool shows_progress = isatty(STDERR_FILENO) && !isatty(fd);
     if (isatty(fd)) {
         fprintf(stderr, "Type one record per line. Press Ctrl+D to finish.\n");
@@ -371,6 +415,7 @@ int topic_produce_run(const struct options *o)
     if (p.producer == NULL) {
         PRINT_ERROR("%s", error.text);
     } else {
+        p.schemas = record_decoder_new(o->target.settings, p.destination.topic, o->timeout_ms);
         produce_all(&p);
         status = report(&p);
         if (status != RUN_ACTION_DONE) {
@@ -379,6 +424,8 @@ int topic_produce_run(const struct options *o)
     }
     record_producer_free(p.producer);
     session_close(&p.session);
+    record_decoder_free(p.schemas);
+    arena_free(&p.parsed);
     mem_free(p.pending);
     query_free(&p.destination);
     return status;

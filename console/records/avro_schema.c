@@ -73,6 +73,7 @@ static void set_logical_type(struct avro_type *type, const json_t *json)
     if (type->logical == AVRO_DECIMAL) {
         static const double digits_per_bit = 0.30102999566398;
         int32_t precision = count_member(json, "precision", -1);
+        type->precision = precision;
         type->scale = count_member(json, "scale", 0);
         if (precision < 1 || type->scale < 0 || type->scale > precision ||
             (type->kind == AVRO_FIXED && precision > (8.0 * type->count - 1) * digits_per_bit)) {
@@ -112,6 +113,7 @@ static bool parse_members(struct parser *p, struct avro_type *type, const json_t
     }
     type->count = (int32_t)json_array_size(list);
     type->names = arena_array(p->arena, json_array_size(list), sizeof *type->names);
+    type->defaults = arena_array(p->arena, json_array_size(list), sizeof *type->defaults);
     type->children = arena_array(p->arena, json_array_size(list), sizeof(struct avro_type *));
     for (int32_t i = 0; i < type->count; i++) {
         const json_t *member = json_array_get(list, (size_t)i);
@@ -122,6 +124,8 @@ static bool parse_members(struct parser *p, struct avro_type *type, const json_t
                 return ERR_FAIL(p->error, false, "member %d has no name", (int)i + 1);
             }
             type->names[i] = arena_strdup(p->arena, name);
+            AUTO_FREE char *text = json_dumps(json_object_get(member, "default"), JSON_ENCODE_ANY);
+            type->defaults[i] = arena_strdup_or_null(p->arena, text);
             member = json_object_get(member, "type");
         }
         if (type->kind != AVRO_ENUM && (type->children[i] = parse_type(p, member, space)) == NULL) {
@@ -149,6 +153,7 @@ static bool parse_named(struct parser *p, struct avro_type *type, const json_t *
     json_auto_t *inner = json_stringn(full_name, dot == NULL ? 0 : (size_t)(dot - full_name));
     json_object_set_new(p->indexes, full_name, json_integer((json_int_t)p->named_count));
     *MEM_PUSH(p->named, p->named_count, p->named_capacity) = type;
+    type->name = arena_strdup(p->arena, full_name);
     bool valid;
     if (type->kind == AVRO_FIXED) {
         type->count = count_member(json, "size", -1);
@@ -178,6 +183,7 @@ static const struct avro_type *parse_by_name(struct parser *p, const json_t *jso
     struct avro_type *type = arena_alloc(p->arena, sizeof *type);
     bool valid = true;
     type->kind = kind;
+    type->name = kind_names[kind];
     if (kind >= AVRO_RECORD) {
         valid = parse_named(p, type, json, space);
     } else if (kind >= AVRO_ARRAY) {
@@ -203,6 +209,7 @@ static const struct avro_type *parse_type(struct parser *p, const json_t *json, 
     } else if (json_is_array(inner)) {
         struct avro_type *choice = arena_alloc(p->arena, sizeof *choice);
         choice->kind = AVRO_UNION;
+        choice->name = "union";
         type = parse_members(p, choice, inner, space) ? choice : NULL;
     } else {
         err_set(p->error, "a type is missing, or is not a name, an object or a list");

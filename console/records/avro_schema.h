@@ -2,7 +2,8 @@
  * Avro 1.12 specification.
  *
  * Avro's C library is not used because it discards logical types. Only what decoding with the
- * writer's schema needs is checked, so defaults, aliases and the spelling of names are ignored. */
+ * writer's schema needs is checked, so aliases and the spelling of names are ignored. A default is
+ * checked when it is used. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -42,9 +43,12 @@ enum avro_logical {
 struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
-    int32_t scale;      /* The digits after the point: of a decimal, or of the seconds of a time. */
-    int32_t count;      /* The fields, symbols or branches, or the bytes of a fixed. */
-    const char **names; /* The names of the fields or symbols. */
+    int32_t scale;     /* The digits after the point: of a decimal, or of the seconds of a time. */
+    int32_t precision; /* The most digits of a decimal. */
+    const char *name;  /* The full name, or else that of the kind. */
+    const char **defaults; /* For each field, JSON text or NULL. */
+    int32_t count;         /* The fields, symbols or branches, or the bytes of a fixed. */
+    const char **names;    /* The names of the fields or symbols. */
     /* The fields, the branches, or the one type of the items. They can form cycles. */
     const struct avro_type **children;
 };

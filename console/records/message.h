@@ -22,6 +22,7 @@ struct message_field {
     /* How a decoded field names its schema. Each is zero if it is not used. */
     int32_t schema_id;
     struct uuid schema_guid;
+    int32_t prefix_size; /* The bytes of a decoded field that name its schema and message. */
 };
 
 struct message {

@@ -8,6 +8,7 @@
 #include "console/records/protobuf/protobuf_pool.h"
 #include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf/protoc.h"
+#include "console/records/protobuf_encoder.h"
 #include "console/records/protobuf_json.h"
 
 enum { SMALLEST_TAG = 0x08, LENGTH_DELIMITED_FIELD_1 = 0x0a };
@@ -373,6 +374,69 @@ static enum err decode(const void *state, const struct schema_data *data, struct
     return type == NULL ? ERR_CORRUPT : protobuf_json_decode(c->pool, type, bytes, out, error);
 }
 
+static int32_t framing_size(const void *state, const struct schema_data *data)
+{
+    struct wire_bytes bytes = data->payload;
+    select_message(state, data, &bytes, NULL);
+    return data->payload.size - bytes.size;
+}
+
+/* Appends the indexes of `type`, and returns their number. Returns 0 if it is not in `outer`, or if
+ * deserializers would disagree, as nested_message() explains. */
+static int put_indexes(const struct protobuf_type *outer, const struct protobuf_type *type,
+                       struct wire_out *out)
+{
+    size_t start = out->bytes.size;
+    for (size_t i = 0; i < outer->nested_count && !outer->nested[i]->is_map_entry; i++) {
+        wire_put_varint(out, (int64_t)i);
+        int count = put_indexes(outer->nested[i], type, out);
+        if (count > 0 || outer->nested[i] == type) {
+            return count + 1;
+        }
+        out->bytes.size = start;
+    }
+    return 0;
+}
+
+static bool put_framing(const void *state, const char *message, struct wire_out *out,
+                        struct err_text *error)
+{
+    const struct compiled *c = state;
+    const struct protobuf_type *file = protobuf_pool_last_file(c->pool);
+    bool is_named = message != NULL && message[0] != '\0';
+    if (!is_named && file->nested_count != 1) {
+        return ERR_FAIL(error, false,
+                        "it has %zu messages; name one with --value-message or --key-message",
+                        file->nested_count);
+    }
+    const struct protobuf_type *type = is_named ? find_message(c, message, error) : file->nested[0];
+    if (type == NULL) {
+        return false;
+    }
+    LOCAL_WIRE_OUT(indexes);
+    int count = put_indexes(file, type, &indexes);
+    if (count == 0) {
+        return ERR_FAIL(error, false,
+                        "%.100s is imported or follows a map, so deserializers do not agree on its "
+                        "index; edit a copy of a record instead",
+                        type->name);
+    }
+    if (type != file->nested[0]) { /* A single zero stands for the first message. */
+        wire_put_varint(out, count);
+    }
+    wire_put_raw(out, indexes.bytes.data, indexes.bytes.size);
+    return true;
+}
+
+static bool encode(const void *state, const struct schema_data *data, struct wire_bytes json,
+                   struct wire_out *out, struct err_text *error)
+{
+    const struct compiled *c = state;
+    struct wire_bytes unused;
+    const struct protobuf_type *type = select_message(c, data, &unused, error);
+    return type != NULL && protobuf_encoder_append(c->pool, type, json, &out->bytes, error);
+}
+
 static const char *describe(const void *state, const struct schema_source *source,
                             const struct schema_data *data, struct bytes *text,
                             struct err_text *error)
@@ -405,10 +469,13 @@ static void free_compiled(void *state)
 
 const struct schema_format protobuf_format = {.type = "PROTOBUF",
                                               .title = "Protobuf",
-                                              .uses_references = true,
+                                              .decodes_with_schema = true,
                                               .fallback_query = "format=serialized",
                                               .compile = compile,
                                               .decode = decode,
+                                              .encode = encode,
+                                              .framing_size = framing_size,
+                                              .put_framing = put_framing,
                                               .describe = describe,
                                               .memory_bytes = memory_bytes,
                                               .free = free_compiled};

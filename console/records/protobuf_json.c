@@ -259,24 +259,25 @@ static bool put_any(struct decoder *d, const struct protobuf_message *m);
 static const struct special_type {
     const char *name;
     size_t field_count;
+    enum protobuf_json_form form;
     bool (*put)(struct decoder *d, const struct protobuf_message *m);
 } special_types[] = {
-    {"google.protobuf.Timestamp", 2, put_timestamp},
-    {"google.protobuf.Duration", 2, put_duration},
-    {"google.protobuf.Any", 2, put_any},
-    {"google.protobuf.Struct", 1, put_only_field},
-    {"google.protobuf.ListValue", 1, put_only_field},
-    {"google.protobuf.Value", 6, put_chosen_field},
-    {"google.protobuf.DoubleValue", 1, put_only_field},
-    {"google.protobuf.FloatValue", 1, put_only_field},
-    {"google.protobuf.Int64Value", 1, put_only_field},
-    {"google.protobuf.UInt64Value", 1, put_only_field},
-    {"google.protobuf.Int32Value", 1, put_only_field},
-    {"google.protobuf.UInt32Value", 1, put_only_field},
-    {"google.protobuf.BoolValue", 1, put_only_field},
-    {"google.protobuf.StringValue", 1, put_only_field},
-    {"google.protobuf.BytesValue", 1, put_only_field},
-    {"confluent.type.Decimal", 3, put_decimal},
+    {"google.protobuf.Timestamp", 2, PROTOBUF_JSON_TIMESTAMP, put_timestamp},
+    {"google.protobuf.Duration", 2, PROTOBUF_JSON_DURATION, put_duration},
+    {"google.protobuf.Any", 2, PROTOBUF_JSON_ANY, put_any},
+    {"google.protobuf.Struct", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.ListValue", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.Value", 6, PROTOBUF_JSON_CHOSEN_FIELD, put_chosen_field},
+    {"google.protobuf.DoubleValue", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.FloatValue", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.Int64Value", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.UInt64Value", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.Int32Value", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.UInt32Value", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.BoolValue", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.StringValue", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"google.protobuf.BytesValue", 1, PROTOBUF_JSON_ONLY_FIELD, put_only_field},
+    {"confluent.type.Decimal", 3, PROTOBUF_JSON_DECIMAL, put_decimal},
 };
 
 static const struct special_type *find_special_type(const struct protobuf_type *type)
@@ -284,6 +285,12 @@ static const struct special_type *find_special_type(const struct protobuf_type *
     return ARRAY_FIND(item, special_types, ARRAY_LENGTH(special_types),
                       item->field_count == type->field_count &&
                           strcmp(item->name, type->name) == 0);
+}
+
+enum protobuf_json_form protobuf_json_form_of(const struct protobuf_type *type)
+{
+    const struct special_type *special = find_special_type(type);
+    return special != NULL ? special->form : PROTOBUF_JSON_OBJECT;
 }
 
 static bool put_any(struct decoder *d, const struct protobuf_message *m)

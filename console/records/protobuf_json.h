@@ -21,3 +21,16 @@ struct protobuf_type;
  * `error` then names the cause and the message type. */
 enum err protobuf_json_decode(const struct protobuf_pool *pool, const struct protobuf_type *type,
                               struct wire_bytes data, struct bytes *out, struct err_text *error);
+
+/* How a message appears in JSON. Only well-known types have other forms than the first. */
+enum protobuf_json_form {
+    PROTOBUF_JSON_OBJECT,
+    PROTOBUF_JSON_TIMESTAMP,
+    PROTOBUF_JSON_DURATION,
+    PROTOBUF_JSON_ANY,
+    PROTOBUF_JSON_DECIMAL,
+    PROTOBUF_JSON_ONLY_FIELD,
+    PROTOBUF_JSON_CHOSEN_FIELD
+};
+
+enum protobuf_json_form protobuf_json_form_of(const struct protobuf_type *type);

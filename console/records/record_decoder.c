@@ -15,6 +15,7 @@ enum {
 struct schema_name {
     int32_t id;
     struct uuid guid;
+    const char *subject;    /* SUBJECT[:VERSION] instead of an id or a GUID, or "". */
     enum message_part part; /* The subject, and so the meaning of an id, depends on this. */
 };
 
@@ -43,6 +44,7 @@ struct record_decoder {
     struct schema *schemas[MESSAGE_PART_COUNT][MAX_SCHEMAS];
     int schema_counts[MESSAGE_PART_COUNT];
     size_t cached_bytes;
+    bool encodes;
     struct schema *loading;
     /* Failures expire only between records. Otherwise a record whose two schemas each take long to
      * fail would never be finished. */
@@ -133,7 +135,17 @@ static enum err fetch(struct record_decoder *d, struct schema *s, int64_t now_ms
 {
     char guid[MESSAGE_GUID_BYTES];
     struct schema_request request = {s->name.id, message_format_guid(&s->name.guid, guid),
-                                     d->subjects[s->name.part], NULL};
+                                     d->subjects[s->name.part], .is_for_encoding = d->encodes};
+    AUTO_FREE char *subject = mem_strdup(s->name.subject);
+    char *colon = strrchr(subject, ':');
+    if (subject[0] != '\0') {
+        request.subject = subject;
+        request.version = "latest";
+    }
+    if (colon != NULL && str_parse_unsigned(colon + 1, INT32_MAX, &(int64_t){0})) {
+        *colon = '\0';
+        request.version = colon + 1;
+    }
     if (s->stage == FETCH_FALLBACK) {
         request.query = s->format->fallback_query;
         return schema_registry_fetch(d->registry, &request, now_ms, &s->fallback, error);
@@ -153,7 +165,7 @@ static enum err compile(struct record_decoder *d, struct schema *s, int64_t now_
             &s->compiled, settings_list(d->settings, "protobuf.files"),
             settings_list(d->settings, "protobuf.import.paths"), now_ms, error);
     }
-    return s->format->compile == NULL
+    return !s->format->decodes_with_schema && !d->encodes
                ? ERR_NONE
                : s->format->compile(&s->compiled, s->stage == COMPILE ? &s->source : &s->fallback,
                                     now_ms, error);
@@ -250,7 +262,8 @@ static struct schema *find_or_add_schema(struct record_decoder *d, const struct 
     struct schema **schemas = d->schemas[name->part];
     int *count = &d->schema_counts[name->part];
     for (int i = 0; i < *count; i++) {
-        if (schemas[i]->name.id == name->id && uuid_equal(&schemas[i]->name.guid, &name->guid)) {
+        if (schemas[i]->name.id == name->id && uuid_equal(&schemas[i]->name.guid, &name->guid) &&
+            str_equal(schemas[i]->name.subject, name->subject)) {
             return schemas[i];
         }
     }
@@ -259,6 +272,7 @@ static struct schema *find_or_add_schema(struct record_decoder *d, const struct 
     }
     struct schema *s = schemas[(*count)++] = arena_alloc(&d->arena, sizeof *s);
     s->name = *name;
+    s->name.subject = arena_strdup(&d->arena, name->subject);
     return s;
 }
 
@@ -274,6 +288,8 @@ static void wrap_error(const struct record_decoder *d, const struct lookup *l, c
     char guid[MESSAGE_GUID_BYTES];
     if (l->schema == &d->local) {
         err_wrap(error, "%sprotobuf.files", context);
+    } else if (l->name.subject[0] != '\0') {
+        err_wrap(error, "%ssubject %.200s", context, l->name.subject);
     } else if (l->name.id > 0) {
         err_wrap(error, "%sschema %d", context, (int)l->name.id);
     } else {
@@ -284,7 +300,7 @@ static void wrap_error(const struct record_decoder *d, const struct lookup *l, c
 static enum err look_up(struct record_decoder *d, const struct message *m, enum message_part part,
                         int64_t now_ms, struct lookup *l, struct err_text *error)
 {
-    *l = (struct lookup){.name.part = part,
+    *l = (struct lookup){.name = {.subject = "", .part = part},
                          .data = {.payload = part == MESSAGE_KEY ? m->key.raw : m->value.raw,
                                   .header_rest = find_id_header(m, part),
                                   .message = d->local_messages[part]}};
@@ -320,6 +336,12 @@ static enum err look_up(struct record_decoder *d, const struct message *m, enum 
     return e == ERR_NOT_FOUND && in_header ? ERR_INVALID : e;
 }
 
+static int32_t measure_framing(const struct lookup *l)
+{
+    const struct schema *s = l->schema;
+    return s->format->framing_size != NULL ? s->format->framing_size(s->compiled, &l->data) : 0;
+}
+
 enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum message_part part,
                                int64_t now_ms, struct err_text *error)
 {
@@ -338,6 +360,7 @@ enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum
         return e;
     }
     struct message_field *field = part == MESSAGE_KEY ? &m->key : &m->value;
+    field->prefix_size = field->raw.size - l.data.payload.size + measure_framing(&l);
     field->schema_id = l.name.id;
     field->schema_guid = l.name.guid;
     field->decoded = (struct wire_bytes){json->data, (int32_t)json->size};
@@ -374,4 +397,102 @@ enum err record_decoder_describe(struct record_decoder *d, const struct message 
         return ERR_CORRUPT;
     }
     return ERR_NONE;
+}
+
+/* Finds a schema by the operator's name for it, and writes Confluent's prefix, which `l` then
+ * points into. */
+static enum err build_prefix(struct record_decoder *d, const char *schema, int64_t now_ms,
+                             struct lookup *l, struct wire_out *out, struct err_text *error)
+{
+    int64_t id = 0;
+    bool is_id = str_parse_unsigned(schema, INT32_MAX, &id);
+    l->name.id = is_id ? (int32_t)id : 0;
+    l->name.subject = is_id ? "" : str_equal(schema, "latest") ? d->subjects[l->name.part] : schema;
+    struct schema *s = l->schema = find_or_add_schema(d, &l->name);
+    if (s == NULL) {
+        return ERR_FAIL(error, ERR_TOO_LARGE, "the input names more than %d schemas; split it",
+                        MAX_SCHEMAS);
+    }
+    RETURN_IF_ERROR(load(d, s, now_ms, error));
+    l->name.id = is_id ? l->name.id : s->source.id;
+    if (l->name.id <= 0) {
+        return ERR_FAIL(error, ERR_INVALID,
+                        "the registry did not return its id; give the id instead");
+    }
+    wire_put_i8(out, MAGIC_ID);
+    wire_put_i32(out, l->name.id);
+    size_t start = out->bytes.size;
+    if (s->format->put_framing != NULL &&
+        !s->format->put_framing(s->compiled, d->local_messages[l->name.part], out, error)) {
+        return ERR_INVALID;
+    }
+    l->data = (struct schema_data){
+        .payload = {out->bytes.data + start, (int32_t)(out->bytes.size - start)},
+        .header_rest.size = -1,
+        .has_id = true};
+    return ERR_NONE;
+}
+
+static enum err check_prefix(const struct lookup *l, const struct message_field *field,
+                             struct err_text *error)
+{
+    const char *name = message_part_name(l->name.part);
+    if (l->schema == NULL) {
+        return ERR_FAIL(error, ERR_INVALID,
+                        "the %s was decoded with local files; give the same --proto-file and "
+                        "--%s-message, or use topic consume --no-decode",
+                        name, name);
+    }
+    if (measure_framing(l) != l->data.payload.size ||
+        (field->schema_id != 0 && field->schema_id != l->name.id)) {
+        return ERR_FAIL(
+            error, ERR_INVALID,
+            "\"%s_prefix_hex\" does not fit the schema id; to change the schema, add \"%s_schema\"",
+            name, name);
+    }
+    return ERR_NONE;
+}
+
+enum err record_decoder_encode(struct record_decoder *d, struct message *m, enum message_part part,
+                               const char *schema, int64_t now_ms, struct arena *arena,
+                               struct err_text *error)
+{
+    struct message_field *field = part == MESSAGE_KEY ? &m->key : &m->value;
+    struct wire_bytes json = message_field_content(field);
+    struct lookup l = {.name.part = part};
+    LOCAL_WIRE_OUT(out);
+    enum err e = ERR_NONE;
+    d->encodes = true;
+    if (json.size < 0 || (schema == NULL && field->decoded.size == 0)) {
+        return ERR_NONE;
+    }
+    if (schema == NULL) {
+        RETURN_IF_ERROR(look_up(d, m, part, now_ms, &l, error));
+        RETURN_IF_ERROR(check_prefix(&l, field, error));
+        wire_put_raw(&out, field->raw.data, (size_t)field->raw.size);
+    } else if (d->registry == NULL) {
+        return ERR_FAIL(error, ERR_INVALID, "no registry is configured; use --schema-registry URL");
+    } else if (find_id_header(m, part).size >= 0) {
+        return ERR_FAIL(error, ERR_INVALID,
+                        "the header __%s_schema_id already names a schema; remove it",
+                        message_part_name(part));
+    } else {
+        e = build_prefix(d, schema, now_ms, &l, &out, error);
+    }
+    int32_t prefix_size = (int32_t)out.bytes.size;
+    if (e == ERR_NONE &&
+        !l.schema->format->encode(l.schema->compiled, &l.data, json, &out, error)) {
+        e = ERR_INVALID;
+    }
+    if (e == ERR_NONE) {
+        struct wire_bytes raw = {arena_dup(arena, out.bytes.data, out.bytes.size),
+                                 (int32_t)out.bytes.size};
+        *field = (struct message_field){raw, json, l.name.id, l.name.guid, prefix_size};
+    } else if (e != ERR_BUSY) {
+        wrap_error(d, &l,
+                   part == MESSAGE_KEY ? "cannot encode the key with "
+                                       : "cannot encode the value with ",
+                   error);
+    }
+    return e;
 }

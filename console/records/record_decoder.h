@@ -1,4 +1,5 @@
-/* Decodes the keys and values of one topic to JSON, and describes their schemas.
+/* Decodes the keys and values of one topic to JSON, encodes them again, and describes their
+ * schemas.
  *
  * A schema is named as Confluent's serializers name it: by a zero byte and a 32-bit id, or by the
  * byte 1 and a 16-byte GUID, either in the header __key_schema_id or __value_schema_id or before
@@ -47,3 +48,13 @@ enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum
 enum err record_decoder_describe(struct record_decoder *d, const struct message *m,
                                  enum message_part part, int64_t now_ms, struct record_schema *out,
                                  struct err_text *error);
+
+/* Encodes the key or the value of `m` into `arena`, and keeps its JSON in `decoded`. A decoder that
+ * encodes must not have been used to decode. Fails like record_decoder_decode().
+ *
+ * `schema` is an id, SUBJECT[:VERSION], or "latest" for the topic's subject, and applies to the
+ * field's content. If it is NULL, only a field with `decoded` is encoded, and `raw` must be its
+ * prefix. A null field stays null. */
+enum err record_decoder_encode(struct record_decoder *d, struct message *m, enum message_part part,
+                               const char *schema, int64_t now_ms, struct arena *arena,
+                               struct err_text *error);

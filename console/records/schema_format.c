@@ -2,9 +2,13 @@
 
 #include <jansson.h>
 
+#include "console/records/avro_encoder.h"
 #include "console/records/avro_json.h"
 #include "console/records/avro_schema.h"
+#include "console/records/json_input.h"
+#include "console/records/json_schema.h"
 #include "console/records/json_text.h"
+#include "console/records/message.h"
 #include "console/records/protobuf_format.h"
 
 enum { MAX_JSON_BYTES = 16 << 20 };
@@ -24,6 +28,12 @@ static enum err decode_avro(const void *state, const struct schema_data *data, s
                             struct err_text *error)
 {
     return avro_json_decode(state, data->payload, out, error);
+}
+
+static bool encode_avro(const void *state, UNUSED const struct schema_data *data,
+                        struct wire_bytes json, struct wire_out *out, struct err_text *error)
+{
+    return avro_encoder_append(state, json, out, error);
 }
 
 static size_t avro_bytes(const void *state)
@@ -57,15 +67,53 @@ static enum err decode_json(UNUSED const void *state, const struct schema_data *
     return ERR_NONE;
 }
 
+static enum err compile_json(void **state, const struct schema_source *source,
+                             UNUSED int64_t now_ms, struct err_text *error)
+{
+    *state = json_object();
+    FOR_EACH(file, source->files, source->file_count) {
+        if (json_object_set_new(*state, file->name,
+                                json_input_load(message_text_bytes(file->text), error)) != 0) {
+            return ERR_INVALID;
+        }
+    }
+    return ERR_NONE;
+}
+
+static bool encode_json(const void *state, UNUSED const struct schema_data *data,
+                        struct wire_bytes json, struct wire_out *out, struct err_text *error)
+{
+    json_auto_t *value = json_input_load(json, error);
+    wire_put_raw(out, json.data, (size_t)json.size);
+    return value != NULL && json_schema_validate(state, value, error);
+}
+
+static size_t json_bytes(const void *state)
+{
+    enum { TREE_BYTES_PER_TEXT_BYTE = 10 }; /* An estimate. */
+    return json_dumpb(state, NULL, 0, JSON_COMPACT) * TREE_BYTES_PER_TEXT_BYTE;
+}
+
+static void free_json(void *state)
+{
+    json_decref(state);
+}
+
 static const struct schema_format avro_format = {.type = "AVRO",
                                                  .title = "Avro",
-                                                 .uses_references = true,
+                                                 .decodes_with_schema = true,
                                                  .compile = compile_avro,
                                                  .decode = decode_avro,
+                                                 .encode = encode_avro,
                                                  .memory_bytes = avro_bytes,
                                                  .free = free_avro};
-static const struct schema_format json_format = {
-    .type = "JSON", .title = "JSON Schema", .decode = decode_json};
+static const struct schema_format json_format = {.type = "JSON",
+                                                 .title = "JSON Schema",
+                                                 .compile = compile_json,
+                                                 .decode = decode_json,
+                                                 .encode = encode_json,
+                                                 .memory_bytes = json_bytes,
+                                                 .free = free_json};
 
 const struct schema_format *schema_format_find(const char *type)
 {

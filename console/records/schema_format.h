@@ -1,4 +1,5 @@
-/* The formats in which a schema can describe keys and values. Each turns data into JSON. */
+/* The formats in which a schema can describe keys and values. Each turns data into JSON and back.
+ */
 #pragma once
 
 #include "common/wire/wire.h"
@@ -14,6 +15,7 @@ struct schema_file {
 struct schema_source {
     struct arena arena; /* Owns the rest. */
     const char *type;   /* The registry's schemaType. */
+    int32_t id;         /* 0 unless the registry's response has it. */
     struct schema_file *files;
     int file_count;
 };
@@ -30,18 +32,26 @@ struct schema_data {
 struct schema_format {
     const char *type;
     const char *title;
-    bool uses_references; /* Decoding needs the schemas that the schema refers to. */
+    bool decodes_with_schema; /* Otherwise only encoding needs the references and the state. */
     /* A query with which some registries return a form that compiles where the usual one does not.
      * May be NULL. */
     const char *fallback_query;
     /* Builds *state, which starts as NULL and must be freed whatever the result. ERR_BUSY means
-     * that the same call must be repeated shortly. Other errors set `error`. If this is NULL,
-     * the format has no state, and memory_bytes and free are NULL too. */
+     * that the same call must be repeated shortly. Other errors set `error`. */
     enum err (*compile)(void **state, const struct schema_source *source, int64_t now_ms,
                         struct err_text *error);
     /* Replaces the contents of `out` with one valid JSON value, or fails and sets `error`. */
     enum err (*decode)(const void *state, const struct schema_data *data, struct bytes *out,
                        struct err_text *error);
+    /* Appends the encoding of `json`, or fails and sets `error`. The payload of `data` is only the
+     * framing, which may be in `out`. */
+    bool (*encode)(const void *state, const struct schema_data *data, struct wire_bytes json,
+                   struct wire_out *out, struct err_text *error);
+    /* These measure and append the framing: the bytes after the schema id that select a message.
+     * They are NULL if the format has none. `message` is as in struct schema_data. */
+    int32_t (*framing_size)(const void *state, const struct schema_data *data);
+    bool (*put_framing)(const void *state, const char *message, struct wire_out *out,
+                        struct err_text *error);
     /* Returns the name of the type of `data`, or NULL after setting `error`. If `source` is not
      * readable text, appends the type's definition to `text`. May be NULL. */
     const char *(*describe)(const void *state, const struct schema_source *source,

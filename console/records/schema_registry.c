@@ -33,6 +33,7 @@ struct schema_registry {
     struct document documents[SCHEMA_MAX_FILES];
     int document_count;
     int read_count;
+    bool is_for_encoding;
     int retries;
     int64_t send_at_ms;
 };
@@ -117,9 +118,12 @@ static enum err accept_document(struct schema_registry *r, const json_t *body,
     if (out->type == NULL) {
         const char *type = json_string_value(json_object_get(body, "schemaType"));
         out->type = arena_strdup(&out->arena, type != NULL ? type : "AVRO");
+        out->id = (int32_t)json_integer_value(json_object_get(body, "id"));
     }
     const struct schema_format *format = schema_format_find(out->type);
-    size_t count = format != NULL && format->uses_references ? json_array_size(references) : 0;
+    size_t count = format != NULL && (format->decodes_with_schema || r->is_for_encoding)
+                       ? json_array_size(references)
+                       : 0;
     document->references = arena_array(&out->arena, count, sizeof(int));
     document->reference_count = count;
     enum err e = ERR_NONE;
@@ -188,7 +192,11 @@ static void start_fetch(struct schema_registry *r, const struct schema_request *
 {
     struct document *root = &r->documents[0];
     *root = (struct document){.file.name = ""};
-    if (request->guid[0] != '\0') {
+    r->is_for_encoding = request->is_for_encoding;
+    if (request->version != NULL) {
+        root->path = arena_printf(arena, "/subjects/%s/versions/%s",
+                                  rest_escape(arena, request->subject), request->version);
+    } else if (request->guid[0] != '\0') {
         root->path = arena_printf(arena, "/schemas/guids/%s", request->guid);
     } else {
         root->path = arena_printf(arena, "/schemas/ids/%d", (int)request->id);

@@ -20,6 +20,8 @@ struct schema_request {
     const char *guid;    /* If this is not "", it is used instead of the id. */
     const char *subject; /* Selects the context of the id, as in Confluent's deserializers. */
     const char *query;   /* Added to every request, or NULL. */
+    const char *version; /* If this is not NULL, that version of the subject is read instead. */
+    bool is_for_encoding;
 };
 
 /* Returns NULL unless `settings` (client_config.h), which must outlive the result, has

@@ -108,6 +108,35 @@ class Schemas(RecordsTest):
         self.append(framed(shop, b'\4\n\2Id'))
         self.assert_not_decoded('does not identify one message', *self.url)
 
+    def test_decoded_records_are_produced_with_their_framing(self):
+        trip, order = self.add_trip(), self.add_order()
+        self.append(framed(order, ORDER_INDEXES + ORDER_BYTES), framed(order, b'\t\n\7OrderId\x08\5'), framed(order, b'\x08\5'),
+                    framed(order, b'\4\2\0\n\1y'), guid(trip) + b'\x08Rome', framed(self.registry.add('notes', {}, 'JSON'), b'{"a": 1}'))
+        self.append(b'\x08\5', keys=[b'\x08Oslo'], headers={b'__key_schema_id': guid(trip), b'__value_schema_id': guid(order) + b'\0'})
+        printed = self.barnabas('topic', 'consume', self.topic, '--format', 'json', *self.url).encode()
+        self.produce(*self.url, data=printed.replace(b'Rome\\"', b'Rome\\",\\"zip\\":1'), status=1)
+        self.assertRegex(self.stderr, 'line 5: .*field to: City has no field "zip"')
+        self.produce(*self.url, data=printed.replace(b'_id":4', b'_id":2'), status=1)
+        self.assertIn('does not fit the schema id', self.stderr)
+        self.produce(*self.url, data=printed)
+        records = [dict(record, offset=0) for record in self.consume('--no-decode')]
+        self.assertEqual(records[7:], records[:7])
+
+    def test_produce_with_a_subject(self):
+        self.registry.add(self.topic + '-value', '"int"')
+        self.registry.add(self.topic + '-value', CITY)
+        self.add_order()
+        self.registry.add('list', {'items': {'$ref': 'n'}}, 'JSON', [reference('n', self.registry.add('n', {'type': 'number'}, 'JSON'))])
+        for arguments, reason in ((['absent', '1'], 'subject absent: it is not in'), (['1', '1', 'true'], 'record 2: .*integer'),
+                                  (['shop.Order', '{}'], 'has 3 messages'), (['list', '[1, ""]'], 'item 2: .*number'),
+                                  (['shop.Order', '--value-message', 'shop.Order.Line', '{}'], 'follows a map'), (['1'], 'record 30001')):
+            self.produce(*self.url, '--value-schema', *arguments, data=b'1\n' * 30000 + b'x\n', status=1)
+            self.assertRegex(self.stderr, reason)
+        self.produce(*self.url, '--value-schema', 'latest', '--key-schema', self.topic + '-value:1', '--key-separator', '=', data=b'7={"name":"a"}')
+        self.produce(*self.url, '--value-schema', 'shop.Order', '--value-message', 'shop.Order', ORDER)
+        self.produce(*self.url, '--value-schema', 'latest', '--key-schema', '1', '-k', '8', '--tombstone')
+        self.assertEqual([(record['key'], record['value']) for record in self.consume(*self.url)], [('7', '{"name":"a"}'), (None, ORDER), ('8', None)])
+
     def test_text_as_registries_rewrite_it(self):
         """Karapace 6.2 moves nested messages after the maps. Confluent's Java serializer spells a map out."""
         moved = self.registry.add('moved', 'syntax = "proto3"; message A { map<int32, int32> a = 1; map<int32, int32> b = 2; '

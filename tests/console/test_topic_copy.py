@@ -143,7 +143,7 @@ class Copy(RecordsTest):
             self.assertRegex(self.stderr, 'line 3: .*' + reason)
         self.assertEqual(self.values(), [])
 
-    def test_decoded_json_is_refused(self):
+    def test_decoded_json_needs_its_schema(self):
         self.create()
         self.append(batch_of([b'\x08\5']))
         with open(self.home + '/a.proto', 'w') as file:
@@ -157,6 +157,8 @@ class Copy(RecordsTest):
             self.produce(data=detected)
         self.produce('--input-format', 'lines', data=data)
         self.assertEqual(self.read(self.topic), [b'\x08\5'] * 3 + [b'[', b'[', b'1', data.rstrip()])
+        self.produce(*consume[5:], data=self.barnabas(*consume, '--to', '0').encode())
+        self.assertEqual(self.read(self.topic)[7:], [b'\x08\5'])
 
     def test_interrupt_and_resume(self):
         self.create(3)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/records/avro_encoder.h"
 #include "console/records/avro_json.h"
 #include "console/records/avro_schema.h"
 
@@ -32,6 +33,13 @@ static void decode(const char *schema_text, const uint8_t *data, size_t size)
         for (size_t i = 0; i < json.size; i++) {
             ASSERT(json.data[i] >= ' ' && json.data[i] != 0x7f);
         }
+    }
+    /* Nested unions take the encoder to its limit on steps, which is too slow for fuzzing. */
+    if (schema != NULL && MAX(json.size, size) < 200) {
+        LOCAL_WIRE_OUT(encoded);
+        avro_encoder_append(schema, (struct wire_bytes){json.data, (int32_t)json.size}, &encoded,
+                            NULL);
+        avro_encoder_append(schema, (struct wire_bytes){data, (int32_t)size}, &encoded, NULL);
     }
     bytes_free(&json);
     avro_schema_free(schema);

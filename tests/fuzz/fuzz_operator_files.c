@@ -64,7 +64,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     close(fd);
     if (size > 0) {
         record_input_detect((struct wire_bytes){data, (int32_t)size}, &is_json);
-        record_input_parse((struct wire_bytes){data, (int32_t)size}, &arena, &record, &why);
+        record_input_parse((struct wire_bytes){data, (int32_t)size}, &arena, &record,
+                           (const char *[MESSAGE_PART_COUNT]){0}, &why);
     }
     arena_free(&arena);
     return 0;

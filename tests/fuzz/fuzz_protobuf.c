@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "console/records/protobuf/protobuf_pool.h"
 #include "console/records/protobuf/protobuf_text.h"
+#include "console/records/protobuf_encoder.h"
 #include "console/records/protobuf_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -24,6 +25,9 @@ static void decode(const struct protobuf_pool *pool, const struct protobuf_type 
         ASSERT(value != NULL || json_error_code(&error) == json_error_null_byte_in_key ||
                json_error_code(&error) == json_error_numeric_overflow);
         json_decref(value);
+        LOCAL_BYTES(encoded);
+        protobuf_encoder_append(pool, type, (struct wire_bytes){out.data, (int32_t)out.size},
+                                &encoded, NULL);
     }
     bytes_free(&out);
 }

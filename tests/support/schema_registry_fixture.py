@@ -16,6 +16,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def respond(self, status, body):
         data = json.dumps(body).encode()
         self.send_response(status)
+        self.send_header('Content-Type', 'application/vnd.schemaregistry.v1+json')
         self.send_header('Content-Length', len(data))
         self.end_headers()
         self.wfile.write(data)
@@ -66,7 +67,8 @@ class Registry(http.server.HTTPServer):
         elif path[:2] == ['schemas', 'guids'] and self.dialect == 'confluent':
             found = [entry for entry in self.entries if entry['guid'] == path[2]]
         elif path[0] == 'subjects':
-            found = [entry for entry in self.entries if [entry['subject'], 'versions', str(entry['version'])] == path[1:] and
+            found = [entry for entry in reversed(self.entries) if path[1:3] == [entry['subject'], 'versions'] and
+                     path[3:] in ([str(entry['version'])], ['latest']) and
                      (not entry.get('deleted') or query.get('deleted') == 'true')]
         else:
             return 404, {'error_code': 404}

@@ -18,6 +18,16 @@ struct slot {
     };
 };
 
+union item {
+    int32_t i32;
+    int64_t i64;
+    uint32_t u32;
+    uint64_t u64;
+    float f32;
+    double f64;
+    ProtobufCBinaryData bytes;
+};
+
 enum representation { SIGNED, UNSIGNED, REAL, BYTES };
 
 /* Strings are parsed as bytes, because they may contain a zero byte. */
@@ -176,15 +186,7 @@ struct protobuf_value protobuf_message_get(const struct protobuf_message *m,
     struct protobuf_value value = {.bytes = {(const uint8_t *)"", 0}};
     const struct slot *slot = slot_of(m, field);
     size_t size = kinds[field->kind].size;
-    union {
-        int32_t i32;
-        int64_t i64;
-        uint32_t u32;
-        uint64_t u64;
-        float f32;
-        double f64;
-        ProtobufCBinaryData bytes;
-    } item;
+    union item item;
     if (index >= protobuf_message_count(m, field)) {
         return value;
     }
@@ -229,4 +231,51 @@ bool protobuf_message_get_unknown(const struct protobuf_message *m, size_t index
     size_t left = wire_in_left(&in);
     value->bytes = (struct wire_bytes){unknown->data + unknown->len - left, (int32_t)left};
     return true;
+}
+
+static union item item_of(enum protobuf_kind kind, struct protobuf_value value)
+{
+    bool is_narrow = kinds[kind].size == 4;
+    uint64_t bits = kinds[kind].representation == SIGNED ? (uint64_t)value.integer : value.natural;
+    switch (kinds[kind].representation) {
+    case BYTES:
+        return (union item){
+            .bytes = {(size_t)value.bytes.size, (uint8_t *)(uintptr_t)value.bytes.data}};
+    case REAL:
+        return is_narrow ? (union item){.f32 = (float)value.real} : (union item){.f64 = value.real};
+    default:
+        return is_narrow ? (union item){.u32 = (uint32_t)bits} : (union item){.u64 = bits};
+    }
+}
+
+/* Messages can be concatenated, so this packs a message that has only the one field. */
+void protobuf_field_append(const struct protobuf_field *field, const struct protobuf_value *values,
+                           size_t count, struct bytes *out)
+{
+    LOCAL_BYTES(items);
+    if (count == 0) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        union item item = item_of(field->kind, values[i]);
+        bytes_append(&items, &item, kinds[field->kind].size);
+    }
+    struct single {
+        ProtobufCMessage base;
+        size_t count;
+        void *items;
+    };
+    bool packs =
+        field->is_repeated && field->is_packed && kinds[field->kind].representation != BYTES;
+    ProtobufCFieldDescriptor only = {.id = (uint32_t)field->number,
+                                     .label = PROTOBUF_C_LABEL_REPEATED,
+                                     .type = kinds[field->kind].parsed_as,
+                                     .quantifier_offset = offsetof(struct single, count),
+                                     .offset = offsetof(struct single, items),
+                                     .flags = packs ? PROTOBUF_C_FIELD_FLAG_PACKED : 0};
+    ProtobufCMessageDescriptor layout = {
+        .magic = PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC, .n_fields = 1, .fields = &only};
+    struct single m = {{.descriptor = &layout}, count, items.data};
+    protobuf_c_message_pack(&m.base,
+                            bytes_extend(out, protobuf_c_message_get_packed_size(&m.base)));
 }

@@ -37,8 +37,10 @@ struct protobuf_field {
     int32_t number;
     enum protobuf_kind kind;
     bool is_repeated;
-    bool has_presence;                /* An absent field differs from one that holds zero. */
-    int oneof;                        /* The position in the type's `oneofs` plus 1, or 0. */
+    bool is_required;
+    bool is_packed;    /* By the default of the syntax. Parsers must accept both forms. */
+    bool has_presence; /* An absent field differs from one that holds zero. */
+    int oneof;         /* The position in the type's `oneofs` plus 1, or 0. */
     const struct protobuf_type *type; /* Set for a message, a group and an enum. */
 };
 
@@ -95,3 +97,7 @@ struct protobuf_value protobuf_message_get(const struct protobuf_message *m,
  * PROTOBUF_UINT64 or PROTOBUF_BYTES. */
 bool protobuf_message_get_unknown(const struct protobuf_message *m, size_t index,
                                   struct protobuf_field *field, struct protobuf_value *value);
+
+/* Appends `count` occurrences of a field to the bytes of a message. */
+void protobuf_field_append(const struct protobuf_field *field, const struct protobuf_value *values,
+                           size_t count, struct bytes *out);

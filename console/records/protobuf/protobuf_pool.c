@@ -36,7 +36,7 @@ enum {
     FIELD_ONEOF = 9,
     FIELD_OPTIONAL = 17
 };
-enum { LABEL_REPEATED = 3 };
+enum { LABEL_REQUIRED = 2, LABEL_REPEATED };
 
 enum descriptor { SET, SOURCE, MESSAGE, OPTIONS, ONEOF, FIELD, ENUM, VALUE, DESCRIPTOR_COUNT };
 
@@ -233,6 +233,8 @@ static bool add_fields(struct protobuf_pool *pool, const char *scope, struct pro
         bool in_oneof = count(&m, FIELD_ONEOF) > 0;
         d.field.number = integer(&m, FIELD_NUMBER);
         d.field.is_repeated = integer(&m, FIELD_LABEL) == LABEL_REPEATED;
+        d.field.is_required = integer(&m, FIELD_LABEL) == LABEL_REQUIRED;
+        d.field.is_packed = pool->is_proto3;
         if (kind >= PROTOBUF_KIND_END || d.field.number <= 0 ||
             d.field.number > PROTOBUF_MAX_FIELD_NUMBER ||
             (in_oneof && (owner == NULL || oneof >= owner->oneof_count || d.field.is_repeated))) {

@@ -1,0 +1,342 @@
+#include "console/records/avro_encoder.h"
+
+#include "common/base/utf8.h"
+#include "console/records/json_input.h"
+#include "console/records/message.h"
+
+/* Every branch of a union is tried, and defaults nest, so a schema could take exponential time. */
+enum { MAX_STEPS = 5000000, MAX_BYTES = 64 << 20, SECONDS_PER_DAY = 86400 };
+
+struct encoder {
+    struct json_input in;
+    struct wire_out *out;
+    bool in_default;   /* The value is in the notation of a schema's defaults. */
+    bool is_ambiguous; /* A union was, so an enclosing union must not settle for another branch. */
+    int depth;
+    int steps;
+};
+
+static bool encode(struct encoder *e, const struct avro_type *type, json_t *value);
+
+static void put_sized(struct wire_out *out, struct wire_bytes data)
+{
+    wire_put_varint(out, data.size);
+    wire_put_raw(out, data.data, (size_t)data.size);
+}
+
+static bool read_time(struct encoder *e, const struct avro_type *type, const char *text,
+                      int64_t *out)
+{
+    int64_t seconds;
+    int64_t fraction;
+    int64_t per_second = 1;
+    if (!json_input_time(&e->in, text, type->logical, type->scale, &seconds, &fraction)) {
+        return false;
+    }
+    for (int32_t i = 0; i < type->scale; i++) {
+        per_second *= 10;
+    }
+    int64_t whole = type->logical == AVRO_DATE ? seconds / SECONDS_PER_DAY : seconds;
+    bool borrows = whole < 0; /* The whole seconds of the earliest time would overflow. */
+    bool fits = !__builtin_mul_overflow(whole + borrows, per_second, out) &&
+                !__builtin_add_overflow(*out, fraction - borrows * per_second, out) &&
+                (type->kind == AVRO_LONG || *out == (int32_t)*out);
+    return json_input_expect(&e->in, fits, "a time within the range of its type");
+}
+
+static bool encode_integer(struct encoder *e, const struct avro_type *type, const json_t *value)
+{
+    static const int64_t exact = INT64_C(1) << 53; /* A schema's numbers are read as doubles. */
+    int64_t number = 0;
+    bool valid = type->logical != AVRO_PLAIN && json_is_string(value)
+                     ? read_time(e, type, json_string_value(value), &number)
+                     : json_input_integer(&e->in, json_input_digits(&e->in, value),
+                                          type->kind == AVRO_INT ? 32 : 64, true, &number);
+    wire_put_varint(e->out, number);
+    return valid && json_input_expect(&e->in, !e->in_default || (number > -exact && number < exact),
+                                      "at most 53 bits");
+}
+
+static bool encode_real(struct encoder *e, bool single, const json_t *value)
+{
+    union {
+        double f64;
+        float f32;
+        uint64_t u64;
+        uint32_t u32;
+    } number;
+    bool valid = json_input_real(&e->in, value, single, &number.f64);
+    if (single) {
+        number.f32 = (float)number.f64;
+        wire_put_i32(e->out, (int32_t)__builtin_bswap32(number.u32));
+    } else {
+        wire_put_i64(e->out, (int64_t)__builtin_bswap64(number.u64));
+    }
+    return valid;
+}
+
+static bool read_decimal(struct encoder *e, const struct avro_type *type, const json_t *value,
+                         struct wire_out *out)
+{
+    bool is_big = type->logical == AVRO_BIG_DECIMAL;
+    int32_t scale = is_big ? JSON_INPUT_ANY_SCALE : type->scale;
+    struct wire_bytes unscaled;
+    if (!json_input_decimal(&e->in, value, is_big ? INT32_MAX : type->precision, &scale,
+                            &unscaled)) {
+        return false;
+    }
+    if (is_big) {
+        put_sized(out, unscaled);
+        wire_put_varint(out, scale);
+        return true;
+    }
+    for (int32_t i = unscaled.size; i < MIN(type->count, MAX_BYTES); i++) {
+        wire_put_i8(out, unscaled.data[0] >= 0x80 ? -1 : 0);
+    }
+    wire_put_raw(out, unscaled.data, (size_t)unscaled.size);
+    return true;
+}
+
+static bool read_duration(struct encoder *e, const json_t *value, struct wire_out *out)
+{
+    static const char *const units[] = {"months", "days", "milliseconds"};
+    bool valid = json_object_size(value) == ARRAY_LENGTH(units);
+    for (size_t i = 0; valid && i < ARRAY_LENGTH(units); i++) {
+        int64_t count = 0;
+        valid = json_input_integer(
+            &e->in, json_input_digits(&e->in, json_object_get(value, units[i])), 32, false, &count);
+        wire_put_i32(out, (int32_t)__builtin_bswap32((uint32_t)count));
+    }
+    return json_input_expect(&e->in, valid, "the counts \"months\", \"days\" and \"milliseconds\"");
+}
+
+/* A default has one character for each byte. */
+static bool read_default_bytes(struct encoder *e, const json_t *value, struct wire_out *out)
+{
+    uint32_t code = 0;
+    for (size_t at = 0, size = json_string_length(value); at < size && code <= UINT8_MAX;) {
+        at += utf8_next(UTF8_STANDARD, json_string_value(value) + at, size - at, &code);
+        wire_put_i8(out, (int8_t)code);
+    }
+    return json_input_expect(&e->in, json_is_string(value) && code <= UINT8_MAX, "bytes");
+}
+
+static bool read_binary(struct encoder *e, const struct avro_type *type, const json_t *value,
+                        struct wire_out *out)
+{
+    const char *text = json_string_value(value);
+    struct wire_bytes data;
+    if (e->in_default) {
+        return read_default_bytes(e, value, out);
+    }
+    if (type->logical != AVRO_PLAIN && (text == NULL || !starts_with(text, "0x"))) {
+        if (type->logical != AVRO_UUID) {
+            return type->logical == AVRO_DURATION ? read_duration(e, value, out)
+                                                  : read_decimal(e, type, value, out);
+        }
+        if (text == NULL || strlen(text) != 36 || text[8] != '-' || text[13] != '-' ||
+            text[18] != '-' || text[23] != '-') {
+            return json_input_expect(&e->in, false, "a UUID");
+        }
+        text = arena_printf(e->in.arena, "0x%.8s%.4s%.4s%.4s%s", text, text + 9, text + 14,
+                            text + 19, text + 24);
+    }
+    if (!json_input_hex(&e->in, text, &data)) {
+        return false;
+    }
+    wire_put_raw(out, data.data, (size_t)data.size);
+    return true;
+}
+
+static bool encode_binary(struct encoder *e, const struct avro_type *type, const json_t *value)
+{
+    LOCAL_WIRE_OUT(data);
+    if (!read_binary(e, type, value, &data)) {
+        return false;
+    }
+    if (type->kind == AVRO_FIXED && data.bytes.size != (size_t)type->count) {
+        return ERR_FAIL(e->in.error, false, "expected %d bytes", (int)type->count);
+    }
+    /* Confluent's serializers write a top-level byte array without its length. */
+    if (type->kind == AVRO_BYTES && e->depth > 1) {
+        wire_put_varint(e->out, (int64_t)data.bytes.size);
+    }
+    wire_put_raw(e->out, data.bytes.data, data.bytes.size);
+    return true;
+}
+
+static int find_name(const struct avro_type *type, const char *name)
+{
+    return FIND_INDEX(i, type->count, str_equal(type->names[i], name));
+}
+
+static bool encode_text(struct encoder *e, const struct avro_type *type, const json_t *value)
+{
+    struct wire_bytes text;
+    if (!json_input_string(&e->in, value, &text)) {
+        return false;
+    }
+    if (type->kind == AVRO_STRING) {
+        put_sized(e->out, text);
+        return true;
+    }
+    int index = find_name(type, json_string_value(value));
+    wire_put_varint(e->out, index);
+    return index >= 0 || ERR_FAIL(e->in.error, false, "%.80s has no symbol \"%.80s\"", type->name,
+                                  json_string_value(value));
+}
+
+static bool encode_collection(struct encoder *e, const struct avro_type *type, json_t *value)
+{
+    size_t count = json_array_size(value) + json_object_size(value);
+    if (count > 0) {
+        wire_put_varint(e->out, (int64_t)count);
+    }
+    JSON_FOR_EACH(item, value) {
+        if (!encode(e, type->children[0], item)) {
+            err_wrap(e->in.error, "item %zu", item_index + 1);
+            return false;
+        }
+    }
+    JSON_FOR_EACH_KEY(key, value) {
+        put_sized(e->out, message_text_bytes(key));
+        if (!encode(e, type->children[0], json_object_get(value, key))) {
+            err_wrap(e->in.error, "key %.80s", key);
+            return false;
+        }
+    }
+    wire_put_varint(e->out, 0);
+    return true;
+}
+
+static bool encode_default(struct encoder *e, const struct avro_type *type, const char *text)
+{
+    if (text == NULL) {
+        return ERR_FAIL(e->in.error, false, "it is missing, and has no default");
+    }
+    struct encoder inner = *e;
+    inner.in_default = true;
+    json_auto_t *value = json_input_parse(&inner.in, message_text_bytes(text));
+    bool valid = value != NULL && encode(&inner, type, value);
+    e->steps = inner.steps;
+    err_wrap(valid ? NULL : e->in.error, "it is missing, and its default cannot be used");
+    return valid;
+}
+
+static bool encode_record(struct encoder *e, const struct avro_type *type, json_t *value)
+{
+    JSON_FOR_EACH_KEY(key, value) {
+        if (find_name(type, key) < 0) {
+            return ERR_FAIL(e->in.error, false, "%.80s has no field \"%.80s\"", type->name, key);
+        }
+    }
+    for (int32_t i = 0; i < type->count; i++) {
+        json_t *member = json_object_get(value, type->names[i]);
+        if (member != NULL ? !encode(e, type->children[i], member)
+                           : !encode_default(e, type->children[i], type->defaults[i])) {
+            err_wrap(e->in.error, "field %.80s", type->names[i]);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Appends nothing unless the value fits the branch. */
+static bool try_branch(struct encoder *e, const struct avro_type *type, int32_t index,
+                       json_t *value)
+{
+    size_t start = e->out->bytes.size;
+    /* The error of another branch says more than "expected null". */
+    if (value == NULL || e->is_ambiguous ||
+        (type->children[index]->kind == AVRO_NULL && !json_is_null(value))) {
+        return false;
+    }
+    wire_put_varint(e->out, index);
+    bool fits = encode(e, type->children[index], value);
+    e->out->bytes.size = fits ? e->out->bytes.size : start;
+    return fits;
+}
+
+/* A default belongs to the first branch that it fits. Any other value must fit exactly one. */
+static bool encode_union(struct encoder *e, const struct avro_type *type, json_t *value)
+{
+    const char *chosen = NULL;
+    err_set(e->in.error, "expected null");
+    for (int32_t i = 0; i < type->count && !(e->in_default && chosen != NULL); i++) {
+        const char *name = type->children[i]->name;
+        bool may_be_wrapped = json_object_size(value) == 1 && !e->in_default;
+        if (!try_branch(e, type, i, value) &&
+            !(may_be_wrapped && try_branch(e, type, i, json_object_get(value, name)))) {
+            continue;
+        }
+        if (chosen != NULL) {
+            e->is_ambiguous = true;
+            return ERR_FAIL(
+                e->in.error, false,
+                "the value fits both %.80s and %.80s; name one, as in {\"%.80s\": VALUE}", chosen,
+                name, name);
+        }
+        chosen = name;
+    }
+    if (chosen == NULL && !e->is_ambiguous) {
+        err_wrap(e->in.error, "no branch of the union fits");
+    }
+    return chosen != NULL && !e->is_ambiguous;
+}
+
+static bool encode_kind(struct encoder *e, const struct avro_type *type, json_t *value)
+{
+    switch (type->kind) {
+    case AVRO_NULL:
+        return json_input_expect(&e->in, json_is_null(value), "null");
+    case AVRO_BOOLEAN:
+        wire_put_i8(e->out, json_is_true(value));
+        return json_input_expect(&e->in, json_is_boolean(value), "true or false");
+    case AVRO_INT:
+    case AVRO_LONG:
+        return encode_integer(e, type, value);
+    case AVRO_FLOAT:
+    case AVRO_DOUBLE:
+        return encode_real(e, type->kind == AVRO_FLOAT, value);
+    case AVRO_BYTES:
+    case AVRO_FIXED:
+        return encode_binary(e, type, value);
+    case AVRO_STRING:
+    case AVRO_ENUM:
+        return encode_text(e, type, value);
+    case AVRO_ARRAY:
+        return json_input_expect(&e->in, json_is_array(value), "an array") &&
+               encode_collection(e, type, value);
+    case AVRO_MAP:
+        return json_input_expect(&e->in, json_is_object(value), "an object") &&
+               encode_collection(e, type, value);
+    case AVRO_RECORD:
+        return json_input_expect(&e->in, json_is_object(value), "an object") &&
+               encode_record(e, type, value);
+    default:
+        return encode_union(e, type, value);
+    }
+}
+
+static bool encode(struct encoder *e, const struct avro_type *type, json_t *value)
+{
+    if (e->depth++ > AVRO_MAX_DEPTH || e->out->bytes.size + e->in.arena->used_bytes > MAX_BYTES) {
+        e->steps = MAX_STEPS;
+    }
+    bool valid = ++e->steps < MAX_STEPS && encode_kind(e, type, value);
+    e->depth--;
+    return valid;
+}
+
+bool avro_encoder_append(const struct avro_schema *schema, struct wire_bytes json,
+                         struct wire_out *out, struct err_text *error)
+{
+    LOCAL_ARENA(arena);
+    struct encoder e = {.in = {.arena = &arena, .error = error}, .out = out};
+    err_set(error, "%s", "");
+    json_auto_t *value = json_input_parse(&e.in, json);
+    bool valid = value != NULL && encode(&e, schema->root, value);
+    return e.steps < MAX_STEPS
+               ? valid
+               : ERR_FAIL(error, false, "the value is too large or is nested too deeply");
+}

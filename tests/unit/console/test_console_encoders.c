@@ -1,0 +1,172 @@
+/* Tests encoding with schemas. The expected bytes follow the Avro 1.12 specification and Protobuf's
+ * encoding guide, and the verdicts JSON Schema's drafts. In the tables, ' stands for ". */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <unistd.h>
+#include <cmocka.h>
+
+#include "console/records/format.h"
+#include "console/records/message.h"
+#include "console/records/schema_format.h"
+#include "tests/support/test_main.h"
+
+#define LOGICAL(type, name) "{'type':'" type "','logicalType':'" name "'}"
+#define RECORD(type)        "{'type':'record','name':'a.R','fields':[{'name':'f','type':" type "}]}"
+#define DECIMAL                                                                                    \
+    "{'type':'fixed','name':'D','size':3,"                                                         \
+    "'logicalType':'decimal','precision':4,'scale':2}"
+#define PROTO3(fields) "syntax = 'proto3'; message M { " fields " }"
+
+static const char *with_quotes(struct arena *arena, const char *text)
+{
+    char *copy = arena_strdup(arena, text);
+    for (char *at = copy; (at = strchr(at, '\'')) != NULL;) {
+        *at = '"';
+    }
+    return copy;
+}
+
+/* `expected` is the bytes in hexadecimal, "!" and a part of the error, or NULL for any success. */
+static void check(const char *type, const char *schema, const char *json, const char *expected)
+{
+    LOCAL_ARENA(arena);
+    LOCAL_WIRE_OUT(out);
+    LOCAL_BYTES(hex);
+    const struct schema_format *format = schema_format_find(type);
+    struct schema_file file = {"", with_quotes(&arena, schema)};
+    struct schema_source source = {.files = &file, .file_count = 1};
+    struct schema_data data = {{(const uint8_t *)"", 1}, {NULL, -1}, .has_id = true};
+    struct err_text error = {""};
+    void *state = NULL;
+    enum err e;
+    while ((e = format->compile(&state, &source, 0, &error)) == ERR_BUSY) {
+        usleep(1000);
+    }
+    assert_int_equal(e, ERR_NONE);
+    bool valid =
+        format->encode(state, &data, message_text_bytes(with_quotes(&arena, json)), &out, &error);
+    format->free(state);
+    record_format_line((struct wire_bytes){out.bytes.data, (int32_t)out.bytes.size}, INT32_MAX,
+                       RECORD_FORMAT_HEX, &hex);
+    bool is_right = expected == NULL     ? valid
+                    : expected[0] == '!' ? !valid && strstr(error.text, expected + 1) != NULL
+                                         : valid && str_equal((char *)hex.data, expected);
+    if (!is_right) {
+        fail_msg("%s with %s gave %s", json, schema, valid ? (char *)hex.data : error.text);
+    }
+}
+
+static void test_avro(UNUSED void **state)
+{
+    static const char *const cases[][3] = {
+        {"'long'", "-9223372036854775808", "ffffffffffffffffff01"},
+        {"'long'", "9223372036854775808", "!64 bits"},
+        {"'int'", "2147483648", "!32 bits"},
+        {"'int'", "1.5", "!integer"},
+        {"'int'", "1.5e1", "1e"},
+        {"'float'", "1e39", "!fits a float"},
+        {"'float'", "'-Infinity'", "000080ff"},
+        {"'string'", "'\\'1\\u0000'", "06223100"},
+        {"'bytes'", "'0x1f00'", "1f00"},
+        {"['bytes']", "'0x'", "0000"},
+        {"'bytes'", "'0x1'", "!bytes such as"},
+        {DECIMAL, "-1.28", "ffff80"},
+        {DECIMAL, "19.9", "0007c6"},
+        {DECIMAL, "-0", "000000"},
+        {DECIMAL, "0.001", "!2 after"},
+        {DECIMAL, "100", "!2 digits before"},
+        {DECIMAL, "'0x00'", "!3 bytes"},
+        {"[" LOGICAL("bytes", "big-decimal") "]", "1.28", "000804008004"},
+        {LOGICAL("int", "date"), "'1969-12-31'", "01"},
+        {LOGICAL("int", "date"), "'2023-02-29'", "!valid date"},
+        {LOGICAL("int", "time-millis"), "'00:00:00.01'", "14"},
+        {LOGICAL("int", "time-millis"), "'00:00:00.0001'", "!valid date"},
+        {LOGICAL("long", "timestamp-millis"), "'1970-01-01T00:00:00'", "!000Z"},
+        {LOGICAL("long", "timestamp-nanos"), "'1677-09-21T00:12:43.145224192Z'",
+         "ffffffffffffffffff01"},
+        {LOGICAL("long", "timestamp-nanos"), "'2300-01-01T00:00:00Z'", "!range"},
+        {"{'type':'fixed','name':'U','size':16,'logicalType':'uuid'}",
+         "'550e8400-e29b-41d4-a716-446655440000'", "550e8400e29b41d4a716446655440000"},
+        {"{'type':'fixed','name':'D','size':12,'logicalType':'duration'}",
+         "{'months':1,'days':2,'milliseconds':3}", "010000000200000003000000"},
+        {"{'type':'enum','name':'E','symbols':['A']}", "'B'", "!no symbol"},
+        {"{'type':'map','values':'int'}", "{'a':1}", "0202610200"},
+        {"['null','string']", "'a'", "020261"},
+        {"['int','long']", "1", "!both int and long"},
+        {"['int','long']", "{'long':1}", "0202"},
+        {"[" RECORD("['int','long']") ",{'type':'map','values':'int'}]", "{'f':1}", "!both"},
+        {"[" RECORD("'int'") ",'null']", "{'g':1}", "!a.R has no field"},
+        {"[" RECORD("'int'") ",'null']", "{'a.R':{'f':1}}", "0002"},
+        {RECORD("'int'"), "{'f':1,'f':2}", "!duplicate"},
+        {RECORD("['null','int']"), "{}", "!field f: it is missing"},
+        {RECORD("['int','long'],'default':3"), "{}", "0006"},
+        {RECORD("'bytes','default':'\\u00ff\\u0000'"), "{}", "04ff00"},
+        {RECORD("'long','default':9007199254740993"), "{}", "!default cannot be used"},
+        {RECORD("'R','default':{}"), "{}", "!too deeply"},
+    };
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        check("AVRO", cases[i][0], cases[i][1], cases[i][2]);
+    }
+}
+
+static void test_protobuf(UNUSED void **state)
+{
+    static const char *const cases[][3] = {
+        {PROTO3("uint64 a = 1; int32 b = 2;"), "{'b':0,'a':18446744073709551615}",
+         "08ffffffffffffffffff01"},
+        {PROTO3("fixed32 a = 1;"), "{'a':-1}", "!unsigned"},
+        {PROTO3("repeated sint32 a = 1; float b = 2;"), "{'a':[-1,'1'],'b':-0}",
+         "0a0201021500000080"},
+        {PROTO3("map<bool, bytes> a = 1;"), "{'a':{'true':'0xff'}}", "0a0508011201ff"},
+        {PROTO3("M a = 1;"), "{'a':{'b':1}}", "!field a: M has no field"},
+        {PROTO3("M a = 1;"), "{'a':1}", "!an object"},
+        {PROTO3("oneof o { int32 a = 1; int32 b = 2; }"), "{'a':0,'b':0}", "!same oneof"},
+        {PROTO3("enum E { A = 0; } E a = 1;"), "{'a':'B'}", "!has no value"},
+        {"message M { required int32 a = 1; }", "{'a':null}", "!required"},
+    };
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        check("PROTOBUF", cases[i][0], cases[i][1], cases[i][2]);
+    }
+}
+
+static void test_json_schema(UNUSED void **state)
+{
+    /* A schema, a valid value and an invalid one. */
+    static const char *const cases[][3] = {
+        {"{'type':['integer','null']}", "1.0", "1.5"},
+        {"{'enum':[1,{}]}", "{}", "[]"},
+        {"{'minimum':1,'exclusiveMaximum':2}", "1", "2"},
+        {"{'minimum':1,'exclusiveMinimum':true}", "2", "1"},
+        {"{'multipleOf':0.01}", "19.9", "19.901"},
+        {"{'maxLength':1}", "'\\u00e9'", "'ab'"},
+        {"{'pattern':'^a|b'}", "'cbc'", "'ca'"},
+        {"{'uniqueItems':true}", "[1,2]", "[1,2,1.0]"},
+        {"{'contains':{'const':1},'maxContains':1}", "[2,1]", "[1,1]"},
+        {"{'items':[{}],'additionalItems':false}", "[1]", "[1,2]"},
+        {"{'prefixItems':[{}],'items':{'const':2}}", "[1,2]", "[2,1]"},
+        {"{'properties':{'a':{}},'patternProperties':{'x':{}},'additionalProperties':false}",
+         "{'a':1,'bx':1}", "{'b':1}"},
+        {"{'propertyNames':{'minLength':2}}", "{'ab':1}", "{'a':1}"},
+        {"{'dependencies':{'a':['b']}}", "{'b':1}", "{'a':1}"},
+        {"{'oneOf':[{'minimum':1},{'minimum':2}]}", "1", "2"},
+        {"{'anyOf':[{'minimum':1},{'minimum':2}]}", "2", "0"},
+        {"{'allOf':[{},{'not':{'required':['a']}}]}", "{}", "{'a':1}"},
+        {"{'if':{'const':1},'else':false}", "1", "2"},
+        {"{'$ref':'#/$defs/a~1%20','$defs':{'a/ ':{'const':1}}}", "1", "2"},
+    };
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        check("JSON", cases[i][0], cases[i][1], NULL);
+        check("JSON", cases[i][0], cases[i][2], "!the ");
+    }
+    check("JSON", "{'not':{'unevaluatedProperties':false}}", "{}", "!not supported");
+    check("JSON", "{'not':{'$ref':'#absent'}}", "1", "!not found");
+    check("JSON", "{'not':{'$ref':'#'}}", "1", "!too deeply");
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_avro), cmocka_unit_test(test_protobuf),
+                                       cmocka_unit_test(test_json_schema)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
