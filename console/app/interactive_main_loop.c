@@ -16,6 +16,7 @@
 #include "console/app/export_table.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/app/poll_priorities.h"
+#include "console/app/record_editor.h"
 #include "console/app/record_session.h"
 #include "console/app/recording_playback.h"
 #include "console/cluster/admin_client.h"
@@ -39,6 +40,8 @@ struct app {
     struct ui ui;
     struct executor executor; /* Executes the current action. */
     struct record_session records;
+    struct record_editor *editor; /* Has the terminal unless it is NULL. */
+    uv_timer_t editor_poll;
     /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
     struct multi_cluster_monitor *contexts;
     /* Saves poll results to disk for later playback; NULL if that is disabled. */
@@ -205,6 +208,33 @@ static void on_poll_ended(void *ctx, const char *why)
     process_ui_output(app);
 }
 
+static void on_keys(uv_poll_t *handle, int status, int events);
+
+static void on_editor_poll(uv_timer_t *timer)
+{
+    struct app *app = timer->data;
+    app->ui.now_ms = clock_ms();
+    if (app->shutting_down || !record_editor_poll(app->editor)) {
+        return;
+    }
+    RELEASE_AND_NULL(record_editor_free, app->editor);
+    MEM_FREE_AND_NULL(app->ui.editing);
+    uv_timer_stop(timer);
+    uv_poll_start(&app->keys, UV_READABLE | UV_DISCONNECT, on_keys);
+    screen_resume(app->screen);
+    screen_resized(app->screen);
+    app->title_set = false;
+    process_ui_output(app);
+}
+
+static void open_editor(struct app *app)
+{
+    uv_poll_stop(&app->keys);
+    screen_suspend(app->screen);
+    app->editor = record_editor_new(&app->records);
+    uv_timer_start(&app->editor_poll, on_editor_poll, 0, RECORD_EDITOR_POLL_MS);
+}
+
 static void on_keys(uv_poll_t *handle, int status, UNUSED int events)
 {
     struct app *app = handle->data;
@@ -233,6 +263,16 @@ static void on_keys(uv_poll_t *handle, int status, UNUSED int events)
         }
     }
     process_ui_output(app);
+    if (app->ui.editing != NULL && !app->shutting_down) {
+        open_editor(app);
+    }
+}
+
+static void stop_process(struct app *app)
+{
+    session_release_signal(&app->session, SIGTSTP);
+    raise(SIGTSTP);
+    session_catch_signal(&app->session, SIGTSTP);
 }
 
 /* Handles Ctrl+Z: restores the terminal and raises SIGTSTP with its default action. */
@@ -242,9 +282,7 @@ static void suspend(struct app *app)
         return;
     }
     screen_suspend(app->screen);
-    session_release_signal(&app->session, SIGTSTP);
-    raise(SIGTSTP);
-    session_catch_signal(&app->session, SIGTSTP);
+    stop_process(app);
     screen_resume(app->screen);
     app->title_set = false;
     app->dirty = true;
@@ -253,6 +291,13 @@ static void suspend(struct app *app)
 static void on_signal(void *ctx, int number)
 {
     struct app *app = ctx;
+    /* The terminal's signals also reach the editor, which handles them. */
+    if (app->editor != NULL && number != SIGHUP && number != SIGTERM) {
+        if (number == SIGTSTP) {
+            stop_process(app);
+        }
+        return;
+    }
     switch (number) {
     case SIGWINCH:
         screen_resized(app->screen);
@@ -343,7 +388,7 @@ static void read_driver_input(struct app *app)
 static void on_prepare(uv_prepare_t *handle)
 {
     struct app *app = handle->data;
-    if (!app->dirty || app->shutting_down) {
+    if (!app->dirty || app->shutting_down || app->editor != NULL) {
         return;
     }
     if (screen_has_pending_output(app->screen)) {
@@ -380,6 +425,9 @@ static void start_handles(struct app *app)
     if (app->driver->next_input != NULL) {
         return;
     }
+    app->ui.has_editor = record_editor_command() != NULL;
+    uv_timer_init(&app->session.loop, &app->editor_poll);
+    app->editor_poll.data = app;
     uv_poll_init(&app->session.loop, &app->keys, screen_fd(app->screen));
     app->keys.data = app;
     uv_poll_start(&app->keys, UV_READABLE | UV_DISCONNECT, on_keys);
@@ -479,6 +527,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     ASSERT(app->shutting_down);
     snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);
     o->display = app->ui.display;
+    record_editor_free(app->editor);
     screen_close(app->screen);
     ui_free(&app->ui);
     if (text.text[0] != '\0') {

@@ -192,3 +192,9 @@ enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct 
     json_decref(object);
     return e;
 }
+
+const char *record_input_temporary_directory(void)
+{
+    const char *directory = getenv("TMPDIR");
+    return directory != NULL && directory[0] != '\0' ? directory : "/tmp";
+}

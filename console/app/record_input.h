@@ -13,3 +13,5 @@ bool record_input_detect(struct wire_bytes input, bool *is_json);
  * with the reason, if the line is malformed or was not committed. */
 enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct message *out,
                             const char *schemas[MESSAGE_PART_COUNT], struct err_text *error);
+/* Returns the directory for temporary files that hold records. */
+const char *record_input_temporary_directory(void);

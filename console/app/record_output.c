@@ -1,6 +1,5 @@
 #include "console/app/record_output.h"
 
-#include <jansson.h>
 #include "common/base/utf8.h"
 #include "console/base/time_format.h"
 
@@ -71,13 +70,14 @@ static void begin_json_item(const struct record_output *out, bool starts_record)
     fputs(!out->json_array ? "" : out->count == 0 && starts_record ? "[\n" : ",\n", out->to);
 }
 
-static void print_json(struct record_output *out, const struct message *m)
+static json_t *build_json(struct record_output *out, const struct message *m)
 {
     json_t *headers = json_array();
-    json_auto_t *object = json_pack(
-        "{si sI so ss? ss? ss?}", "partition", (int)m->partition, "offset", (json_int_t)m->offset,
-        "timestamp_ms", unless_negative(m->timestamp_ms), "compression", message_codec_name(m),
-        "transaction", message_status_name(m), "marker", message_marker_name(m));
+    json_t *object =
+        json_pack("{so sI so ss? ss? ss?}", "partition", unless_negative(m->partition), "offset",
+                  (json_int_t)m->offset, "timestamp_ms", unless_negative(m->timestamp_ms),
+                  "compression", message_codec_name(m), "transaction", message_status_name(m),
+                  "marker", message_marker_name(m));
     set_field(out, object, "key", &m->key);
     set_field(out, object, "value", &m->value);
     json_object_set_new(object, "value_bytes", unless_negative(m->value.raw.size));
@@ -89,6 +89,20 @@ static void print_json(struct record_output *out, const struct message *m)
         json_array_append_new(headers, header);
     }
     json_object_set_new(object, "headers", headers);
+    return object;
+}
+
+json_t *record_output_to_json(const struct message *m)
+{
+    struct record_output out = {0};
+    json_t *object = build_json(&out, m);
+    bytes_free(&out.text);
+    return object;
+}
+
+static void print_json(struct record_output *out, const struct message *m)
+{
+    json_auto_t *object = build_json(out, m);
     begin_json_item(out, true);
     json_dumpf(object, out->to, JSON_COMPACT | JSON_ENSURE_ASCII);
     fputs(out->json_array ? "" : "\n", out->to);

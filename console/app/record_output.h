@@ -1,6 +1,8 @@
 /* Prints records one at a time and in full. console/docs/json.md documents the JSON fields. */
 #pragma once
 
+#include <jansson.h>
+
 #include "console/app/options.h"
 
 struct record_output {
@@ -18,3 +20,5 @@ struct record_output {
 void record_output_print(struct record_output *out, const struct message *m);
 /* Completes the output and releases the memory. */
 void record_output_finish(struct record_output *out);
+/* Returns the object that FORMAT_JSON prints. The caller owns it. */
+json_t *record_output_to_json(const struct message *m);

@@ -188,9 +188,7 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
 static void open_spool(struct produce *p)
 {
     char path[PATH_MAX];
-    const char *directory = getenv("TMPDIR");
-    snprintf(path, sizeof path, "%s/barnabas-XXXXXX",
-             directory != NULL && directory[0] != '\0' ? directory : "/tmp");
+    snprintf(path, sizeof path, "%s/barnabas-XXXXXX", record_input_temporary_directory());
     int fd = mkstemp(path);
     p->spool = fd < 0 ? NULL : fdopen(fd, "w");
     if (p->spool == NULL || unlink(path) != 0) {

@@ -193,6 +193,11 @@ static void add_json(struct prefix part, struct bytes *out)
     }
 }
 
+void record_format_indent(struct wire_bytes json, struct bytes *out)
+{
+    add_json(prefix_of(json, INT32_MAX), out);
+}
+
 static void add_escaped(const uint8_t *data, int32_t size, bool multiline, struct bytes *out)
 {
     for (int32_t at = 0, used = 0; at < size; at += used) {

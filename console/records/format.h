@@ -27,3 +27,6 @@ void record_format_full(struct wire_bytes data, int32_t max_bytes, enum record_f
 /* Formats headers as "a=1, b=2", stopping once `out` holds `max_bytes`. */
 void record_format_headers(const struct message *m, int32_t max_bytes, enum record_format format,
                            struct bytes *out);
+/* Appends valid JSON with indentation. Unlike the functions above, this neither escapes nor
+ * terminates its output. */
+void record_format_indent(struct wire_bytes json, struct bytes *out);

@@ -57,12 +57,16 @@ bool record_commands_handle_key(struct ui *ui, int key);
 /* The table of row actions points at these. */
 const char *record_commands_find_obstacle(const struct object *o);
 void record_commands_cancel(struct ui *ui, const struct object *o);
+void record_commands_edit_new(struct ui *ui, const struct object *o);
+void record_commands_edit_copy(struct ui *ui, const struct object *o);
 void record_commands_switch_format(struct ui *ui, const struct object *o);
 
 /* Resolves TOPIC or TOPIC-PARTITION; a topic with exactly that name takes precedence. Returns false
  * after showing a message if there is neither. */
 bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
                                   int32_t *partition);
+/* Asks the operator to confirm producing a copy of `m`. */
+void record_commands_preview(struct ui *ui, const char *topic, const struct message *m);
 /* Opens the records that match `query`, and takes over its memory. */
 void record_commands_open_query(struct ui *ui, struct query *query);
 

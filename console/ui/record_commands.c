@@ -133,7 +133,7 @@ static bool may_produce(struct ui *ui)
     return why == NULL;
 }
 
-static void preview(struct ui *ui, const char *topic, const struct message *m)
+void record_commands_preview(struct ui *ui, const char *topic, const struct message *m)
 {
     if (may_produce(ui)) {
         view_stack_push(
@@ -164,7 +164,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
     if (line[0] == '\0' || strncmp(line, "--", 2) == 0) {
         UI_WARN(ui, "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
     } else if (record_commands_resolve_name(ui, destination, topic, &m.partition)) {
-        preview(ui, topic, &m);
+        record_commands_preview(ui, topic, &m);
     }
 }
 
@@ -189,9 +189,41 @@ void record_commands_republish(struct ui *ui, const struct command_call *call)
     struct message copy = *original;
     copy.projection.size = 0;
     if (destination[0] == '\0') {
-        preview(ui, ui_view(ui)->scope.topic, &copy);
+        record_commands_preview(ui, ui_view(ui)->scope.topic, &copy);
     } else if (record_commands_resolve_name(ui, destination, topic, &copy.partition)) {
-        preview(ui, topic, &copy);
+        record_commands_preview(ui, topic, &copy);
+    }
+}
+
+static void edit(struct ui *ui, const char *topic, const struct message *m)
+{
+    if (may_produce(ui)) {
+        mem_free(ui->editing);
+        ui->editing = message_copy(m);
+        snprintf(ui->editing_topic, sizeof ui->editing_topic, "%s", topic);
+    }
+}
+
+void record_commands_edit_new(struct ui *ui, const struct object *o)
+{
+    LOCAL_ARENA(arena);
+    char topic[ACTION_TOPIC_BYTES];
+    const char *name = object_spell(&arena, o);
+    struct message m = {
+        .offset = -1, .key.raw = message_text_bytes(NULL), .value.raw = message_text_bytes("")};
+    if (!ui->has_editor) {
+        command_open_prompt(ui, arena_printf(&arena, "produce %s ", command_quote(&arena, name)));
+    } else if (record_commands_resolve_name(ui, name, topic, &m.partition)) {
+        edit(ui, topic, &m);
+    }
+}
+
+void record_commands_edit_copy(struct ui *ui, const struct object *o)
+{
+    if (ui->has_editor) {
+        edit(ui, o->view->scope.topic, selected_message(o->view));
+    } else {
+        UI_WARN(ui, "no editor is set; set EDITOR and start the console again");
     }
 }
 

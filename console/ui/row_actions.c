@@ -314,6 +314,8 @@ const struct row_action row_actions[] = {
 
     {OBJECT_RECORD, "republish", "republish {id} ", .format = format_republish,
      .find_obstacle = record_commands_find_obstacle},
+    {OBJECT_RECORD, "edit as a new record", .input = INPUT_EDIT,
+     .find_obstacle = record_commands_find_obstacle, .run = record_commands_edit_copy},
     {OBJECT_RECORD, "show the record's schemas", "message-schema",
      .find_obstacle = record_commands_find_obstacle},
     {OBJECT_RECORD_LIST, "seek to an offset or time", "from ", .input = INPUT_OFFSET,
@@ -325,7 +327,8 @@ const struct row_action row_actions[] = {
      .input = INPUT_FORMAT, .takes_marks = true, .run = record_commands_switch_format},
     {IN_TOPIC, "tail the records", "topic tail {id}", .input = INPUT_TAIL},
     {OBJECT_RECORD_LIST, "tail the whole topic", "topic tail {name}", .input = INPUT_TAIL},
-    {IN_TOPIC | OBJECT_RECORD_LIST, "produce a record", "produce {id} ", .input = INPUT_PRODUCE},
+    {IN_TOPIC | OBJECT_RECORD_LIST, "produce a record", "produce {id} ", .input = INPUT_PRODUCE,
+     .run = record_commands_edit_new},
     {IN_TOPIC | OBJECT_RECORD_LIST, "search the records", .line = "search "},
 
     {OBJECT_TOPIC, "create a topic", "topic create ", .input = INPUT_CREATE},

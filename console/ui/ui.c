@@ -26,6 +26,7 @@ void ui_free(struct ui *ui)
     explicit_bzero(&ui->panel, sizeof ui->panel);
     mem_free(ui->copy);
     mem_free(ui->outgoing);
+    mem_free(ui->editing);
     memset(ui, 0, sizeof *ui);
 }
 

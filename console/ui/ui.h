@@ -120,6 +120,11 @@ struct ui {
     /* A confirmed record that the application should produce and then free, or NULL. */
     struct message *outgoing;
     char outgoing_topic[ACTION_TOPIC_BYTES];
+    bool has_editor;
+    /* A record that the application should open in the editor and then free, or NULL. The offset of
+     * a new record is -1. */
+    struct message *editing;
+    char editing_topic[ACTION_TOPIC_BYTES];
     /* A group that the application should mute or unmute, and then free, or NULL. */
     char *mute_group;
     bool mutes;

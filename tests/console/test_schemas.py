@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import struct
 import subprocess
 import uuid
@@ -17,6 +18,7 @@ from tests.support import kafka_client
 from tests.support.cluster import Cluster, wait_for, write_volume
 from tests.support.record_batch_builder import batch_of, varint
 from tests.support.schema_registry_fixture import Registry, reference
+from tests.support.tmux_driver import Terminal
 
 pytestmark = pytest.mark.slow
 PROTOS = pathlib.Path(__file__).resolve().with_name('schemas')
@@ -136,6 +138,45 @@ class Schemas(RecordsTest):
         self.produce(*self.url, '--value-schema', 'shop.Order', '--value-message', 'shop.Order', ORDER)
         self.produce(*self.url, '--value-schema', 'latest', '--key-schema', '1', '-k', '8', '--tombstone')
         self.assertEqual([(record['key'], record['value']) for record in self.consume(*self.url)], [('7', '{"name":"a"}'), (None, ORDER), ('8', None)])
+
+    def test_editor(self):
+        """The editor shows the file, and applies a sed script that it reads from the terminal."""
+        self.append(framed(self.registry.add(self.topic + '-value', CITY), b'\x08Oslo'), keys=[b'\xff'], headers={b'h': b'1'})
+        editor = pathlib.Path(self.home, 'editor')
+        editor.write_text('clear; cat "$1"; echo script:; read -r script; clear; sed -i "$script" "$1"')
+        terminal = Terminal(shlex.join(['VISUAL=', 'EDITOR=sh %s' % editor, 'TMPDIR=' + self.home, 'no_proxy=*', *self.command, *self.url]))
+        self.addCleanup(terminal.close)
+
+        def edit(shown, script):
+            terminal.expect('(?s)%s.*script:' % shown)
+            terminal.keys(script, 'Enter')
+
+        def confirm(shown, offset):
+            terminal.expect('(?s)Produce this record.*' + shown)
+            terminal.keys('y')
+            terminal.expect('Produced 1 record.*offset %d' % offset)
+
+        terminal.keys('3')
+        terminal.select(self.topic)
+        terminal.keys(':topic tail ' + self.topic, 'Enter')
+        terminal.expect('Oslo')
+        terminal.keys('=')
+        edit('"name": "Oslo"', 's/"name"/"nom"/')
+        edit('Error: .*no field "nom"', 's/"nom": "Oslo"/"name": "Rome"/')
+        confirm('Rome', 1)
+        terminal.keys('p')
+        edit('"partition": null', 's/absent//')
+        terminal.expect('nothing was produced: the file is unchanged')
+        terminal.keys('p')
+        terminal.expect('script:')
+        terminal.keys('C-c')
+        terminal.expect('nothing was produced: the editor .* failed')
+        terminal.keys('p')
+        edit('---', 's/"value_schema": null/"value_schema": "latest"/; $s/^/{"name": "Bern"}/')
+        confirm('Bern', 2)
+        self.assertEqual([(record.get('key_hex'), len(record['headers']), record['value']) for record in self.consume('--from', '1', *self.url)],
+                         [('ff', 1, '{"name":"Rome"}'), (None, 0, '{"name":"Bern"}')])
+        self.assertEqual(list(editor.parent.glob('barnabas-*')), [])
 
     def test_text_as_registries_rewrite_it(self):
         """Karapace 6.2 moves nested messages after the maps. Confluent's Java serializer spells a map out."""

@@ -211,6 +211,7 @@ static bool reach(const struct row_action *a)
         if ((a->kinds & (ops->rows | ops->object | OBJECT_SCREEN)) != 0) {
             open_view(id, ops->rows == OBJECT_LOGGER ? OBJECT_BROKER : OBJECT_TOPIC);
             assert_true(select_entry(a));
+            ui.has_editor = a->input == INPUT_EDIT; /* Without an editor, p opens the prompt. */
             if (choose_entry(a)) {
                 return true;
             }
