@@ -237,8 +237,9 @@ static const struct command commands[] = {
      .run = topic_consume_run, .prompt = record_commands_tail, .prompt_view = &view_messages,
      .prepare = topic_tail_prepare, .options = "jq " PROTO_OPTIONS, .formats = "csv",
      .example = "orders-0 -5"},
-    {"topic consume", "TOPIC[-PARTITION]",
-     "print or search a topic's records; exits with 1 if part of the range was not read",
+    {"topic consume", "TOPIC[-PARTITION]...",
+     "print or search the records of topics, or of a pattern such as 'orders.*'; exits with 1 if "
+     "part of the range was not read",
      .run = topic_consume_run, .prompt = prompt_options_consume,
      .options = "from to partition key value header text jq follow limit committed "
                 "no-decode " PROTO_OPTIONS,

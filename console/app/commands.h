@@ -130,6 +130,8 @@ int token_export_run(const struct options *o);
  * missed, 2 for invalid arguments, or 3 if the topic was not found or the cluster did not respond.
  */
 int topic_consume_run(const struct options *o);
+/* Returns true if the arguments are several topics or a pattern. */
+bool topic_consume_has_several(const struct options *o);
 /* Makes topic_consume_run() print what the messages view shows. Never fails. */
 enum err topic_tail_prepare(struct options *o, struct err_text *text);
 /* Adds --from, --to and the search conditions to `q`. Returns false with a message for a bad one.

@@ -58,6 +58,10 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
         return;
     }
+    if (topic_consume_has_several(&o)) {
+        UI_WARN(ui, "a search of several topics works only in a shell");
+        return;
+    }
     if (!record_commands_resolve_name(ui, o.words[0], topic, &partition)) {
         return;
     }

@@ -9,7 +9,7 @@
 #define HEADER_FIELDS "key key_hex value value_hex"
 #define RECORD_FIELDS                                                                              \
     HEADER_FIELDS                                                                                  \
-    " partition offset timestamp_ms compression transaction marker value_bytes headers"            \
+    " topic partition offset timestamp_ms compression transaction marker value_bytes headers"      \
     " key_decoded key_prefix_hex key_schema key_schema_id key_schema_guid"                         \
     " value_decoded value_prefix_hex value_schema value_schema_id value_schema_guid"
 

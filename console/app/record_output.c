@@ -89,6 +89,9 @@ static json_t *build_json(struct record_output *out, const struct message *m)
         json_array_append_new(headers, header);
     }
     json_object_set_new(object, "headers", headers);
+    if (out->topic != NULL) {
+        json_object_set_new(object, "topic", json_string(out->topic));
+    }
     return object;
 }
 
@@ -111,8 +114,9 @@ static void print_json(struct record_output *out, const struct message *m)
 static void print_csv_header(struct record_output *out)
 {
     if (out->count == 0) {
-        fputs("offset,timestamp_ms,key,value,headers,value_bytes,partition,transaction\r\n",
-              out->to);
+        fprintf(out->to,
+                "offset,timestamp_ms,key,value,headers,value_bytes,partition,transaction%s\r\n",
+                out->topic != NULL ? ",topic" : "");
     }
 }
 
@@ -130,7 +134,12 @@ static void print_csv(struct record_output *out, const struct message *m)
     if (m->value.raw.size >= 0) {
         fprintf(out->to, "%d", (int)m->value.raw.size);
     }
-    fprintf(out->to, ",%d,%s\r\n", (int)m->partition, text_or(status, ""));
+    fprintf(out->to, ",%d,%s", (int)m->partition, text_or(status, ""));
+    if (out->topic != NULL) {
+        fputc(',', out->to);
+        table_print_csv_field(out->to, out->topic);
+    }
+    fputs("\r\n", out->to);
 }
 
 static void print_row(struct record_output *out, const struct message *m)
@@ -139,10 +148,13 @@ static void print_row(struct record_output *out, const struct message *m)
     int cells = strlen(key) > MAX_KEY_CELLS ? MAX_KEY_CELLS : text_cells(key);
     out->key_cells = out->count == 0 ? MIN_KEY_CELLS : out->key_cells;
     out->key_cells = MAX(cells, out->key_cells);
+    int topic_cells = out->topic != NULL ? MAX(out->topic_cells, (int)strlen("topic")) + 2 : 0;
     if (out->count == 0) {
+        fprintf(out->to, "%-*s", topic_cells, out->topic != NULL ? "topic" : "");
         fprintf(out->to, "part  %10s  %-19s  %-*s  value\n", "offset", "time", out->key_cells,
                 "key");
     }
+    fprintf(out->to, "%-*s", topic_cells, text_or(out->topic, ""));
     fprintf(out->to, "%4d  %10" PRId64 "  %-19s  %s%*s  ", (int)m->partition, m->offset,
             time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, TEXT_BUFFER), key,
             out->key_cells - cells, "");

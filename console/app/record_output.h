@@ -9,8 +9,10 @@ struct record_output {
     /* The caller sets these fields and zeroes the rest. */
     FILE *to;
     enum output_format format;
-    bool json_array;  /* Print one JSON array instead of one object per line. */
-    bool is_terminal; /* Escape even FORMAT_RAW. */
+    bool json_array;   /* Print one JSON array instead of one object per line. */
+    bool is_terminal;  /* Escape even FORMAT_RAW. */
+    const char *topic; /* Printed with each record unless it is NULL. */
+    int topic_cells;   /* The width of the longest topic. */
 
     int64_t count;
     int key_cells;

@@ -1,6 +1,7 @@
 #include "console/app/commands.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
@@ -16,13 +17,23 @@
 enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_RECORDS = 10, MAX_GAP_LINES = 20 };
 enum { TOPIC_MAX_BYTES = 249 };
 
+/* The arguments, with each pattern replaced by its topics. */
+struct topic_names {
+    const struct options *options;
+    struct arena arena;
+    const char **items;
+    size_t count;
+    size_t capacity;
+    int status; /* The exit status if the topics could not be listed, or 0. */
+};
+
 struct consume {
     const struct options *options;
     struct query query;
     struct session session;
     struct scanner *scanner;
     struct scan_report report;
-    struct record_output output;
+    struct record_output *output;
     bool limit_reached;
     int write_errno;
     uint64_t next_notice_ms;
@@ -129,8 +140,8 @@ static void on_record(void *ctx, const struct message *m)
         return;
     }
     erase_progress(c);
-    record_output_print(&c->output, m);
-    c->limit_reached = c->output.count == c->options->records.limit;
+    record_output_print(c->output, m);
+    c->limit_reached = c->output->count == c->options->records.limit;
     c->write_errno = ferror(stdout) ? errno : 0;
     if (c->limit_reached || c->write_errno != 0) {
         stop(c);
@@ -206,6 +217,9 @@ static int print_statement(const struct consume *c)
     if (c->options->records.tail && !incomplete && first_problem(r)[0] == '\0') {
         return 0;
     }
+    if (c->output->topic != NULL) {
+        text_add(text, "%s: ", c->output->topic);
+    }
     text_add(text, "%s: ",
              incomplete         ? "INCOMPLETE"
              : r->finished      ? "complete"
@@ -251,7 +265,9 @@ static int scan(struct consume *c)
                                                        : "interrupted: nothing was read");
         return 3;
     }
-    record_output_finish(&c->output);
+    if (c->output->topic == NULL) {
+        record_output_finish(c->output);
+    }
     c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
     return print_statement(c);
 }
@@ -262,14 +278,13 @@ enum err topic_tail_prepare(struct options *o, UNUSED struct err_text *text)
     return ERR_NONE;
 }
 
-int topic_consume_run(const struct options *o)
+/* Reads o->words[0], and returns the exit status. If `label` is not NULL, it receives the topic's
+ * name. `stops` becomes true if no other topic should be read. */
+static int consume_topic(const struct options *o, struct record_output *output, char *label,
+                         bool *stops)
 {
     static const struct scanner_events events = {on_record, on_progress};
-    struct consume c = {.options = o,
-                        .output = {.to = stdout,
-                                   .format = o->format,
-                                   .json_array = o->records.tail,
-                                   .is_terminal = isatty(STDOUT_FILENO)}};
+    struct consume c = {.options = o, .output = output};
     struct err_text error;
     int status = 2;
     session_open(&c.session, NULL, NULL);
@@ -277,13 +292,136 @@ int topic_consume_run(const struct options *o)
         c.scanner =
             scanner_new(&c.session.loop, &o->target, &c.query, o->timeout_ms, &events, &c, &error);
     }
+    if (label != NULL) {
+        text_format(label, "%s", TEXT_SAFE(c.query.topic));
+    }
     if (c.scanner == NULL) {
         topic_print_notice(error.text);
     } else {
         status = scan(&c);
     }
+    *stops = !c.report.finished || c.limit_reached || c.write_errno != 0;
     scanner_free(c.scanner);
     session_close(&c.session);
     query_free(&c.query);
+    return status;
+}
+
+static bool is_pattern(const char *word)
+{
+    return strpbrk(word, "*?[") != NULL;
+}
+
+bool topic_consume_has_several(const struct options *o)
+{
+    return !o->records.tail && (o->word_count > 1 || is_pattern(o->words[0]));
+}
+
+static void on_topics(void *ctx, const struct client_result *result)
+{
+    struct topic_names *names = ctx;
+    const struct metadata_response *response = result->response;
+    if (result->error != ERR_NONE) {
+        PRINT_ERROR("cannot list the topics: %s", TEXT_SAFE(result->error_message));
+        names->status = 3;
+        return;
+    }
+    FOR_EACH(word, names->options->words, names->options->word_count) {
+        size_t before = names->count;
+        if (!is_pattern(*word)) {
+            *MEM_PUSH(names->items, names->count, names->capacity) = *word;
+            continue;
+        }
+        FOR_EACH_ITEM(t, response->topics) {
+            const char *name =
+                t->name.size > 0 ? TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data) : NULL;
+            if (name != NULL && !t->is_internal && fnmatch(*word, name, 0) == 0) {
+                *MEM_PUSH(names->items, names->count, names->capacity) =
+                    arena_strdup(&names->arena, name);
+            }
+        }
+        if (names->count == before) {
+            PRINT_ERROR("no topic matches %s; see barnabas topic list", TEXT_SAFE(*word));
+            names->status = 3;
+        }
+    }
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void list_topics(struct topic_names *names)
+{
+    const struct options *o = names->options;
+    struct metadata_request all = {.topics = {NULL, -1}};
+    struct session session;
+    struct err_text error;
+    session_open(&session, NULL, NULL);
+    if (session_connect(&session, &o->target, &error) != ERR_NONE) {
+        topic_print_notice(error.text);
+        names->status = 2;
+    } else {
+        session_call(&session, cluster_any(),
+                     client_request_of(WIRE_METADATA, &all, o->timeout_ms, on_topics, names));
+    }
+    session_close(&session);
+    ARRAY_SORT(names->items, names->count, compare_names);
+    size_t kept = 0;
+    for (size_t i = 0; i < names->count; i++) {
+        if (kept == 0 || !str_equal(names->items[kept - 1], names->items[i])) {
+            names->items[kept++] = names->items[i];
+        }
+    }
+    names->count = kept;
+}
+
+/* One topic is read at a time, so that connections and memory do not grow with their number. */
+static int consume_each(const struct topic_names *names, struct record_output output)
+{
+    struct options one = *names->options;
+    char label[TEXT_MAX];
+    size_t started = 0;
+    size_t failed = 0;
+    output.topic = label;
+    FOR_EACH(name, names->items, names->count) {
+        output.topic_cells = MAX(output.topic_cells, (int)strlen(*name));
+    }
+    for (bool stops = false; started < names->count && !stops; started++) {
+        one.words[0] = names->items[started];
+        int status = consume_topic(&one, &output, label, &stops);
+        if (status == 2 && started == 0) {
+            return status;
+        }
+        failed += status != 0;
+    }
+    record_output_finish(&output);
+    bool is_at_limit = output.count > 0 && output.count == one.records.limit;
+    failed += is_at_limit ? 0 : names->count - started;
+    if (failed > 0) {
+        PRINT_ERROR("INCOMPLETE: %zu of %zu topics were not read completely", failed, names->count);
+    }
+    return failed > 0;
+}
+
+int topic_consume_run(const struct options *o)
+{
+    struct record_output output = {.to = stdout,
+                                   .format = o->format,
+                                   .json_array = o->records.tail,
+                                   .is_terminal = isatty(STDOUT_FILENO)};
+    if (!topic_consume_has_several(o)) {
+        return consume_topic(o, &output, NULL, &(bool){false});
+    }
+    if (o->records.follow) {
+        PRINT_ERROR("--follow reads one topic; run one command for each");
+        return 2;
+    }
+    struct topic_names names = {.options = o};
+    list_topics(&names);
+    int status = names.status != 0 ? names.status : consume_each(&names, output);
+    mem_free(names.items);
+    arena_free(&names.arena);
     return status;
 }

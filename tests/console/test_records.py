@@ -234,6 +234,24 @@ class Records(RecordsTest):
         self.assertEqual([json.loads(line)['result'] for line in text.splitlines()], [None, 'done'] * 2)
         self.assertNotIn('private', text)
 
+    def test_several_topics(self):
+        for self.topic in 'shop.b', 'shop.a', 'other', 'bank':
+            self.create()
+            self.produce('miss', 'hit')
+        found = self.consume('shop.*', 'shop.a', '--value', 'hit')
+        self.assertEqual([(record['topic'], record['offset']) for record in found], [('bank', 1), ('shop.a', 1), ('shop.b', 1)])
+        self.assertIn('shop.b: complete: 1 match', self.stderr)
+        self.assertEqual(self.values('shop.*', '--limit', '3'), ['miss', 'hit', 'miss'])
+        self.assertEqual(self.values('absent', status=1), ['miss', 'hit'])
+        self.assertIn('INCOMPLETE: 1 of 2 topics', self.stderr)
+        self.assertEqual(self.values('absent.*', status=3) + self.values('other', '--follow', status=2), [])
+        search = 'topic', 'consume', 'shop.*', '--value', 'hit'
+        self.assertRegex(self.barnabas(*search), r'^topic   part .*\nshop.a     0 .*hit\nshop.b     0 .*hit\n$')
+        self.assertEqual([row.split(',')[-1] for row in self.barnabas(*search, '--format', 'csv').splitlines()], ['topic', 'shop.a', 'shop.b'])
+        self.produce(data=self.barnabas(*search, '--format', 'json').encode())
+        self.assertEqual(self.values('--from', '2'), ['hit', 'hit'])
+        self.assertIn('only in a shell', self.screens(':topic consume bank other')[0])
+
     def test_jq(self):
         self.create()
         orders = ['{"id": %d, "by": "Zo\u00eb\U0001f600", "items": [1, 2]}' % (2 ** 53 + i) for i in range(3)]
