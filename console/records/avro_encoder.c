@@ -1,11 +1,11 @@
 #include "console/records/avro_encoder.h"
 
 #include "common/base/utf8.h"
+#include "console/records/cpu_limit.h"
 #include "console/records/json_input.h"
 #include "console/records/message.h"
 
-/* Every branch of a union is tried, and defaults nest, so a schema could take exponential time. */
-enum { MAX_STEPS = 5000000, MAX_BYTES = 64 << 20, SECONDS_PER_DAY = 86400 };
+enum { MAX_BYTES = 64 << 20, SECONDS_PER_DAY = 86400 };
 
 struct encoder {
     struct json_input in;
@@ -13,7 +13,7 @@ struct encoder {
     bool in_default;   /* The value is in the notation of a schema's defaults. */
     bool is_ambiguous; /* A union was, so an enclosing union must not settle for another branch. */
     int depth;
-    int steps;
+    struct cpu_limit limit;
 };
 
 static bool encode(struct encoder *e, const struct avro_type *type, json_t *value);
@@ -46,15 +46,19 @@ static bool read_time(struct encoder *e, const struct avro_type *type, const cha
 
 static bool encode_integer(struct encoder *e, const struct avro_type *type, const json_t *value)
 {
-    static const int64_t exact = INT64_C(1) << 53; /* A schema's numbers are read as doubles. */
+    static const int64_t exact = INT64_C(1) << 53;
+    const char *digits = json_input_digits(&e->in, value);
+    /* A default that is not a plain integer has passed through a double. */
+    bool may_be_rounded = e->in_default && strspn(digits, "-0123456789") < strcspn(digits, ",]}");
     int64_t number = 0;
-    bool valid = type->logical != AVRO_PLAIN && json_is_string(value)
-                     ? read_time(e, type, json_string_value(value), &number)
-                     : json_input_integer(&e->in, json_input_digits(&e->in, value),
-                                          type->kind == AVRO_INT ? 32 : 64, true, &number);
+    bool valid =
+        type->logical != AVRO_PLAIN && json_input_text(value) != NULL
+            ? read_time(e, type, json_string_value(value), &number)
+            : json_input_integer(&e->in, digits, type->kind == AVRO_INT ? 32 : 64, true, &number);
     wire_put_varint(e->out, number);
-    return valid && json_input_expect(&e->in, !e->in_default || (number > -exact && number < exact),
-                                      "at most 53 bits");
+    return valid &&
+           json_input_expect(&e->in, !may_be_rounded || (number > -exact && number < exact),
+                             "at most 53 bits");
 }
 
 static bool encode_real(struct encoder *e, bool single, const json_t *value)
@@ -90,9 +94,8 @@ static bool read_decimal(struct encoder *e, const struct avro_type *type, const 
         wire_put_varint(out, scale);
         return true;
     }
-    for (int32_t i = unscaled.size; i < MIN(type->count, MAX_BYTES); i++) {
-        wire_put_i8(out, unscaled.data[0] >= 0x80 ? -1 : 0);
-    }
+    size_t padding = (size_t)MAX(MIN(type->count, MAX_BYTES) - unscaled.size, 0);
+    memset(bytes_extend(&out->bytes, padding), unscaled.data[0] >= 0x80 ? 0xff : 0, padding);
     wire_put_raw(out, unscaled.data, (size_t)unscaled.size);
     return true;
 }
@@ -124,7 +127,7 @@ static bool read_default_bytes(struct encoder *e, const json_t *value, struct wi
 static bool read_binary(struct encoder *e, const struct avro_type *type, const json_t *value,
                         struct wire_out *out)
 {
-    const char *text = json_string_value(value);
+    const char *text = json_input_text(value);
     struct wire_bytes data;
     if (e->in_default) {
         return read_default_bytes(e, value, out);
@@ -180,6 +183,9 @@ static bool encode_text(struct encoder *e, const struct avro_type *type, const j
         put_sized(e->out, text);
         return true;
     }
+    if (!json_input_expect(&e->in, json_input_text(value) != NULL, "a symbol")) {
+        return false;
+    }
     int index = find_name(type, json_string_value(value));
     wire_put_varint(e->out, index);
     return index >= 0 || ERR_FAIL(e->in.error, false, "%.80s has no symbol \"%.80s\"", type->name,
@@ -218,7 +224,7 @@ static bool encode_default(struct encoder *e, const struct avro_type *type, cons
     inner.in_default = true;
     json_auto_t *value = json_input_parse(&inner.in, message_text_bytes(text));
     bool valid = value != NULL && encode(&inner, type, value);
-    e->steps = inner.steps;
+    e->limit = inner.limit;
     err_wrap(valid ? NULL : e->in.error, "it is missing, and its default cannot be used");
     return valid;
 }
@@ -247,7 +253,7 @@ static bool try_branch(struct encoder *e, const struct avro_type *type, int32_t 
 {
     size_t start = e->out->bytes.size;
     /* The error of another branch says more than "expected null". */
-    if (value == NULL || e->is_ambiguous ||
+    if (value == NULL || e->is_ambiguous || e->limit.is_reached ||
         (type->children[index]->kind == AVRO_NULL && !json_is_null(value))) {
         return false;
     }
@@ -321,9 +327,9 @@ static bool encode_kind(struct encoder *e, const struct avro_type *type, json_t 
 static bool encode(struct encoder *e, const struct avro_type *type, json_t *value)
 {
     if (e->depth++ > AVRO_MAX_DEPTH || e->out->bytes.size + e->in.arena->used_bytes > MAX_BYTES) {
-        e->steps = MAX_STEPS;
+        e->limit.is_reached = true;
     }
-    bool valid = ++e->steps < MAX_STEPS && encode_kind(e, type, value);
+    bool valid = cpu_limit_allows(&e->limit) && encode_kind(e, type, value);
     e->depth--;
     return valid;
 }
@@ -336,7 +342,8 @@ bool avro_encoder_append(const struct avro_schema *schema, struct wire_bytes jso
     err_set(error, "%s", "");
     json_auto_t *value = json_input_parse(&e.in, json);
     bool valid = value != NULL && encode(&e, schema->root, value);
-    return e.steps < MAX_STEPS
+    return !e.limit.is_reached
                ? valid
-               : ERR_FAIL(error, false, "the value is too large or is nested too deeply");
+               : ERR_FAIL(error, false,
+                          "the value or the schema is too complex or is nested too deeply");
 }

@@ -221,7 +221,7 @@ static const struct avro_type *parse_type(struct parser *p, const json_t *json, 
 static const struct avro_type *parse_text(struct parser *p, const char *text)
 {
     /* The default of a decimal often has a zero byte, and that of a double can exceed 64 bits. */
-    enum { FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL };
+    enum { FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL };
     json_error_t syntax;
     LOCAL_BYTES(strict);
     AUTO_FREE char *plain = mem_strdup(text);
@@ -229,6 +229,10 @@ static const struct avro_type *parse_text(struct parser *p, const char *text)
     json_text_quote_non_finite(&strict,
                                (struct wire_bytes){(const uint8_t *)plain, (int32_t)strlen(plain)});
     json_t *json = json_loadb((const char *)strict.data, strict.size, FLAGS, &syntax);
+    if (json == NULL) {
+        json = json_loadb((const char *)strict.data, strict.size, FLAGS | JSON_DECODE_INT_AS_REAL,
+                          &syntax);
+    }
     if (json == NULL) {
         return ERR_FAIL(p->error, NULL, "invalid JSON: %s", syntax.text);
     }

@@ -13,6 +13,10 @@ enum { MAX_DIGITS = 2500, FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT
 json_t *json_input_load(struct wire_bytes json, struct err_text *error)
 {
     json_error_t syntax;
+    /* Jansson skips a zero byte after a number. */
+    if (json.size > 0 && memchr(json.data, '\0', (size_t)json.size) != NULL) {
+        return ERR_FAIL(error, NULL, "invalid JSON: it has a zero byte");
+    }
     json_t *value = json_loadb((const char *)json.data, (size_t)json.size,
                                FLAGS | JSON_DECODE_INT_AS_REAL, &syntax);
     return value != NULL ? value : ERR_FAIL(error, NULL, "invalid JSON: %s", syntax.text);
@@ -44,6 +48,12 @@ json_t *json_input_parse(struct json_input *in, struct wire_bytes json)
 bool json_input_expect(const struct json_input *in, bool condition, const char *what)
 {
     return condition || ERR_FAIL(in->error, false, "expected %s", what);
+}
+
+const char *json_input_text(const json_t *value)
+{
+    const char *text = json_string_value(value);
+    return text != NULL && strlen(text) == json_string_length(value) ? text : NULL;
 }
 
 const char *json_input_digits(const struct json_input *in, const json_t *value)
@@ -98,7 +108,7 @@ bool json_input_integer(const struct json_input *in, const char *digits, int bit
 bool json_input_real(const struct json_input *in, const json_t *value, bool single, double *out)
 {
     const char *text =
-        json_is_string(value) ? json_string_value(value) : json_input_digits(in, value);
+        json_input_text(value) != NULL ? json_string_value(value) : json_input_digits(in, value);
     *out = single ? (double)strtof(text, NULL) : strtod(text, NULL);
     bool valid = json_is_integer(value)
                      ? isfinite(*out)

@@ -25,6 +25,8 @@ json_t *json_input_parse(struct json_input *in, struct wire_bytes json);
 /* Returns `condition`. If it is false, the error is "expected " and `what`. */
 bool json_input_expect(const struct json_input *in, bool condition, const char *what);
 
+/* Returns a string's text, or NULL for another value or if the text has a zero byte. */
+const char *json_input_text(const json_t *value);
 /* Returns the start of a number's digits, or "" for another value. */
 const char *json_input_digits(const struct json_input *in, const json_t *value);
 /* Reads an integer of 32 or 64 bits. An unsigned one is stored modulo 2^64. */

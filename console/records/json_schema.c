@@ -4,17 +4,18 @@
 #include <math.h>
 
 #include "common/regex/regex.h"
+#include "console/records/cpu_limit.h"
 
-enum { MAX_DEPTH = 400, MAX_STEPS = 20000000, ANY_TYPE = -1 };
+enum { MAX_DEPTH = 400, ANY_TYPE = -1 };
 
 struct validator {
     const json_t *documents;
     json_t *document; /* The one that "#" refers to. */
     int depth;
-    int steps;
+    struct cpu_limit limit;
     struct err_text *error;
-    struct err_text
-        obstacle; /* Why there is no verdict, or "". Unlike a failure, `not` cannot invert it. */
+    /* Why there is no verdict, or "". Unlike a failure, `not` cannot invert it. */
+    struct err_text obstacle;
 };
 
 /* One keyword of `schema`, applied to `value`. */
@@ -64,7 +65,7 @@ static bool check_type(struct validator *v, const struct rule *r)
 static int find_item(struct validator *v, const json_t *array, const json_t *value)
 {
     return FIND_INDEX(i, json_array_size(array),
-                      ++v->steps < MAX_STEPS &&
+                      cpu_limit_allows(&v->limit) &&
                           json_equal(json_array_get(array, (size_t)i), value));
 }
 
@@ -233,7 +234,8 @@ static bool check_reference(struct validator *v, const struct rule *r)
     char *fragment = name;
     strsep(&fragment, "#");
     json_t *outer = v->document;
-    v->document = name[0] == '\0' ? outer : json_object_get(v->documents, name);
+    bool is_own = name[0] == '\0' || str_equal(name, JSON_TEXT(outer, "$id"));
+    v->document = is_own ? outer : json_object_get(v->documents, name);
     json_t *target = follow_pointer(v->document, fragment != NULL ? fragment : "");
     bool valid = target != NULL
                      ? validate(v, target, r->value)
@@ -306,6 +308,7 @@ static bool check_property(struct validator *v, json_t *schema, const char *name
     bool valid =
         validate(v, json_object_get(schema, "propertyNames"), key) && validate(v, own, value);
     JSON_FOR_EACH_KEY(pattern, patterns) {
+        valid = valid && cpu_limit_allows(&v->limit);
         if (valid && matches(v, pattern, name, strlen(name))) {
             is_declared = true;
             valid = validate(v, json_object_get(patterns, pattern), value);
@@ -324,8 +327,8 @@ static bool validate(struct validator *v, json_t *schema, json_t *value)
         return schema == NULL || json_is_true(schema) ||
                ERR_FAIL(v->error, false, "the schema does not allow it");
     }
-    v->steps = ++v->depth > MAX_DEPTH ? MAX_STEPS : v->steps + 1;
-    bool valid = v->steps < MAX_STEPS;
+    v->limit.is_reached |= ++v->depth > MAX_DEPTH;
+    bool valid = cpu_limit_allows(&v->limit);
     for (size_t i = 0; valid && i < ARRAY_LENGTH(keywords); i++) {
         struct rule r = {keywords[i].name, json_object_get(schema, keywords[i].name), schema,
                          value};
@@ -346,8 +349,8 @@ bool json_schema_validate(const json_t *documents, json_t *value, struct err_tex
         .documents = documents, .document = json_object_get(documents, ""), .error = error};
     err_set(error, "%s", "");
     bool valid = validate(&v, v.document, value);
-    if (v.steps >= MAX_STEPS) {
-        err_set(&v.obstacle, "the value or the schema is too large or is nested too deeply");
+    if (v.limit.is_reached) {
+        err_set(&v.obstacle, "the value or the schema is too complex or is nested too deeply");
     }
     return v.obstacle.text[0] == '\0'
                ? valid

@@ -37,7 +37,7 @@ static bool read_integer(struct encoder *e, enum protobuf_kind kind, const json_
                          struct protobuf_value *out)
 {
     const char *name = protobuf_kind_name(kind);
-    const char *text = json_string_value(json);
+    const char *text = json_input_text(json);
     size_t sign = text != NULL && text[0] == '-';
     bool is_quoted =
         text != NULL && sign + strspn(text + sign, "0123456789") == json_string_length(json);
@@ -62,13 +62,13 @@ static bool read_value(struct encoder *e, const struct protobuf_field *field, js
     case PROTOBUF_STRING:
         return json_input_string(&e->in, json, &out->bytes);
     case PROTOBUF_BYTES:
-        return json_input_hex(&e->in, json_string_value(json), &out->bytes);
+        return json_input_hex(&e->in, json_input_text(json), &out->bytes);
     case PROTOBUF_GROUP:
         return ERR_FAIL(e->in.error, false, "groups cannot be encoded");
     case PROTOBUF_MESSAGE:
         return read_message(e, field->type, json, &out->bytes);
     case PROTOBUF_ENUM:
-        if (json_is_string(json)) {
+        if (json_input_text(json) != NULL) {
             const struct protobuf_field *symbol =
                 find_field(e, field->type, json_string_value(json));
             out->integer = symbol != NULL ? symbol->number : 0;
@@ -209,7 +209,7 @@ static bool put_message(struct encoder *e, const struct protobuf_type *type, jso
         [JSON_NULL] = 0,  [JSON_INTEGER] = 1, [JSON_STRING] = 2, [JSON_TRUE] = 3,
         [JSON_FALSE] = 3, [JSON_OBJECT] = 4,  [JSON_ARRAY] = 5};
     enum protobuf_json_form form = protobuf_json_form_of(type);
-    const char *text = json_string_value(json);
+    const char *text = json_input_text(json);
     const char *url = JSON_TEXT(json, "@type");
     struct protobuf_value values[3] = {0};
     bool valid;

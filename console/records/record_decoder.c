@@ -405,7 +405,7 @@ static enum err build_prefix(struct record_decoder *d, const char *schema, int64
                              struct lookup *l, struct wire_out *out, struct err_text *error)
 {
     int64_t id = 0;
-    bool is_id = str_parse_unsigned(schema, INT32_MAX, &id);
+    bool is_id = str_parse_unsigned(schema, INT32_MAX, &id) && id > 0;
     l->name.id = is_id ? (int32_t)id : 0;
     l->name.subject = is_id ? "" : str_equal(schema, "latest") ? d->subjects[l->name.part] : schema;
     struct schema *s = l->schema = find_or_add_schema(d, &l->name);

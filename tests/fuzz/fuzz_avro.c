@@ -34,7 +34,7 @@ static void decode(const char *schema_text, const uint8_t *data, size_t size)
             ASSERT(json.data[i] >= ' ' && json.data[i] != 0x7f);
         }
     }
-    /* Nested unions take the encoder to its limit on steps, which is too slow for fuzzing. */
+    /* Nested unions take the encoder to its limit on time, which is too slow for fuzzing. */
     if (schema != NULL && MAX(json.size, size) < 200) {
         LOCAL_WIRE_OUT(encoded);
         avro_encoder_append(schema, (struct wire_bytes){json.data, (int32_t)json.size}, &encoded,

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "console/records/format.h"
+#include "console/records/json_input.h"
 #include "console/records/message.h"
 #include "console/records/schema_format.h"
 #include "tests/support/test_main.h"
@@ -102,7 +103,9 @@ static void test_avro(UNUSED void **state)
         {RECORD("['null','int']"), "{}", "!field f: it is missing"},
         {RECORD("['int','long'],'default':3"), "{}", "0006"},
         {RECORD("'bytes','default':'\\u00ff\\u0000'"), "{}", "04ff00"},
-        {RECORD("'long','default':9007199254740993"), "{}", "!default cannot be used"},
+        {RECORD("'long','default':9007199254740993"), "{}", "8280808080808020"},
+        {RECORD("'long','default':9007199254740993,'x':99999999999999999999"), "{}",
+         "!default cannot be used"},
         {RECORD("'R','default':{}"), "{}", "!too deeply"},
     };
     for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
@@ -164,9 +167,48 @@ static void test_json_schema(UNUSED void **state)
     check("JSON", "{'not':{'$ref':'#'}}", "1", "!too deeply");
 }
 
+static void test_text_after_a_zero_is_not_ignored(UNUSED void **state)
+{
+    check("AVRO", "{'type':'enum','name':'E','symbols':['A']}", "'A\\u0000B'", "!a symbol");
+    check("AVRO", "'bytes'", "'0x01\\u000002'", "!bytes such as");
+    check("AVRO", LOGICAL("int", "date"), "'1970-01-01\\u0000'", "!expected");
+    check("PROTOBUF", PROTO3("bytes a = 1;"), "{'a':'0x01\\u000002'}", "!bytes such as");
+}
+
+static void test_zero_byte_after_a_number(UNUSED void **state)
+{
+    assert_null(json_input_load((struct wire_bytes){(const uint8_t *)"[1\0]", 4}, NULL));
+}
+
+static void test_reference_to_own_id(UNUSED void **state)
+{
+    check("JSON", "{'$id':'urn:a','$ref':'urn:a#/d','d':{'const':1}}", "2", "!violates");
+}
+
+/* Each schema doubles the work at each level of the value, and makes every step expensive. */
+static void test_expensive_schemas(UNUSED void **state)
+{
+    const char *value = "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[['a']]]]]]]]]]]]]]]]]]]]]]]]]]]]]]";
+    check("JSON", "{'pattern':'(a?){200}','items':{'allOf':[{'$ref':'#'},{'$ref':'#'}]}}", value,
+          "!too complex");
+    LOCAL_BYTES(nested);
+    for (int i = 0; i <= 60; i++) {
+        bytes_printf(&nested, "%s", i < 30 ? "{'f':" : i == 30 ? "1" : "}");
+    }
+    check("AVRO",
+          RECORD("['R','R',{'type':'fixed','name':'D','size':2000000000,"
+                 "'logicalType':'decimal','precision':1}]"),
+          (char *)nested.data, "!too complex");
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_avro), cmocka_unit_test(test_protobuf),
-                                       cmocka_unit_test(test_json_schema)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_avro),
+                                       cmocka_unit_test(test_protobuf),
+                                       cmocka_unit_test(test_json_schema),
+                                       cmocka_unit_test(test_text_after_a_zero_is_not_ignored),
+                                       cmocka_unit_test(test_zero_byte_after_a_number),
+                                       cmocka_unit_test(test_reference_to_own_id),
+                                       SLOW_TEST(cmocka_unit_test(test_expensive_schemas))};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
