@@ -242,7 +242,7 @@ static void on_keys(uv_poll_t *handle, int status, UNUSED int events)
         begin_shutdown(app, 1);
         return;
     }
-    for (;;) {
+    while (app->ui.editing == NULL) { /* Later keys are meant for the editor. */
         int key = 0;
         struct mouse_event mouse;
         enum screen_input got = screen_next_input(app->screen, &key, &mouse);
@@ -295,6 +295,8 @@ static void on_signal(void *ctx, int number)
     if (app->editor != NULL && number != SIGHUP && number != SIGTERM) {
         if (number == SIGTSTP) {
             stop_process(app);
+        } else if (number == SIGINT) {
+            record_editor_interrupt(app->editor);
         }
         return;
     }

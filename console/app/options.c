@@ -652,6 +652,7 @@ static enum err store_options(struct options *o, const struct arguments *a, cons
             return ERR_FAIL(text, ERR_INVALID, "--%s is given twice; use it once, as --%s %s",
                             row->name, row->name, row->value);
         }
+        o->records.has_protobuf_option |= starts_with(text_or(row->setting, ""), "protobuf.");
         const char *expected = store_option(o, row, g->value);
         if (expected != NULL) {
             return ERR_FAIL(text, ERR_INVALID, "--%s %.80s: expected %s", row->name, g->value,

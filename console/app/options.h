@@ -38,8 +38,9 @@ struct record_options {
     bool keep_partitions;
     bool new_timestamps;
     bool no_decode;
-    bool read_only; /* --read-only itself, which also applies to --to-context. */
-    int64_t limit;  /* 0 for no limit. */
+    bool has_protobuf_option; /* On the command line, rather than in console.ini. */
+    bool read_only;           /* --read-only itself, which also applies to --to-context. */
+    int64_t limit;            /* 0 for no limit. */
     bool follow;
     bool committed;
     bool tombstone;

@@ -19,6 +19,7 @@ struct record_editor {
     struct arena arena;
     char *path; /* NULL until the file exists. */
     pid_t pid;
+    bool is_interrupted;
     const char *text;        /* The file's latest contents, without the comments. */
     struct err_text problem; /* What is wrong with `text`, or "". */
     struct record_decoder *decoder;
@@ -104,9 +105,14 @@ static enum err start_editor(struct record_editor *e, struct err_text *error)
     char shell[] = "/bin/sh";
     char *script =
         arena_printf(&e->arena, "exec %s \"$1\" </dev/tty >/dev/tty", record_editor_command());
+    posix_spawn_file_actions_t files;
+    posix_spawn_file_actions_init(&files);
+    /* libcurl's sockets would stay open otherwise. */
+    posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
     int code =
-        posix_spawn(&e->pid, shell, NULL, NULL,
+        posix_spawn(&e->pid, shell, &files, NULL,
                     (char *[]){shell, (char[]){"-c"}, script, shell, e->path, NULL}, environ);
+    posix_spawn_file_actions_destroy(&files);
     if (code != 0) {
         return ERR_FAIL(error, ERR_INVALID, "cannot run %s: %s", shell, strerror(code));
     }
@@ -153,7 +159,10 @@ static enum err wait_for_editor(struct record_editor *e, struct err_text *error)
     }
     e->stage = EDITOR_STARTING;
     if (status != 0) {
-        return ERR_FAIL(error, ERR_INVALID, "the editor %s failed", record_editor_command());
+        return ERR_FAIL(error, ERR_INVALID, "the editor %s %d: %s",
+                        WIFEXITED(status) ? "exited with status" : "was killed by signal",
+                        WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
+                        record_editor_command());
     }
     RETURN_IF_ERROR(file_read(e->path, &contents, &size, error));
     remove_file(e);
@@ -178,12 +187,52 @@ static enum err wait_for_editor(struct record_editor *e, struct err_text *error)
     return ERR_BUSY;
 }
 
+static bool has_bytes(struct wire_bytes a, const uint8_t *data, int32_t size)
+{
+    return a.size == size && (size <= 0 || memcmp(a.data, data, (size_t)size) == 0);
+}
+
+/* Gives a decoded key or value its original bytes, or returns ERR_NOT_FOUND if it was changed.
+ * Encoding could give other bytes, which compaction would take for another key. */
+static enum err restore_unchanged(struct record_editor *e, enum message_part part)
+{
+    const struct ui *ui = e->session->ui;
+    struct message original = e->record;
+    original.key = (struct message_field){.raw = ui->editing->key.raw};
+    original.value = (struct message_field){.raw = ui->editing->value.raw};
+    const struct message_field *before = part == MESSAGE_KEY ? &original.key : &original.value;
+    struct message_field *field = part == MESSAGE_KEY ? &e->record.key : &e->record.value;
+    if (field->decoded.size == 0) {
+        return ERR_NOT_FOUND;
+    }
+    /* An edited header can name another schema, so the original is decoded again. */
+    enum err result = record_decoder_decode(e->decoder, &original, part, ui->now_ms, &e->problem);
+    if (result != ERR_NONE) {
+        return result == ERR_BUSY ? ERR_BUSY : ERR_NOT_FOUND;
+    }
+    LOCAL_BYTES(indented);
+    record_format_indent(before->decoded, &indented);
+    bool has_same_text = has_bytes(field->decoded, before->decoded.data, before->decoded.size) ||
+                         has_bytes(field->decoded, indented.data, (int32_t)indented.size);
+    if (!has_same_text || field->schema_id != before->schema_id ||
+        !has_bytes(field->raw, before->raw.data, before->prefix_size)) {
+        return ERR_NOT_FOUND;
+    }
+    struct wire_bytes text = field->decoded;
+    *field = *before;
+    field->decoded = text;
+    return ERR_NONE;
+}
+
 static enum err encode_record(struct record_editor *e)
 {
     for (; e->next_part < MESSAGE_PART_COUNT; e->next_part++) {
-        enum err result =
-            record_decoder_encode(e->decoder, &e->record, e->next_part, e->schemas[e->next_part],
-                                  e->session->ui->now_ms, &e->arena, &e->problem);
+        enum err result = restore_unchanged(e, e->next_part);
+        if (result == ERR_NOT_FOUND) {
+            result = record_decoder_encode(e->decoder, &e->record, e->next_part,
+                                           e->schemas[e->next_part], e->session->ui->now_ms,
+                                           &e->arena, &e->problem);
+        }
         if (result != ERR_NONE) {
             e->stage = result == ERR_BUSY ? EDITOR_ENCODING : EDITOR_STARTING;
             return ERR_BUSY;
@@ -195,10 +244,11 @@ static enum err encode_record(struct record_editor *e)
 bool record_editor_poll(struct record_editor *e)
 {
     struct ui *ui = e->session->ui;
-    struct err_text error = {""};
-    enum err result = e->stage == EDITOR_STARTING  ? start_editor(e, &error)
-                      : e->stage == EDITOR_RUNNING ? wait_for_editor(e, &error)
-                                                   : encode_record(e);
+    struct err_text error = {"interrupted"};
+    enum err result = e->is_interrupted             ? ERR_INVALID
+                      : e->stage == EDITOR_STARTING ? start_editor(e, &error)
+                      : e->stage == EDITOR_RUNNING  ? wait_for_editor(e, &error)
+                                                    : encode_record(e);
     if (result == ERR_NONE) {
         e->record.status = ui->editing->status;
         record_commands_preview(ui, ui->editing_topic, &e->record);
@@ -206,6 +256,11 @@ bool record_editor_poll(struct record_editor *e)
         UI_WARN(ui, "nothing was produced: %s", TEXT_SAFE(error.text));
     }
     return result != ERR_BUSY;
+}
+
+void record_editor_interrupt(struct record_editor *e)
+{
+    e->is_interrupted = e->stage != EDITOR_RUNNING;
 }
 
 void record_editor_free(struct record_editor *e)

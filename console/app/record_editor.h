@@ -23,5 +23,7 @@ struct record_editor *record_editor_new(const struct record_session *s);
 /* Returns true once the UI has the preview or a message. Until then, call it again after
  * RECORD_EDITOR_POLL_MS. */
 bool record_editor_poll(struct record_editor *e);
+/* Handles Ctrl+C: cancels at the next poll, unless the editor runs and so handles it. */
+void record_editor_interrupt(struct record_editor *e);
 /* Sends SIGTERM to an editor that still runs. Accepts NULL. */
 void record_editor_free(struct record_editor *e);

@@ -14,6 +14,7 @@
 #include "console/records/topic_client.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
+enum { MAX_ENCODED_BYTES = 16 << 20 };
 
 #define SPOOL_ERROR_FORMAT "cannot buffer the input in a temporary file: %s; set TMPDIR"
 
@@ -127,6 +128,11 @@ static void add_record(struct produce *p, struct wire_bytes line)
     struct err_text error;
     int64_t number =
         p->spool != NULL ? p->line_number : p->completed + (int64_t)p->pending_count + 1;
+    if (r->has_protobuf_option && !has_schema(r)) {
+        err_set(&p->input_error, "the Protobuf options alone encode only the JSON of topic "
+                                 "consume; add --value-schema or --key-schema");
+        return;
+    }
     if (r->key_separator != NULL) {
         const uint8_t *at =
             memmem(line.data, (size_t)line.size, r->key_separator, strlen(r->key_separator));
@@ -221,6 +227,14 @@ static bool choose_format(struct produce *p, const struct bytes *input)
     return true;
 }
 
+static void release_records(struct produce *p)
+{
+    if (p->pending_count > 0) {
+        flush(p);
+    }
+    arena_free(&p->parsed);
+}
+
 /* Produces and removes the complete lines. The first `searched` bytes contain no newline. */
 static void produce_lines(struct produce *p, struct bytes *input, size_t searched)
 {
@@ -231,12 +245,13 @@ static void produce_lines(struct produce *p, struct bytes *input, size_t searche
             (p->is_json ? add_json_record : add_record)(
                 p, (struct wire_bytes){input->data + start, (int32_t)(i - start)});
             start = i + 1;
+            /* A schema's defaults can make a large record from a short line. */
+            if (p->parsed.used_bytes > MAX_ENCODED_BYTES) {
+                release_records(p);
+            }
         }
     }
-    if (p->pending_count > 0) {
-        flush(p);
-    }
-    arena_free(&p->parsed);
+    release_records(p);
     input->size -= start;
     memmove(input->data, input->data + start, input->size);
 }

@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shlex
+import socket
 import struct
 import subprocess
 import uuid
@@ -129,12 +130,14 @@ class Schemas(RecordsTest):
         self.registry.add(self.topic + '-value', CITY)
         self.add_order()
         self.registry.add('list', {'items': {'$ref': 'n'}}, 'JSON', [reference('n', self.registry.add('n', {'type': 'number'}, 'JSON'))])
-        for arguments, reason in ((['absent', '1'], 'subject absent: it is not in'), (['1', '1', 'true'], 'record 2: .*integer'),
+        for arguments, reason in ((['0', '1'], 'subject 0: it is not in'), (['1', '1', 'true'], 'record 2: .*integer'),
                                   (['shop.Order', '{}'], 'has 3 messages'), (['list', '[1, ""]'], 'item 2: .*number'),
                                   (['shop.Order', '--value-message', 'shop.Order.Line', '{}'], 'follows a map'), (['1'], 'record 30001')):
             self.produce(*self.url, '--value-schema', *arguments, data=b'1\n' * 30000 + b'x\n', status=1)
             self.assertRegex(self.stderr, reason)
         self.produce(*self.url, '--value-schema', 'latest', '--key-schema', self.topic + '-value:1', '--key-separator', '=', data=b'7={"name":"a"}')
+        self.produce(*self.url, '--value-message', 'shop.Order', ORDER, status=1)
+        self.assertIn('add --value-schema', self.stderr)
         self.produce(*self.url, '--value-schema', 'shop.Order', '--value-message', 'shop.Order', ORDER)
         self.produce(*self.url, '--value-schema', 'latest', '--key-schema', '1', '-k', '8', '--tombstone')
         self.assertEqual([(record['key'], record['value']) for record in self.consume(*self.url)], [('7', '{"name":"a"}'), (None, ORDER), ('8', None)])
@@ -142,10 +145,7 @@ class Schemas(RecordsTest):
     def test_editor(self):
         """The editor shows the file, and applies a sed script that it reads from the terminal."""
         self.append(framed(self.registry.add(self.topic + '-value', CITY), b'\x08Oslo'), keys=[b'\xff'], headers={b'h': b'1'})
-        editor = pathlib.Path(self.home, 'editor')
-        editor.write_text('clear; cat "$1"; echo script:; read -r script; clear; sed -i "$script" "$1"')
-        terminal = Terminal(shlex.join(['VISUAL=', 'EDITOR=sh %s' % editor, 'TMPDIR=' + self.home, 'no_proxy=*', *self.command, *self.url]))
-        self.addCleanup(terminal.close)
+        terminal = self.open_with_editor('clear; cat "$1"; echo script:; read -r script; clear; sed -i "$script" "$1"')
 
         def edit(shown, script):
             terminal.expect('(?s)%s.*script:' % shown)
@@ -156,9 +156,6 @@ class Schemas(RecordsTest):
             terminal.keys('y')
             terminal.expect('Produced 1 record.*offset %d' % offset)
 
-        terminal.keys('3')
-        terminal.select(self.topic)
-        terminal.keys(':topic tail ' + self.topic, 'Enter')
         terminal.expect('Oslo')
         terminal.keys('=')
         edit('"name": "Oslo"', 's/"name"/"nom"/')
@@ -170,13 +167,56 @@ class Schemas(RecordsTest):
         terminal.keys('p')
         terminal.expect('script:')
         terminal.keys('C-c')
-        terminal.expect('nothing was produced: the editor .* failed')
+        terminal.expect('nothing was produced: the editor (was killed|exited)')
         terminal.keys('p')
         edit('---', 's/"value_schema": null/"value_schema": "latest"/; $s/^/{"name": "Bern"}/')
         confirm('Bern', 2)
         self.assertEqual([(record.get('key_hex'), len(record['headers']), record['value']) for record in self.consume('--from', '1', *self.url)],
                          [('ff', 1, '{"name":"Rome"}'), (None, 0, '{"name":"Bern"}')])
-        self.assertEqual(list(editor.parent.glob('barnabas-*')), [])
+        self.assertEqual(list(pathlib.Path(self.home).glob('barnabas-*')), [])
+
+    def open_with_editor(self, script):
+        editor = pathlib.Path(self.home, 'editor')
+        editor.write_text(script)
+        terminal = Terminal(shlex.join(['VISUAL=', 'EDITOR=sh %s' % editor, 'TMPDIR=' + self.home, 'no_proxy=*', *self.command, *self.url]))
+        self.addCleanup(terminal.close)
+        terminal.keys('3')
+        terminal.select(self.topic)
+        terminal.keys(':topic tail ' + self.topic, 'Enter')
+        terminal.expect('Following')
+        return terminal
+
+    def test_editor_keeps_the_bytes_of_unchanged_fields(self):
+        """Encoding would drop the key's explicit zero, and indent the value."""
+        key = framed(self.registry.add('k', 'syntax = "proto3"; message K { int32 id = 1; }', 'PROTOBUF'), b'\0\x08\0')
+        value = framed(self.registry.add('v', {}, 'JSON'), b'{"to":"Oslo"}')
+        self.append(value, keys=[key], headers={b'h': b'old'})
+        terminal = self.open_with_editor('sed -i s/old/new/ "$1"')
+        for shown, pressed in ('Oslo', '='), ('Produce this record', 'y'):
+            terminal.expect(shown)
+            terminal.keys(pressed)
+        terminal.expect('Produced 1 record')
+        copy = self.consume('--no-decode')[1]
+        self.assertEqual((copy['key_hex'], copy['value_hex'], copy['headers'][0]['value']), (key.hex(), value.hex(), 'new'))
+
+    def test_editor_gets_early_keys_and_no_sockets(self):
+        self.append(framed(self.registry.add('v', CITY), b'\x08Oslo'))
+        terminal = self.open_with_editor('echo "$(ls -l /proc/$$/fd | grep -c socket) sockets"; key=$(head -c 1); exit $key')
+        terminal.expect('Oslo')
+        terminal.keys('p7')
+        terminal.expect('exited with status 7')
+        terminal.keys('p')
+        self.assertEqual(terminal.expect(r'(\d+) sockets')[1], '0')
+
+    def test_editor_is_interrupted_while_the_registry_is_silent(self):
+        with socket.create_server(('127.0.0.1', 0)) as silent:
+            silent.settimeout(60)
+            self.url = '--schema-registry', 'http://127.0.0.1:%d' % silent.getsockname()[1]
+            terminal = self.open_with_editor("""sed -i 's/"value_schema": null/"value_schema": "1"/' "$1" """)
+            terminal.keys('p')
+            with silent.accept()[0]:
+                terminal.keys('C-c')
+                terminal.expect('nothing was produced: interrupted')
 
     def test_text_as_registries_rewrite_it(self):
         """Karapace 6.2 moves nested messages after the maps. Confluent's Java serializer spells a map out."""
