@@ -317,6 +317,30 @@ bool topic_consume_has_several(const struct options *o)
     return !o->records.tail && (o->word_count > 1 || is_pattern(o->words[0]));
 }
 
+static const struct metadata_response_topic *find_topic(const struct metadata_response *response,
+                                                        const char *name)
+{
+    return ARRAY_FIND(t, response->topics.items, response->topics.count,
+                      t->name.size > 0 &&
+                          str_equal(TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data), name));
+}
+
+/* Returns true if `word` names a partition of a topic that another argument selects. */
+static bool is_covered(const struct options *o, const struct metadata_response *response,
+                       const char *word)
+{
+    char topic[TEXT_MAX];
+    int32_t partition;
+    if (o->records.partition != NULL || find_topic(response, word) != NULL ||
+        !text_parse_partition(word, topic, sizeof topic, &partition)) {
+        return false;
+    }
+    const struct metadata_response_topic *t = find_topic(response, topic);
+    return t != NULL && partition < t->partitions.count &&
+           ARRAY_ANY(other, o->words, o->word_count,
+                     t->is_internal ? str_equal(*other, topic) : fnmatch(*other, topic, 0) == 0);
+}
+
 static void on_topics(void *ctx, const struct client_result *result)
 {
     struct topic_names *names = ctx;
@@ -328,6 +352,9 @@ static void on_topics(void *ctx, const struct client_result *result)
     }
     FOR_EACH(word, names->options->words, names->options->word_count) {
         size_t before = names->count;
+        if (is_covered(names->options, response, *word)) {
+            continue;
+        }
         if (!is_pattern(*word)) {
             *MEM_PUSH(names->items, names->count, names->capacity) = *word;
             continue;

@@ -242,6 +242,7 @@ class Records(RecordsTest):
         self.assertEqual([(record['topic'], record['offset']) for record in found], [('bank', 1), ('shop.a', 1), ('shop.b', 1)])
         self.assertIn('shop.b: complete: 1 match', self.stderr)
         self.assertEqual(self.values('shop.*', '--limit', '3'), ['miss', 'hit', 'miss'])
+        self.assertEqual(self.values('bank-0', 'shop.a:0'), ['miss', 'hit'] * 2)
         self.assertEqual(self.values('absent', status=1), ['miss', 'hit'])
         self.assertIn('INCOMPLETE: 1 of 2 topics', self.stderr)
         self.assertEqual(self.values('absent.*', status=3) + self.values('other', '--follow', status=2), [])
