@@ -743,6 +743,10 @@ static enum err prepare_command(struct options *o, struct err_text *text)
             (o->word_count > 0 && strchr(c->synopsis, ' ') == NULL)) {
             return ERR_FAIL(text, ERR_INVALID, "%s takes either a name or --filter", c->name);
         }
+        /* An unset shell variable must not select everything. */
+        if (o->list.filter[strspn(o->list.filter, " ")] == '\0') {
+            return ERR_FAIL(text, ERR_INVALID, "--filter is empty; to select all, use --filter .");
+        }
         memmove(o->words + 1, o->words, (size_t)o->word_count++ * sizeof *o->words);
         o->words[0] = MARKED_ARGUMENT;
     }

@@ -105,6 +105,14 @@ class Listings(unittest.TestCase):
                     done = command(mock, folder, noun, 'list', '--format', 'json')
                     self.assertEqual((done.returncode, bool(done.stderr)), (3, True))
 
+    def test_bulk_deletion_needs_all_groups(self):
+        offsets = {'name': '__consumer_offsets', 'partitions': 3, 'replicas': 1}
+        offline = {**CLUSTER, 'topics': [*CLUSTER['topics'], offsets], 'brokers': DEAD}
+        for cluster in offline, {**CLUSTER, **fault('ListGroups', broker=3, error=15)}:
+            with Mock(**cluster) as mock:
+                done = self.run_listing(mock, 'topic delete --filter topic=first --dry-run', 'table')
+                self.assertIn('not all groups can be read', done.stdout + done.stderr)
+
     def test_lower_bound_in_every_format(self):
         with Mock(**CLUSTER, brokers=DEAD) as mock:
             table, document, lines = (self.run_listing(mock, 'group list', form).stdout for form in FORMATS)

@@ -3,6 +3,7 @@ import fcntl
 import json
 import os
 import pty
+import re
 import struct
 import subprocess
 import termios
@@ -97,6 +98,48 @@ def names(node, noun, expression):
     return sorted(row[noun] for row in rows(node, noun, 'list', '--sample', '0', '--filter', expression))
 
 
+def confirmation(node, *args):
+    return '--confirm', re.search(r'confirm +(\d+-\w+-\w+)', node.command(*args, '--dry-run'))[1]
+
+
+def test_a_change_refuses_an_empty_filter(node):
+    status, _, errors = run(node, 'topic', 'delete', '--filter', ' ', '--dry-run')
+    assert status == 2 and '--filter is empty' in errors
+
+
+@pytest.mark.slow
+def test_a_confirmation_is_only_for_what_the_dry_run_showed(node):
+    delete = 'topic', 'delete', '--filter', 'topic~^swap'
+    node.command('topic', 'create', 'swap-a', '1', '1')
+    for commands in (['delete swap-a --confirm swap-a', 'create swap-b 1 1'],
+                     ['delete swap-b --confirm swap-b', 'create swap-b 1 1'], ['produce swap-b']):
+        outdated = confirmation(node, *delete)
+        for command in commands:
+            node.command('topic', *command.split(), data='a\n')
+        status, _, errors = run(node, *delete, *outdated)
+        assert status != 0 and 'requires --confirm 1-topic-' in errors
+    assert names(node, 'topic', 'swap') == ['swap-b']
+
+
+@pytest.mark.slow
+def test_bulk_deletion_skips_what_connected_clients_use(node):
+    def skip_reasons(noun):
+        out = run(node, noun, 'delete', '--filter', noun + '~^live', '--dry-run', '--format', 'json')[1]
+        return [row['skip_reason'] for row in json.loads(out)['changes']]
+
+    for name in 'live', 'joined':
+        node.command('topic', 'create', name, '1', '1')
+    # The brokers count connections by client id, so the member also stands for the producer.
+    node.kcat('-P', '-t', 'live', '-Xclient.id=live', data=b'a\n')
+    with subprocess.Popen(['kcat', '-b', node.bootstrap, '-Xclient.id=live', '-G', 'live', 'joined']) as member:
+        try:
+            node.until('the member', lambda: names(node, 'group', 'live members=1'))
+            assert skip_reasons('group') == ['it has members']
+            assert skip_reasons('topic') == ['its producer is connected']
+        finally:
+            member.terminate()
+
+
 @pytest.mark.slow
 def test_bulk_deletion_spares_topics_in_use_and_can_be_undone(node):
     for name, *settings in map(str.split, ('x.a', 'x.b', 'x.unheld deleted.topic.retention.ms=0', '_x.state', 'x.read', 'x.tailed',
@@ -111,8 +154,8 @@ def test_bulk_deletion_spares_topics_in_use_and_can_be_undone(node):
     assert {row['name']: row['skip_reason'] or row['old'][:6] for row in rows(node, *delete, '--dry-run')['changes']} == {
         'x.a': 'held f', 'x.b': 'held f', 'x.unheld': 'cannot', '_x.state': 'internal', 'x.table': 'compacted',
         'x.read': 'a group has offsets in it', 'x.tailed': 'a consumer reads it'}
-    assert run(node, *delete, '--confirm', '2-topics')[0] != 0
-    node.command(*delete, '--confirm', '3-topics')
+    assert run(node, *delete, '--confirm', '3-topics')[0] != 0
+    node.command(*delete, *confirmation(node, *delete))
     assert names(node, 'topic', 'x[.]') == ['_x.state', 'x.read', 'x.table', 'x.tailed']
     assert 'x.unheld  left out: the topic is not held' in run(node, 'change', 'undo', 'last')[1]
     assert names(node, 'topic', 'x[.][abu]') == ['x.a', 'x.b']
@@ -122,8 +165,9 @@ def test_bulk_deletion_spares_topics_in_use_and_can_be_undone(node):
     node.command('change', 'undo', 'last')
     assert names(node, 'topic', 'retention=1h') == []
 
-    node.command('group', 'delete', '--filter', 'gone', '--confirm', '2-groups')
-    assert names(node, 'group', 'members=0') == ['billing']
+    delete = 'group', 'delete', '--filter', 'gone'
+    node.command(*delete, *confirmation(node, *delete))
+    assert names(node, 'group', 'members=0 !live') == ['billing']
 
 
 @pytest.mark.slow
@@ -141,7 +185,6 @@ def test_marked_topics_are_checked_again_before_their_deletion(node):
     for outcome in 'The cluster changed, so nothing was sent', '2 of 2 deleted':
         assert names(node, 'topic', 'tmp') == ['tmp-a', 'tmp-b', 'tmp-late']
         terminal.keys('y')
-        terminal.expect('2-topics')
-        terminal.keys('2-topics', 'Enter')
+        terminal.keys(terminal.expect(r'(?i)type.*(2-topics-\w{6})')[1], 'Enter')
         terminal.expect(outcome)
     assert names(node, 'topic', 'tmp') == ['tmp-late']

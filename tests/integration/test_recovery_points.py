@@ -148,6 +148,16 @@ class RecoveryPoints(unittest.TestCase):
         self.command('change undo last')
         self.assertEqual(len(self.cluster.read('late')), 10)
 
+    def test_a_bulk_deletion_reports_an_incomplete_upload(self):
+        self.command('topic create late 1 1 remote.backup.target.ms=1h')
+        self.wait_for_point('late', 'end_offset', 0)
+        self.cluster.kcat('-P', '-t', 'late', data=b'newest\n')
+        (self.store / 'one').rename(self.store / 'away')
+        (self.store / 'one').touch()
+        delete = 'topic delete --filter topic=late '
+        name = next(word for word in self.command(delete + '--dry-run').split() if word.startswith('1-topic'))
+        self.assertIn('may lack the newest records', ' '.join(self.command(delete + '--confirm ' + name, 1).split()))
+
     def test_a_purge_spares_borrowed_segments(self):
         records = self.fill('orders', TIERED, 'a', 'b')
         self.command('backup restore orders --as first --borrow --no-groups')

@@ -4,10 +4,11 @@
  * changes the plan, and nothing is sent. */
 #include "console/actions/kinds/bulk_delete.h"
 
+#include "common/base/crc32c.h"
 #include "common/wire/messages/delete_groups.h"
 #include "common/wire/messages/delete_topics.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/consequences.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/model/snapshot/clients.h"
@@ -39,13 +40,30 @@ static struct action_row *add_row(struct action_plan *plan, const char *name, co
     return row;
 }
 
-/* The confirmation has the count, so that a script cannot delete more than its dry run showed. */
+static uint32_t checksum_deletions(const struct action_plan *plan)
+{
+    uint32_t sum = 0; /* A sum, because the order of the rows depends on the table. */
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->skip_reason == NULL) {
+            uint32_t crc = crc32c(row->topic, strlen(row->topic) + 1);
+            crc = crc32c_extend(crc, &row->topic_id, sizeof row->topic_id);
+            sum += crc32c_extend(crc, row->detail, strlen(row->detail));
+        }
+    }
+    return sum;
+}
+
+/* A shell command evaluates its filter again, so only the confirmation ties it to its dry run. */
 static void conclude(struct action_plan *plan, const char *noun, const char *advice)
 {
     int count = plan->change_count;
     text_add(plan->title, "Delete %d of %d selected %ss", count, plan->row_count, noun);
-    text_add(plan->confirm_name, "%d-%s%s", count, noun, text_plural(count));
+    text_add(plan->confirm_name, "%d-%s%s-%06x", count, noun, text_plural(count),
+             (unsigned)(checksum_deletions(plan) >> 8));
     plan->possible = count > 0;
+    if (plan->possible) {
+        PLAN_DETAIL(plan, "confirm", "%s", plan->confirm_name);
+    }
     if (count < plan->row_count) {
         PLAN_NOTE(plan, "Skipped %ss stay. %s", noun, advice);
     }
@@ -98,6 +116,7 @@ static void query_holds(struct action_query *q, const struct action_spec *spec,
     for (int i = 0; i < spec->mark_count; i++) {
         struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
         body->name = wire_str(arena_strdup(&q->arena, spec->marks[i].topic));
+        body->includes_backups = true;
         body->leaving_broker_id = MODEL_NO_BROKER;
         action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_hold,
                           &reports[i]);
@@ -118,6 +137,15 @@ static bool has_consumer(const struct model *m, const struct model_topic *t)
         ARRAY_ANY(s, g->subscriptions, g->subscription_count, str_equal(s->topic, t->name)));
 }
 
+/* A topic that receives records with old timestamps appears to be idle. */
+static bool has_producer(const struct model *m, const struct model_topic *t)
+{
+    return ARRAY_ANY(c, clients_of(m)->items, clients_of(m)->count,
+                     c->kind == CLIENT_APPLICATION && c->connections > 0 &&
+                         ARRAY_ANY(p, c->partitions, c->partition_count,
+                                   p->has_written && str_equal(p->topic, t->name)));
+}
+
 /* Returns why the topic must stay, or NULL. */
 static const char *find_topic_use(const struct model *m, const struct model_topic *t,
                                   const struct topic_readers *readers)
@@ -129,12 +157,14 @@ static const char *find_topic_use(const struct model *m, const struct model_topi
         return "internal";
     }
     if (policy == NULL || policy->value == NULL || t->error != NULL ||
-        ARRAY_ANY(p, t->partitions, t->partition_count, p->leader == MODEL_NO_BROKER)) {
+        ARRAY_ANY(p, t->partitions, t->partition_count,
+                  p->leader == MODEL_NO_BROKER || p->high_watermark < 0)) {
         return "its settings or offsets cannot be read";
     }
     return strstr(policy->value, "compact") != NULL ? "compacted"
            : readers->count.number > 0              ? "a group has offsets in it"
            : has_consumer(m, t)                     ? "a consumer reads it"
+           : has_producer(m, t)                     ? "its producer is connected"
                                                     : NULL;
 }
 
@@ -163,7 +193,9 @@ static bool plan_topics(struct action_plan *plan, const struct action_spec *spec
         if (use != NULL) {
             continue;
         }
-        int64_t hold_ms = reports != NULL && reports[i] != NULL ? reports[i]->retention_ms : 0;
+        hold_report report = reports != NULL ? reports[i] : NULL;
+        int64_t hold_ms = report != NULL ? report->retention_ms : 0;
+        plan->needs_verification |= report != NULL && report->backup_history_ms > 0;
         held_count += hold_ms > 0;
         row->from_text = hold_ms > 0 ? arena_printf(&plan->arena, "held for %s", TEXT_AGE(hold_ms))
                                      : "cannot be undone";
@@ -206,6 +238,34 @@ static bool verify_topics(const struct action *a, const struct model *m, char no
                           row->skip_reason == NULL && model_find_topic(m, row->topic) == NULL);
     text_add(now, "%d of %d deleted", count, a->plan.change_count);
     return count == a->plan.change_count;
+}
+
+void bulk_delete_report_upload(struct action_plan *plan, const struct action_row *row,
+                               const struct list_deleted_topics_response *deleted)
+{
+    FOR_EACH_ITEM(t, deleted->topics) {
+        if (uuid_equal(&t->topic_id, &row->topic_id) && t->incomplete_partition_count > 0) {
+            action_leave_out(plan, row->topic, -1,
+                             "the final upload of %d partition%s, so the recovery points may lack "
+                             "the newest records%s",
+                             (int)t->incomplete_partition_count,
+                             text_plural(t->incomplete_partition_count),
+                             t->expires_ms != 0 ? "; `barnabas topic undelete` returns them" : "");
+        }
+    }
+}
+
+static enum batch_step check_final_uploads(struct action *a, const struct model *m,
+                                           char why[TEXT_MAX])
+{
+    const hold_report *reports = a->spec.queried;
+    enum batch_step step = batch_advance(a, m, why);
+    for (int i = 0; step == BATCH_STEP_END && reports != NULL && i < a->plan.row_count; i++) {
+        if (reports[i] != NULL) {
+            bulk_delete_report_upload(&a->plan, &a->plan.rows[i], reports[i]);
+        }
+    }
+    return step;
 }
 
 static enum err undo_topics(struct action_spec *spec, UNUSED struct err_text *text)
@@ -287,7 +347,8 @@ static bool verify_groups(const struct action *a, const struct model *m, char no
               .lasting_effect = "the failure of any writes while the topics were deleted"
 
 ACTION_KIND(bulk_delete_topics) = {TOPIC_DELETION};
-const struct action_ops bulk_delete_held_topics = {TOPIC_DELETION, .query = query_holds};
+const struct action_ops bulk_delete_held_topics = {TOPIC_DELETION, .query = query_holds,
+                                                   .advance = check_final_uploads};
 ACTION_KIND(bulk_delete_groups) = {
     DELETION,
     .name = "groups-delete",

@@ -126,19 +126,8 @@ static enum batch_step check_final_upload(struct action *a, const struct model *
 {
     const struct list_deleted_topics_response *deleted = a->spec.queried;
     enum batch_step step = batch_advance(a, m, why);
-    if (step != BATCH_STEP_END || deleted == NULL) {
-        return step;
-    }
-    FOR_EACH_ITEM(t, deleted->topics) {
-        if (uuid_equal(&t->topic_id, &a->plan.rows->topic_id) &&
-            t->incomplete_partition_count > 0) {
-            action_leave_out(&a->plan, a->spec.topic, -1,
-                             "the final upload of %d partition%s, so the recovery points may lack "
-                             "the newest records%s",
-                             (int)t->incomplete_partition_count,
-                             text_plural(t->incomplete_partition_count),
-                             t->expires_ms != 0 ? "; `barnabas topic undelete` returns them" : "");
-        }
+    if (step == BATCH_STEP_END && deleted != NULL) {
+        bulk_delete_report_upload(&a->plan, a->plan.rows, deleted);
     }
     return step;
 }
