@@ -120,7 +120,9 @@ class Run:
                     if at > self.fault_at + IDLE_OBSERVED_S and re.search(r'\b%d\b.*idle' % len(self.idle), cause['description'])]
         named = [(at, [cause for cause in check['causes'] if cause['group']]) for at, check in self.checks]
         return [(at, first) for at, causes in named for first in causes[:1]
-                if (first['group'], diagnosis_of(first)) == (self.group.name, self.cause)]
+                if (first['group'], diagnosis_of(first)) == (self.group.name, self.cause)
+                # The skip is advised only once the member cannot have been killed, which can take a session timeout.
+                and (not self.poison or 'group reset' in first['remedy'])]
 
     def judge_checks(self):
         allowed = self.poison and ['group', 'reset', self.group.name, str(self.poison[1] + 1), '%s:%d' % (self.group.topic.name, self.poison[0])]
