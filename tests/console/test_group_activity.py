@@ -95,7 +95,10 @@ def test_a_refused_assignment_is_reported_with_its_size():
     assert message in cluster.command('cluster', 'list-events', '--group', GROUP)
     assert endpoint.scrape()['barnabas_consumergroup_refused_writes_total'] == 1
     assert Member(cluster, 'a').sync() == 0
-    assert describe(cluster)['activity']['refused_ms'] is None
+    # Java 4.4.0's consumers leave on the error, so a smaller group is no sign that the cause is gone.
+    assert describe(cluster)['activity']['refused_ms'] is not None
+    cluster.command('topic', 'alter-config', '__consumer_offsets', 'max.message.bytes=10000')
+    cluster.until('the end of the refusal', lambda: Member(cluster, 'a').sync() == 0 and describe(cluster)['activity']['refused_ms'] is None)
 
 
 @pytest.mark.slow

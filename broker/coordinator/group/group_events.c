@@ -225,12 +225,22 @@ void group_events_note_failed_append(struct coordinator_shard *shard, struct gro
     }
 }
 
+/* Java's consumers leave on this error, and the smaller group that remains can be stored. */
+static bool is_still_too_large(const struct group *group, const struct coordinator_batch *batch)
+{
+    const struct refused_write *refused = &group->events.refused;
+    return refused->kind != WRITE_COMMIT && refused->error == KAFKA_MESSAGE_TOO_LARGE &&
+           batch->shard->state == SHARD_ACTIVE &&
+           refused->bytes > (int64_t)coordinator_max_batch_bytes(batch->shard);
+}
+
 enum kafka_error group_events_append(struct coordinator_batch *batch, struct group *group,
                                      struct wire_str group_id, enum group_write_kind kind)
 {
     /* The refusal is cleared first, because the records may delete the group. */
     if (group != NULL && group->events.refused.error != KAFKA_NONE &&
-        group->events.refused.kind == kind && batch->builder.count > 0) {
+        group->events.refused.kind == kind && batch->builder.count > 0 &&
+        !is_still_too_large(group, batch)) {
         group->events.refused = (struct refused_write){0};
         mark_changed(group);
     }

@@ -53,7 +53,8 @@ void group_events_add(struct group *group, struct group_trigger trigger);
 /* Frees the triggers. */
 void group_events_free(struct group *group);
 /* Like coordinator_append, but logs and keeps a refusal, until a write of the same kind succeeds.
- * `group` is NULL if the batch would create it. */
+ * Oversized member metadata stays reported until the limit allows it. `group` is NULL if the batch
+ * would create it. */
 enum kafka_error group_events_append(struct coordinator_batch *batch, struct group *group,
                                      struct wire_str group_id, enum group_write_kind kind);
 /* Treats the shard's last failed append as a refusal, if an operator can remedy its cause. */

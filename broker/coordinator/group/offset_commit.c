@@ -323,7 +323,8 @@ static enum kafka_error write_records(struct commit *commit)
     /* Undoing such a commit removes no offset, and contradicts no event in the history. */
     bool may_share = commit->records.count > 0 && !commit->committer.transactional &&
                      !commit->has_new_offset && commit->reset_count == 0 &&
-                     commit->group->events.refused.error == KAFKA_NONE;
+                     (commit->group->events.refused.error == KAFKA_NONE ||
+                      commit->group->events.refused.kind != WRITE_COMMIT);
     size_t max_bytes = commit->string_bytes + commit->records.count * RECORD_OVERHEAD_MAX_BYTES;
     struct coordinator_batch *shared =
         may_share ? coordinator_shared_batch(batch->shard, max_bytes) : NULL;
