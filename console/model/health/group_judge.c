@@ -408,7 +408,8 @@ static enum group_cause judge_cluster(const struct facts *f, struct group_diagno
     return g->progress == MODEL_NOT_READY ? GROUP_CAUSE_NOT_READY : GROUP_CAUSE_NONE;
 }
 
-/* Returns the earliest time, because a broker deletes only whole segments. */
+/* Returns the time until the next unread record exceeds a retention limit, or INFINITY. The broker
+ * may delete it later, because it deletes only whole segments. */
 static double find_deletion_ms(const struct model_offset *o, const struct model_partition *p)
 {
     double in_ms = INFINITY;
@@ -423,8 +424,8 @@ static double find_deletion_ms(const struct model_offset *o, const struct model_
         in_ms = (double)(p->topic->retention_ms - o->lag_ms) / ageing;
     }
     if (model_known(p->topic->retention_bytes) && p->record_bytes > 0 && write_milli > 0) {
-        double room = (double)p->topic->retention_bytes / p->record_bytes - (double)o->lag;
-        in_ms = MIN(in_ms, room * 1e6 / (write_milli - read_milli));
+        double spare_records = (double)p->topic->retention_bytes / p->record_bytes - (double)o->lag;
+        in_ms = MIN(in_ms, spare_records * 1e6 / (write_milli - read_milli));
     }
     return MAX(in_ms, 0);
 }

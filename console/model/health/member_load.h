@@ -7,7 +7,7 @@
 #include "console/model/snapshot/model.h"
 
 struct member_load {
-    bool lacks_rates;  /* The two sums omit a partition. */
+    bool lacks_rates;  /* A partition's rate is unknown, so the sums are too low. */
     double read_milli; /* Thousandths of a record per second. */
     double write_milli;
     double lag;
