@@ -512,7 +512,7 @@ static const struct command commands[] = {
      .confirm = "cluster if you could be locked out", .example = "alice topic:orders --dry-run"},
     {"acl explain", "USER OPERATION RESOURCE [host=ADDRESS]",
      "name the ACL that decides a request; in a shell, exits with 1 if the ACLs do not allow it",
-     .view = &view_explain, .example = "alice read topic:orders"},
+     .view = &view_acls, .example = "alice read topic:orders"},
 
     {"quota list", "[ENTITY]...", "list all quotas, or those of an entity and their defaults",
      .view = &view_quotas, .example = "user=alice"},

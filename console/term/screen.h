@@ -75,6 +75,7 @@ enum target_kind {
     TARGET_ROW,    /* An index into the `shown` rows of the current view's table. */
     TARGET_COLUMN, /* A column of that table. */
     TARGET_VIEW,   /* An enum view_id. */
+    TARGET_SUBTAB, /* A sub-tab of the current page. */
     TARGET_ACTION, /* An entry of the menu, as an index into row_actions. */
     TARGET_CHOICE  /* An entry of the sort picker. */
 };

@@ -226,6 +226,7 @@ static int draw_row_pane(const struct view *v, const struct row *row, struct scr
     case PANE_REPLICAS:
         return draw_replicas(v, row->item, MODEL_NO_BROKER, s, body);
     case PANE_ACCESS:
+        rows = security_view_explanation(v) == NULL ? rows : 0;
         if (rows > 0) {
             security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
         }

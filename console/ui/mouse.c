@@ -1,6 +1,7 @@
 /* Turns mouse events into navigation. No event reaches a dialog as anything but scrolling, so the
  * mouse can neither confirm nor cancel a change. */
 #include "console/ui/menu.h"
+#include "console/ui/page.h"
 #include "console/ui/ui_internal.h"
 
 enum { DOUBLE_CLICK_MS = 400, PREVIEW_WHEEL_ROWS = 3 };
@@ -69,6 +70,10 @@ static void click(struct ui *ui, const struct screen *s, int row, int column)
     case TARGET_VIEW:
         ui->frame_is_current = false;
         view_stack_open(ui, (enum view_id)index);
+        break;
+    case TARGET_SUBTAB:
+        ui->frame_is_current = false;
+        page_open_tab(ui, index);
         break;
     case TARGET_NONE:
         break;

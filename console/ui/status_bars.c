@@ -9,6 +9,7 @@
 #include "console/term/panel.h"
 #include "console/term/row_selection.h"
 #include "console/ui/menu.h"
+#include "console/ui/page.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/short_names.h"
 
@@ -438,13 +439,11 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         v->ops->draw(v, s, (struct area){top, 0, bottom - top, screen_columns(s)});
         return;
     }
-    if (v->ops->draw_lists != NULL) {
-        v->ops->draw_lists(v, s, top++);
-    }
+    top = page_draw(v, s, top, bottom);
     /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
      * group, a topic's name may fill a line. */
     int most = v->ops->source == SOURCE_RECORDS || v->ops->source == SOURCE_REGISTRY ||
-                       v->ops->draw_lists != NULL
+                       v->ops->join_command != NULL
                    ? bottom
                : v->ops->object == OBJECT_GROUP ? 7
                                                 : 2;

@@ -6,6 +6,8 @@
 /* Opens view `to` on top of the current one. Does nothing if `to` is a cluster-wide view, such as
  * the broker list, that is already showing. */
 void view_stack_push(struct ui *ui, const struct view_target *to);
+/* Like view_stack_push, and closes the current view. */
+void view_stack_replace(struct ui *ui, const struct view_target *to);
 /* Opens view `id` without restricting it to one topic, group or broker. */
 void view_stack_open(struct ui *ui, enum view_id id);
 /* Opens the detail view for the selected table row. */

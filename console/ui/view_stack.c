@@ -66,6 +66,16 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     ui->refresh = true;
 }
 
+void view_stack_replace(struct ui *ui, const struct view_target *to)
+{
+    struct view *replaced = ui_view(ui);
+    view_stack_push(ui, to);
+    ASSERT(ui->depth > 1 && ui->stack[ui->depth - 2] == replaced);
+    ui->stack[ui->depth - 2] = ui_view(ui);
+    ui->depth--;
+    close_view(ui, replaced);
+}
+
 void view_stack_open(struct ui *ui, enum view_id id)
 {
     view_stack_push(ui, &VIEW_TARGET(id));

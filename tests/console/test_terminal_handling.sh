@@ -196,7 +196,7 @@ if [ -n "$cluster" ]; then
     expect 'follower lag'
     keys 5
     expect 'coordinator'
-    keys 6
+    keys 9
     expect 'leader'
     keys q
     expect 'left-with-0'

@@ -133,7 +133,7 @@ class OneReplica(DamageTest):
     def check_keys(self):
         script = os.path.join(self.cluster.root, 'script')
         with open(script, 'w') as file:
-            file.write('keys 0\nsave-screen {0}.dirs\nkeys a d a m Enter\nsave-screen {0}.list\nkeys j Ctrl+D\nsave-screen {0}.preview\n'.format(script))
+            file.write('keys 9 Tab Tab Tab Tab\nsave-screen {0}.dirs\nkeys a d a m Enter\nsave-screen {0}.list\nkeys j Ctrl+D\nsave-screen {0}.preview\n'.format(script))
         self.barnabas('--no-history', '--script', script, program=CONSOLE_DRIVER)
         self.assertRegex(read(script + '.dirs'), r'(?m)^ +1 .* damaged *$')
         self.assertRegex(read(script + '.list'), r' 100 .*no intact copy.*\n.* 300 .*no intact copy')

@@ -2,29 +2,6 @@
 
 #include "console/term/column.h"
 
-void security_draw_lists(const struct view *v, struct screen *s, int row)
-{
-    static const struct {
-        const char *label;
-        enum object_kind rows;
-    } lists[] = {{" Users ", OBJECT_USER},   {" ACLs ", OBJECT_ACL},
-                 {" Quotas ", OBJECT_QUOTA}, {" Policies ", OBJECT_POLICY},
-                 {" Tokens ", OBJECT_TOKEN}, {" Certificates ", OBJECT_NONE}};
-    char note[TEXT_MAX] = "";
-    int at = 0;
-    for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
-        bool active = lists[id - VIEW_USERS].rows == v->ops->rows;
-        const char *label = lists[id - VIEW_USERS].label;
-        screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_VIEW, id);
-        at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
-    }
-    if (v->model->security.principal != NULL) {
-        text_add(note, "%sas %s", screen_columns(s) > 90 ? "connected " : "",
-                 TEXT_SAFE(v->model->security.principal));
-        screen_put(s, row, MAX(screen_columns(s) - text_cells(note), at + 2), STYLE_DIM, note);
-    }
-}
-
 int security_exit_status(const struct view *v)
 {
     const struct acl_explanation *explanation = security_view_explanation(v);
@@ -164,11 +141,11 @@ static void host_value(const struct row *row, struct cell *c)
 
 static const char decides[] = "decides";
 
-/* In the explain view, a row's owner is the text of its effect. */
+/* In an explanation, a row's owner is the text of its effect. */
 DEFINE_CELL(effect_value, void,
             cell_styled(c, row->owner == decides ? STYLE_EMPHASIS : STYLE_DIM, row->owner))
 
-/* Only the explain view has the last column. */
+/* Only an explanation has the last column. */
 static const struct column acl_columns[] = {
     {"user", 8, 48, TEXT_NAME, 0, .value = principal_value},
     {FIELD(rule, "permission"), 5, 0, TEXT_LEFT, 0, style_permission},
@@ -321,9 +298,19 @@ static void load_explanation(struct view *v)
     }
 }
 
+static void load_acls(struct view *v)
+{
+    if (starts_with(text_or(v->scope.command, ""), "acl explain")) {
+        view_insert_columns(v, "host", &acl_columns[ARRAY_LENGTH(acl_columns) - 1], 1);
+        load_explanation(v);
+    } else {
+        load_entries(v);
+    }
+}
+
 const struct acl_explanation *security_view_explanation(const struct view *v)
 {
-    return v->id == VIEW_EXPLAIN ? v->extra : NULL;
+    return v->id == VIEW_ACLS ? v->extra : NULL;
 }
 
 static void explanation_line(const struct view *v, struct view_head *h)
@@ -336,8 +323,12 @@ static void explanation_line(const struct view *v, struct view_head *h)
     }
 }
 
-static void unavailable_line(const struct view *v, struct view_head *h)
+static void add_head(const struct view *v, struct view_head *h)
 {
+    if (security_view_explanation(v) != NULL) {
+        explanation_line(v, h);
+        return;
+    }
     for (enum security_kind kind = 0; kind < SECURITY_KINDS; kind++) {
         if ((v->ops->parts >> security_kinds[kind].part & 1) != 0) {
             view_head_text(h, STYLE_WARNING, security_unavailable(v->model, kind, TEXT_BUFFER));
@@ -359,7 +350,7 @@ const struct view_ops view_users = {
     .rows_from = MODEL_USERS,
     .load = load_users,
     .open = open_user,
-    .head = unavailable_line,
+    .head = add_head,
 };
 
 const struct view_ops view_acls = {
@@ -372,8 +363,8 @@ const struct view_ops view_acls = {
     .column_count = sizeof acl_columns / sizeof *acl_columns - 1,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
     .rows_from = MODEL_ACLS,
-    .load = load_entries,
-    .head = unavailable_line,
+    .load = load_acls,
+    .head = add_head,
 };
 
 const struct view_ops view_quotas = {
@@ -385,7 +376,7 @@ const struct view_ops view_quotas = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUOTAS,
     .rows_from = MODEL_QUOTAS,
     .load = load_entries,
-    .head = unavailable_line,
+    .head = add_head,
 };
 
 const struct view_ops view_policies = {
@@ -398,17 +389,5 @@ const struct view_ops view_policies = {
     .rows_from = MODEL_POLICIES,
     .load = load_entries,
     .has_problem = is_used_up,
-    .head = unavailable_line,
-};
-
-const struct view_ops view_explain = {
-    .name = "explain",
-    .rows = OBJECT_ACL,
-    SECURITY_VIEW,
-    .fields = &rule_fields,
-    VIEW_COLUMNS(acl_columns),
-    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
-    .rows_from = MODEL_ACLS,
-    .load = load_explanation,
-    .head = explanation_line,
+    .head = add_head,
 };

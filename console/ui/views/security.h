@@ -6,9 +6,7 @@
 #include "console/ui/views/view.h"
 
 /* The members of view_ops that all views of the tab share. */
-#define SECURITY_VIEW                                                                              \
-    .tab = VIEW_USERS, .draw_lists = security_draw_lists, .join_command = security_view_command,   \
-    .exit_status = security_exit_status
+#define SECURITY_VIEW .join_command = security_view_command, .exit_status = security_exit_status
 
 /* Returns 3 if the list could not be read, 1 if the explained request is denied, and else 0. */
 int security_exit_status(const struct view *v);
@@ -19,8 +17,6 @@ bool security_view_command(const char *const words[], int count, char line[SECUR
 /* Returns the explanation that a loaded view shows, or NULL if it is a list. */
 const struct acl_explanation *security_view_explanation(const struct view *v);
 
-/* Draws the line that names the tab's lists and the console's own principal. */
-void security_draw_lists(const struct view *v, struct screen *s, int row);
 /* Draws the panels about the selected row. */
 void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
                            struct area area, bool boxed);

@@ -52,7 +52,6 @@
     X(VIEW_SCHEMA_DIFF, view_schema_diff) \
     X(VIEW_SCHEMA_CHECK, view_schema_check) /* The verdict on a local file. */ \
     X(VIEW_CONTEXTS, view_contexts) /* The clusters defined in console.ini. */ \
-    X(VIEW_EXPLAIN, view_explain) /* How the ACLs decide one request. */ \
     X(VIEW_TRANSACTION, view_transaction) /* The partitions of one transaction. */ \
     X(VIEW_DIR_REPLICAS, view_dir_replicas) /* The replicas in one log directory. */ \
     X(VIEW_DAMAGE, view_damage) /* The damaged ranges of all replicas. */ \
@@ -272,8 +271,6 @@ struct view_ops {
     /* Fills `out` if the row shows a value that can be edited. May be NULL. */
     void (*find_assignment)(const struct view *v, const struct row *row,
                             struct view_assignment *out);
-    /* Draws a line that names the lists of the view's tab. May be NULL. */
-    void (*draw_lists)(const struct view *v, struct screen *s, int row);
     /* Validates the words of the view's command and joins them into `line`, of SECURITY_LINE_BYTES,
      * or returns false and sets `text`. If it is NULL, the first argument names an object. */
     bool (*join_command)(const char *const words[], int count, char *line, struct err_text *text);

@@ -287,7 +287,6 @@ static void test_every_view_is_reached(UNUSED void **state)
         [VIEW_SCHEMA_DIFF].arguments = "s\n",
         [VIEW_SCHEMA_CHECK].arguments =
             "s '" GOLDEN_DIR "/../../../console/schemas/legacy.proto'\n",
-        [VIEW_EXPLAIN].arguments = "alice read topic:orders\n",
         [VIEW_TRANSACTION].arguments = "payments\n",
         [VIEW_DIR_REPLICAS].select = ":log-dirs\n",
         [VIEW_CLIENT].select = ":clients\n",

@@ -366,7 +366,7 @@ static void test_cancel_from_reassignments_view(void **state)
     model_freeze(m);
     ui_show(&ui, m);
     model_unref(m);
-    keys("8gx");
+    keys("9\tgx");
     assert_string_equal(ui.action.plan.title, "Cancel the reassignment of orders-1");
 }
 

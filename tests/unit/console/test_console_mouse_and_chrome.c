@@ -53,29 +53,26 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
     static const struct {
         const char *label;
         enum view_id view;
-    } tabs[] = {{"2 Brokers", VIEW_BROKERS},
-                {"3 Topics", VIEW_TOPICS},
-                {"4 Partitions", VIEW_PARTITIONS},
-                {"5 Groups", VIEW_GROUPS},
-                {"6 Quorum", VIEW_QUORUM},
-                {"7 Events", VIEW_EVENTS},
-                {"Tab >", VIEW_REASSIGNMENTS},
-                {"9 Configs", VIEW_CONFIGS},
-                {"8 Reassignments", VIEW_REASSIGNMENTS},
-                {"0 Log dirs", VIEW_LOG_DIRS},
-                {"Clients", VIEW_CLIENTS},
-                {"Transactions", VIEW_TRANSACTIONS},
-                {"Healing", VIEW_HEALING},
-                {"Tab >", VIEW_BACKUPS},
-                {"Changes", VIEW_CHANGES},
-                {"Security", VIEW_USERS},
-                {"Quotas", VIEW_QUOTAS},
-                {"< 0", VIEW_CONFIGS},
-                {"< 8", VIEW_EVENTS},
-                {"1 Overview", VIEW_OVERVIEW}};
+        int row;
+    } tabs[] = {{"Brokers", VIEW_BROKERS, 2},
+                {"Topics", VIEW_TOPICS, 2},
+                {"Part", VIEW_PARTITIONS, 2},
+                {"Groups", VIEW_GROUPS, 2},
+                {"Events", VIEW_EVENTS, 2},
+                {"Clients", VIEW_CLIENTS, 2},
+                {"Cluster", VIEW_QUORUM, 2},
+                {"Moves", VIEW_REASSIGNMENTS, 3},
+                {"Settings", VIEW_CONFIGS, 3},
+                {"Disks", VIEW_LOG_DIRS, 3},
+                {"Transactions", VIEW_TRANSACTIONS, 3},
+                {"Healing", VIEW_HEALING, 3},
+                {"Backups", VIEW_BACKUPS, 3},
+                {"Changes", VIEW_CHANGES, 3},
+                {"Auth", VIEW_USERS, 2},
+                {"Quotas", VIEW_QUOTAS, 3}};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tabs / sizeof *tabs; i++) {
-        assert_int_equal(find(tabs[i].label).row, tabs[i].view == VIEW_QUOTAS ? 3 : 2);
+        assert_int_equal(find(tabs[i].label).row, tabs[i].row);
         click(tabs[i].label);
         assert_int_equal(ui_view(&ui)->id, tabs[i].view);
     }
@@ -105,7 +102,7 @@ static void test_a_click_on_an_outdated_frame_is_ignored(void **state)
     ui_show(&ui, model);
     keys("4");
     struct mouse_event event = find("state");
-    keys("6");
+    keys("9");
     ui_mouse(&ui, screen, event);
     assert_string_equal(sorted_by(), "");
 }

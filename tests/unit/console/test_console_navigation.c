@@ -45,7 +45,8 @@ static void test_tab_bar_reaches_every_screen(void **state)
     (void)state;
     bool visited[VIEW_COUNT] = {0};
     ui_show(&ui, model);
-    assert_line("1 Overview +2 Brokers +3 Topics +4 Part(ition)?s +5 Groups");
+    assert_line(
+        "2 ?Brokers +3 ?Topics +4 ?Part(ition)?s +5 ?Groups .*9 ?Cluster +0 ?(Security|Auth)");
     do {
         visited[ui_view(&ui)->id] = true;
         keys("\t");
@@ -54,10 +55,10 @@ static void test_tab_bar_reaches_every_screen(void **state)
         assert_int_equal(visited[id], id != VIEW_CONNECTORS); /* It has no Connect cluster. */
     }
     assert_true(visited[VIEW_HEALING] && visited[VIEW_BACKUPS] && visited[VIEW_CHANGES]);
-    keys("9");
+    keys("9\t\t");
     press(KEY_CODE_BACKTAB);
     assert_int_equal(ui_view(&ui)->id, VIEW_REASSIGNMENTS);
-    assert_line("8 (Reassignments|Moves) +9");
+    assert_line("Quorum \\[Moves\\] Healing");
 }
 
 static void test_overview_has_every_panel(void **state)
@@ -92,7 +93,7 @@ static void test_log_dirs_of_a_dead_broker_are_stale(void **state)
     struct model *m = model_copy(model);
     m->brokers[0].alive = false;
     show(m);
-    keys("0");
+    keys(":log-dirs\n");
     assert_line("^ +1 .*/a .* stale$");
 }
 

@@ -107,7 +107,7 @@ static void test_golden(void **state)
     check("configs-of-a-broker");
     keys(":log-dirs\n");
     check("log-dirs");
-    keys("8");
+    keys("9\t");
     check("reassignments");
     keys("5");
     check("groups");
@@ -116,7 +116,7 @@ static void test_golden(void **state)
     keys("oearliest\n"); /* The reset is impossible because the group has members. */
     check("reset-impossible");
     keys("n");
-    keys("6");
+    keys("9");
     check("quorum");
     keys("?");
     check("help");
