@@ -27,7 +27,7 @@ static enum err survey_dirs(struct setup *setup)
         struct dir_facts *dir = &setup->dirs[i].facts;
         dir->path =
             i < settings->log_dirs.count ? settings->log_dirs.items[i] : settings->metadata_dir;
-        const char *resolved = host_resolve_path(&setup->arena, dir->path);
+        const char *resolved = protected_path_resolve(&setup->arena, dir->path);
         if (setup->is_service && resolved[strspn(resolved, NODE_PATH_CHARACTERS)] != '\0') {
             return SETUP_FAIL(setup, ERR_INVALID,
                               "the log directory %s has unusual characters: use only letters, "
@@ -50,10 +50,10 @@ static enum err mark_new_disks(struct setup *setup)
 {
     char *rest = arena_strdup_or_null(&setup->arena, setup->options->new_disks);
     while (rest != NULL) {
-        const char *path = host_resolve_path(&setup->arena, strsep(&rest, ","));
+        const char *path = protected_path_resolve(&setup->arena, strsep(&rest, ","));
         struct setup_dir *dir =
             ARRAY_FIND(item, setup->dirs, setup->dir_count,
-                       strcmp(host_resolve_path(&setup->arena, item->facts.path), path) == 0);
+                       strcmp(protected_path_resolve(&setup->arena, item->facts.path), path) == 0);
         if (dir == NULL) {
             return SETUP_FAIL(setup, ERR_INVALID,
                               "--new-disk %s: the node has no such directory; see log.dirs and "
@@ -88,10 +88,11 @@ static enum err check_omitted_dirs(struct setup *setup)
 {
     char *rest = arena_strdup_or_null(&setup->arena, setup->state);
     for (const char *path; (path = formatted_dirs_next_path(&rest)) != NULL;) {
-        const char *resolved = host_resolve_path(&setup->arena, path);
+        const char *resolved = protected_path_resolve(&setup->arena, path);
         struct dir_facts omitted = {.path = path};
         if (ARRAY_ANY(dir, setup->dirs, setup->dir_count,
-                      strcmp(host_resolve_path(&setup->arena, dir->facts.path), resolved) == 0)) {
+                      strcmp(protected_path_resolve(&setup->arena, dir->facts.path), resolved) ==
+                          0)) {
             continue;
         }
         host_survey_dir(setup->fs, &setup->arena, &omitted);

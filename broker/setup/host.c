@@ -29,23 +29,6 @@ bool host_find_user(const char *name, struct file_access *out)
     return user != NULL && group != NULL;
 }
 
-const char *host_resolve_path(struct arena *arena, const char *path)
-{
-    char resolved[PATH_MAX];
-    char *existing = arena_strdup(arena, path);
-    const char *rest = "";
-    while (realpath(existing, resolved) == NULL) {
-        if (strcmp(existing, ".") == 0 || strcmp(existing, "/") == 0) {
-            return path;
-        }
-        const char *name = basename(arena_strdup(arena, existing));
-        rest = arena_printf(arena, "/%s%s", name, rest);
-        existing = dirname(existing);
-    }
-    return arena_printf(arena, "%s%s", rest[0] != '\0' && resolved[1] == '\0' ? "" : resolved,
-                        rest);
-}
-
 /* Returns 0, or the errno value of the attempt. */
 static int try_bind(const struct addrinfo *address)
 {
@@ -190,7 +173,7 @@ static bool is_locked(const char *path)
 void host_survey_dir(struct env_fs *fs, struct arena *arena, struct dir_facts *dir)
 {
     read_content(fs, arena, dir); /* This also triggers an automount. */
-    const char *path = host_resolve_path(arena, dir->path);
+    const char *path = protected_path_resolve(arena, dir->path);
     const char *wanted = find_mount_point(arena, "/etc/fstab", path);
     bool is_mounted = strlen(find_mount_point(arena, "/proc/self/mounts", path)) >= strlen(wanted);
     dir->unmounted = is_mounted ? NULL : wanted;

@@ -4,14 +4,13 @@
 
 #include "broker/config/endpoints.h"
 #include "broker/setup/dir_judge.h"
+#include "common/secrets/protected_path.h"
 #include "common/secrets/write_file.h"
 
 struct env_fs;
 
 /* Finds the ids of a user and of the group with the same name. Returns false if there are none. */
 bool host_find_user(const char *name, struct file_access *out);
-/* Returns `path` as an absolute path, without the symbolic links in the part that exists. */
-const char *host_resolve_path(struct arena *arena, const char *path);
 
 /* Returns true if `name` is this host's name, or resolves to one of its addresses. */
 bool host_has_name(const char *name, struct err_text *why);

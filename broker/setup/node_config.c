@@ -8,6 +8,7 @@
 #include "common/base/ini_merge.h"
 #include "common/base/node_files.h"
 #include "common/net/tls.h"
+#include "common/net/tls_extract.h"
 #include "common/secrets/read_file.h"
 
 /* Sets *out to NULL if the file does not exist. */
@@ -15,8 +16,9 @@ static enum err read_text(struct setup *setup, const char *dir, const char *name
 {
     char *data = NULL;
     size_t size = 0;
-    enum err e =
-        file_read(arena_printf(&setup->arena, "%s/%s", dir, name), &data, &size, &setup->error);
+    const char *path = arena_printf(&setup->arena, "%s/%s", dir, name);
+    RETURN_IF_ERROR(protected_path_check(dir, path, &setup->error));
+    enum err e = file_read(path, &data, &size, &setup->error);
     *out = arena_strdup_or_null(&setup->arena, data);
     file_wipe(data, size);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
@@ -27,7 +29,7 @@ static enum err read_source(struct setup *setup)
     static const char *const names[SETUP_FILES] = {[SETUP_TRUSTSTORE] = NODE_FILE_TRUSTSTORE,
                                                    [SETUP_KEYSTORE] = NODE_FILE_KEYSTORE,
                                                    [SETUP_CONFIG] = NODE_FILE_CONFIG};
-    const char *source = setup->options->source;
+    const char *source = protected_path_resolve(&setup->arena, setup->options->source);
     for (int i = SETUP_FILES; i-- > 0;) {
         struct setup_file *file = &setup->files[i];
         file->path = arena_printf(&setup->arena, "%s/%s", setup->config_dir, names[i]);
@@ -39,6 +41,10 @@ static enum err read_source(struct setup *setup)
                               source, names[i]);
         }
     }
+    /* Every user can read the installed file. */
+    RETURN_IF_ERROR(tls_extract_certificates(
+        arena_printf(&setup->arena, "%s/" NODE_FILE_TRUSTSTORE, source),
+        &setup->files[SETUP_TRUSTSTORE].contents, &setup->arena, &setup->error));
     RETURN_IF_ERROR(read_text(setup, source, NODE_FILE_VOTERS, &setup->initial_voters));
     RETURN_IF_ERROR(read_text(setup, source, NODE_FILE_ADMIN, &setup->initial_admin));
     if ((setup->initial_voters == NULL) != (setup->initial_admin == NULL)) {

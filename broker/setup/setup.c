@@ -13,12 +13,12 @@ enum { OPEN_FILES_WANTED = 16384 };
 static enum broker_exit choose_prefix(struct setup *setup)
 {
     struct arena *arena = &setup->arena;
-    const char *dir = host_resolve_path(arena, setup->options->prefix);
+    const char *dir = protected_path_resolve(arena, setup->options->prefix);
     if (dir[0] != '/' || dir[strspn(dir, NODE_PATH_CHARACTERS)] != '\0') {
         return SETUP_FAIL(setup, BROKER_EXIT_USAGE,
                           "--prefix %s: the path may have only letters, digits and /._-+@", dir);
     }
-    if (strcmp(dir, host_resolve_path(arena, setup->options->source)) == 0) {
+    if (strcmp(dir, protected_path_resolve(arena, setup->options->source)) == 0) {
         return SETUP_FAIL(setup, BROKER_EXIT_USAGE,
                           "--prefix %s is the node's directory itself: choose another one", dir);
     }
@@ -91,7 +91,7 @@ static enum broker_exit check_store_dir(struct setup *setup)
         config.store.kind != OBJECT_STORE_DIRECTORY || config.store.root == NULL) {
         return BROKER_EXIT_OK;
     }
-    const char *dir = host_resolve_path(&setup->arena, config.store.root);
+    const char *dir = protected_path_resolve(&setup->arena, config.store.root);
     if (config.store.root[0] != '/' || dir[strspn(dir, NODE_PATH_CHARACTERS)] != '\0') {
         return SETUP_FAIL(
             setup, BROKER_EXIT_USAGE,
@@ -123,7 +123,7 @@ static enum err configure_unit(struct setup *setup)
     const char **paths = arena_array(&setup->arena, setup->dir_count + 1, sizeof *paths);
     size_t count = 0;
     FOR_EACH(dir, setup->dirs, setup->dir_count) {
-        paths[count++] = host_resolve_path(&setup->arena, dir->facts.path);
+        paths[count++] = protected_path_resolve(&setup->arena, dir->facts.path);
     }
     if (setup->store_dir != NULL) {
         paths[count++] = setup->store_dir;

@@ -9,6 +9,8 @@
 #include "common/base/ini_merge.h"
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
+#include "common/net/tls_extract.h"
+#include "common/secrets/protected_path.h"
 #include "common/secrets/read_file.h"
 #include "common/secrets/write_file.h"
 #include "console/provision/certificates.h"
@@ -40,6 +42,9 @@ static enum err read_text(const struct preparation *p, const char *path, const c
 {
     char *data = NULL;
     size_t size = 0;
+    /* The files of --certificates may be links, as those of certbot are. */
+    bool is_own = starts_with(path, join_path(p->dir, p->dir->path, ""));
+    RETURN_IF_ERROR(protected_path_check(is_own ? p->dir->path : path, path, p->text));
     enum err e = file_read(path, &data, &size, p->text);
     *out = arena_strdup_or_null(&p->dir->arena, data);
     file_wipe(data, size);
@@ -186,6 +191,8 @@ static enum err prepare_authority(struct preparation *p)
     RETURN_IF_ERROR(read_text(p, join_path(dir, dir->path, CA_KEY_FILE), &p->ca_key));
     dir->truststore = p->old_truststore;
     if (p->request->certificates != NULL) {
+        RETURN_IF_ERROR(
+            protected_path_check(p->request->certificates, p->request->certificates, p->text));
         path = join_path(dir, p->request->certificates, NODE_FILE_TRUSTSTORE);
         RETURN_IF_ERROR(read_text(p, path, &dir->truststore));
     } else if (is_new) {
@@ -197,7 +204,9 @@ static enum err prepare_authority(struct preparation *p)
         add_file(dir, NULL, CA_KEY_FILE, ca.key);
     }
     err_set(p->text, "%s does not exist: it must hold the certificate of the nodes' CA", path);
-    return dir->truststore != NULL ? ERR_NONE : ERR_INVALID;
+    return dir->truststore != NULL
+               ? tls_extract_certificates(path, &dir->truststore, &dir->arena, p->text)
+               : ERR_INVALID;
 }
 
 /* Reads HOST.pem, or else HOST.key and HOST.crt. Sets *out to NULL if there are none. */
@@ -407,6 +416,9 @@ enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_r
     add_file(dir, NULL, NODE_FILE_TRUSTSTORE, dir->truststore);
     add_file(dir, NULL, LAYOUT_FILE, cluster_layout_encode(&dir->after, &dir->arena));
     prepare_removals(dir);
+    FOR_EACH(file, dir->files, dir->file_count) {
+        RETURN_IF_ERROR(protected_path_check(dir->path, file->path, text));
+    }
     return ERR_NONE;
 }
 
@@ -430,6 +442,7 @@ enum err cluster_dir_write(struct cluster_dir *dir, struct err_text *text)
 {
     if (!dir->is_locked) {
         RETURN_IF_ERROR(file_make_directory(dir->path, file_access_own(0700), text));
+        RETURN_IF_ERROR(protected_path_check(dir->path, dir->path, text));
         RETURN_IF_ERROR(lock_dir(dir, text));
         if (has_files(dir->path)) {
             return ERR_FAIL(text, ERR_BUSY, "another command has just created %s: repeat this one",
