@@ -20,7 +20,8 @@ struct env_tls_config {
 /* Creates or replaces a TLS context. This call blocks, so use it only during startup. Returns
  * ERR_STALE if the certificate is revoked or outside its validity period; such a context is
  * installed only if the listener has none yet. After other errors nothing changes. From then on,
- * env logs a daily warning while the certificate is near its expiry. */
+ * env logs a daily warning while the certificate is near its expiry, and reloads the context when
+ * one of its files changes. */
 enum err env_tls_load(struct env *env, const struct env_tls_config *config, struct err_text *text);
 /* Replaces a loaded context in the background, and logs the result. Established connections stay
  * open, unless their peer's certificate is now revoked. If the new stores are unusable, the old

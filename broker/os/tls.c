@@ -5,11 +5,13 @@
  * therefore leaves half of the CPUs free, and another listener's handshake does not wait behind it.
  */
 #include "broker/metrics/samples.h"
+#include "broker/os/file_watch.h"
 #include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 #include "common/net/tls_socks_handshake.h"
 
 enum { STORE_MAX_BYTES = 16 << 20, EXPIRY_WARNING_DAYS = 30, DAY_MS = 24 * 60 * 60 * 1000 };
+enum { RETRY_MS = 60000 };
 
 /* A serial queue of the TLS thread pool. */
 struct handshake_queue {
@@ -24,6 +26,10 @@ struct os_tls_context {
     pthread_mutex_t
         lock; /* The event loop holds it to change `tls`, and other threads to read it. */
     struct net_tls *tls;
+    struct env_tls_config config; /* The latest one, even if its stores were refused. */
+    struct arena arena;           /* Holds the strings of `config`. */
+    struct err_text refusal;      /* Why the stores of `config` are not in use, or "". */
+    struct file_watch *watch;
     struct env_timer expiry_timer;
     struct env_timer revocation_timer;
     struct env_queue *reload_queue;
@@ -32,9 +38,58 @@ struct os_tls_context {
     unsigned accepted_count;
 };
 
-static enum err read_store(void *fs, const char *path, struct bytes *out, struct err_text *text)
+struct store_reader {
+    struct env_fs *fs;
+    struct file_set files;
+};
+
+static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {
-    return env_fs_read_file(fs, path, STORE_MAX_BYTES, out, text);
+    struct store_reader *reader = ctx;
+    file_set_add(&reader->files, path);
+    return env_fs_read_file(reader->fs, path, STORE_MAX_BYTES, out, text);
+}
+
+static void copy_config(const struct env_tls_config *config, struct arena *arena,
+                        struct env_tls_config *copy)
+{
+    *copy = *config;
+    const char **strings[] = {&copy->listener,
+                              &copy->tls.keystore.path,
+                              &copy->tls.keystore.pem,
+                              &copy->tls.keystore.password,
+                              &copy->tls.truststore.path,
+                              &copy->tls.truststore.pem,
+                              &copy->tls.truststore.password,
+                              &copy->tls.key_password,
+                              &copy->tls.crl_path,
+                              &copy->tls.cipher_suites};
+    for (size_t i = 0; i < ARRAY_LENGTH(strings); i++) {
+        if (*strings[i] != NULL) {
+            *strings[i] = arena_strdup(arena, *strings[i]);
+        }
+    }
+}
+
+static void remember_config(struct os_tls_context *context, const struct env_tls_config *config)
+{
+    if (config != &context->config) {
+        arena_free(&context->arena);
+        copy_config(config, &context->arena, &context->config);
+    }
+}
+
+static void reload_changed_files(void *ctx)
+{
+    struct os_tls_context *context = ctx;
+    env_tls_reload(context->env, &context->config);
+}
+
+/* Refused files are tried again, because a certificate may be valid only from a later time. */
+static void watch_files(struct os_tls_context *context, struct file_set *files, const char *refusal)
+{
+    err_set(&context->refusal, "%s", refusal != NULL ? refusal : "");
+    file_watch_start(context->watch, files, refusal != NULL ? RETRY_MS : 0);
 }
 
 static void check_expiry(struct env_timer *timer)
@@ -44,13 +99,11 @@ static void check_expiry(struct env_timer *timer)
     if (net_tls_validity(context->tls, &validity) &&
         (!validity.is_valid || validity.days_left < EXPIRY_WARNING_DAYS)) {
         env_log(context->env, validity.is_valid ? LOGGER_WARN : LOGGER_ERROR,
-                "listener %s: %s: replace it and reload the broker (SIGHUP)", context->listener,
-                validity.text.text);
+                "listener %s: %s: replace the keystore", context->listener, validity.text.text);
     }
     if (net_tls_has_expired_crl(context->tls, &validity.text)) {
         env_warn(context->env,
-                 "listener %s: %s, so later revocations are unknown: update ssl.crl.location "
-                 "and reload the broker (SIGHUP)",
+                 "listener %s: %s, so later revocations are unknown: update ssl.crl.location",
                  context->listener, validity.text.text);
     }
     env_timer_after(context->env, timer, DAY_MS);
@@ -127,6 +180,7 @@ static struct os_tls_context *add_context(struct os *os, const char *listener)
     context->expiry_timer.fire = check_expiry;
     context->revocation_timer.fire = close_revoked;
     context->reload_queue = env_queue_open(&os->env, ENV_WORKER_READ);
+    context->watch = file_watch_new(&os->env, reload_changed_files, context);
     context->queue_count = 1 + pool->size / 2;
     for (unsigned i = 0; i < context->queue_count; i++) {
         context->queues[i] = (struct handshake_queue){&os->env, os_pool_queue_open(pool)};
@@ -159,18 +213,25 @@ static enum err tls_load(struct env *env, const struct env_tls_config *config,
 {
     struct os *os = (struct os *)env;
     struct net_tls *tls = NULL;
-    enum err error = net_tls_open(&config->tls, read_store, &os->fs, &tls, text);
-    RETURN_IF_ERROR(error);
+    struct os_tls_context *context = os_tls_find_context(os, config->listener);
+    struct store_reader reader = {.fs = &os->fs};
     struct net_tls_validity validity;
-    if (net_tls_validity(tls, &validity) && !validity.is_valid) {
+    enum err error = net_tls_open(&config->tls, read_store, &reader, &tls, text);
+    if (error == ERR_NONE && net_tls_validity(tls, &validity) && !validity.is_valid) {
         error = ERR_FAIL(text, ERR_STALE, "%s", validity.text.text);
     }
-    struct os_tls_context *context = os_tls_find_context(os, config->listener);
-    if (context == NULL || error == ERR_NONE) {
-        install(context != NULL ? context : add_context(os, config->listener), tls);
+    bool is_accepted = tls != NULL && (context == NULL || error == ERR_NONE);
+    if (is_accepted) {
+        context = context != NULL ? context : add_context(os, config->listener);
+        install(context, tls);
     } else {
         net_tls_free(tls);
     }
+    if (context != NULL) {
+        remember_config(context, config);
+        watch_files(context, &reader.files, is_accepted ? NULL : text->text);
+    }
+    bytes_free(&reader.files.paths);
     return error;
 }
 
@@ -182,6 +243,7 @@ struct reload_job {
     env_tls_checked checked; /* NULL if the stores are to be installed. */
     void *ctx;
     struct net_tls *tls;
+    struct store_reader reader;
     enum err error;
     struct err_text text;
 };
@@ -189,7 +251,9 @@ struct reload_job {
 static void reload_run(struct env_job *job, struct env_fs *fs)
 {
     struct reload_job *reload = CONTAINER_OF(job, struct reload_job, job);
-    reload->error = net_tls_open(&reload->config.tls, read_store, fs, &reload->tls, &reload->text);
+    reload->reader.fs = fs;
+    reload->error =
+        net_tls_open(&reload->config.tls, read_store, &reload->reader, &reload->tls, &reload->text);
 }
 
 static void reload_done(struct env_job *job)
@@ -210,11 +274,14 @@ static void reload_done(struct env_job *job)
                  net_tls_validity(reload->tls, &validity) ? validity.text.text
                                                           : "there is no keystore");
         install(context, reload->tls);
+        watch_files(context, &reload->reader.files, NULL);
     } else {
         env_error(context->env, "listener %s: keeping the previous TLS certificates: %s",
                   context->listener, reload->text.text);
         net_tls_free(reload->tls);
+        watch_files(context, &reload->reader.files, reload->text.text);
     }
+    bytes_free(&reload->reader.files.paths);
     arena_free(&reload->arena);
     mem_free(reload);
 }
@@ -228,22 +295,9 @@ static void tls_reload(struct env *env, const struct env_tls_config *config,
     reload->ctx = ctx;
     reload->context = os_tls_find_context((struct os *)env, config->listener);
     ASSERT(reload->context != NULL);
-    struct env_tls_config *copy = &reload->config;
-    *copy = *config;
-    const char **strings[] = {&copy->listener,
-                              &copy->tls.keystore.path,
-                              &copy->tls.keystore.pem,
-                              &copy->tls.keystore.password,
-                              &copy->tls.truststore.path,
-                              &copy->tls.truststore.pem,
-                              &copy->tls.truststore.password,
-                              &copy->tls.key_password,
-                              &copy->tls.crl_path,
-                              &copy->tls.cipher_suites};
-    for (size_t i = 0; i < ARRAY_LENGTH(strings); i++) {
-        if (*strings[i] != NULL) {
-            *strings[i] = arena_printf(&reload->arena, "%s", *strings[i]);
-        }
+    copy_config(config, &reload->arena, &reload->config);
+    if (checked == NULL) {
+        remember_config(reload->context, config);
     }
     env_job_submit(env, reload->context->reload_queue, &reload->job);
 }
@@ -316,6 +370,8 @@ void os_tls_free(struct os *os)
             env_queue_close(&os->env, context->queues[i].queue);
         }
         env_queue_close(&os->env, context->reload_queue);
+        file_watch_free(context->watch);
+        arena_free(&context->arena);
         env_timer_cancel(&os->env, &context->revocation_timer);
         env_timer_cancel(&os->env, &context->expiry_timer);
         net_tls_free(context->tls);

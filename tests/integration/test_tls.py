@@ -229,6 +229,21 @@ class Tls(unittest.TestCase):
         self.assertEqual(broker.stop(), 0, broker.log())
         self.assertEqual(self.served_certificate(broker.start()), der(self.node))
 
+    def test_changed_files_are_loaded_without_a_signal(self):
+        volume, renewed = self.ca.folder + '/watched', self.ca.issue()
+        ann, bob = self.ca.issue('/CN=ann'), self.other_ca.issue('/CN=bob')
+        files = {'keystore': read(self.node.keystore), 'truststore': read(self.ca.certificate), 'crl': self.ca.revocation_list()}
+        write_volume(volume, files)
+        broker = self.start('ssl.client.auth=required', *(f'ssl.{name}.location={volume}/{name}' for name in files))
+        established = self.enterContext(Conn(broker.address, tls=self.ca.context(ann)))
+        established.leaders()
+        write_volume(volume, {'keystore': read(renewed.keystore), 'truststore': files['truststore'] + read(self.other_ca.certificate),
+                              'crl': self.ca.revocation_list(ann)})
+        self.assertRaises((ConnectionError, ssl.SSLError), established.receive, 1)
+        self.enterContext(Conn(broker.address, tls=self.ca.context(bob))).leaders()
+        self.assertEqual(self.served_certificate(broker, self.ca.context(bob)), der(renewed))
+        self.assertEqual(broker.stop(), 0, broker.log())
+
     def test_nodes_verify_each_other(self):
         for identity, message in ((self.ca.issue(names='DNS:elsewhere'), 'is for elsewhere, not for 127.0.0.1'),
                                   (self.other_ca.issue(), 'signed by Other CA, which is not trusted'),
