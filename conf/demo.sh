@@ -78,7 +78,7 @@ set_broker_options() {
     local n voters= roles=broker listeners="PLAINTEXT://$(client_address "$1")"
     BROKER_OPTIONS=(--set "metrics.listener=127.0.0.1:$(metrics_port "$1")")
     if is_secure; then
-        BROKER_OPTIONS+=(--config "$WORK/data-$1/broker.ini")
+        BROKER_OPTIONS=(--config "$WORK/data-$1/broker.ini")
         return
     fi
     [ "$1" = "$SPARE" ] || roles+=,controller listeners+=",CONTROLLER://127.0.0.1:$(controller_port "$1")"
@@ -243,7 +243,11 @@ start_brokers() {
     print_line "data     $WORK"
     grep '^cluster' "$WORK/broker-1.out"
     print_line "brokers  $(addresses)"
-    print_line "metrics  http://127.0.0.1:$(metrics_port 1)/metrics, and ports $(metrics_port 2) and $(metrics_port 3)"
+    if is_secure; then
+        print_line "metrics  prometheus --config.file $WORK/cluster/prometheus.yml"
+    else
+        print_line "metrics  http://127.0.0.1:$(metrics_port 1)/metrics, and ports $(metrics_port 2) and $(metrics_port 3)"
+    fi
     print_line "To see a failover, run in a second terminal: conf/demo.sh kill 2, then conf/demo.sh start 2"
     print_line "To open another console: build/dev/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
 }

@@ -1,6 +1,7 @@
 #include "broker/config/metrics_config.h"
 
 #include "broker/config/sasl_config.h"
+#include "common/sasl/password_hash.h"
 
 #define USERS_SETTING "listener.name.metrics.plain.sasl.jaas.config"
 
@@ -43,7 +44,8 @@ static bool has_users(const struct broker_settings *bs)
     struct jaas jaas = sasl_listener_jaas(bs, METRICS_LISTENER, SASL_PLAIN);
     bool found = false;
     for (size_t i = 0; jaas.module == JAAS_PLAIN && i < jaas.count; i++) {
-        found |= strncmp(jaas.options[i].name, "user_", strlen("user_")) == 0;
+        found |= starts_with(jaas.options[i].name, "user_") ||
+                 starts_with(jaas.options[i].name, PASSWORD_HASH_OPTION);
     }
     jaas_free(&jaas);
     return found;

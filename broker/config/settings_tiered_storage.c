@@ -16,6 +16,11 @@ const struct setting_def table_remote[] = {
            "Specifies how long the leader of a tiered or backed-up partition waits for the object "
            "store after an unclean election, to load the records that its log lacks. A value of 0 "
            "disables the comparison."),
+    NUMBER(
+        "remote.backup.initial.target.ms", INT, "-1", -1, INT32_MAX, "ms", IMPLEMENTED,
+        OURS | UNLISTED,
+        "The cluster-wide remote.backup.target.ms with which a controller creates a new cluster. "
+        "It does not change an existing cluster. A value of -1 sets no target."),
     NUMBER("remote.backup.interval.ms", INT, "60000", 100, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how often the list of topics, the committed offsets, the ACLs and the quotas "

@@ -124,6 +124,12 @@ enum err tiered_topic_config_check_defaults(const struct broker_settings *bs, st
                         "`barnabas cluster alter-config remote.backup.target.ms=%s`",
                         target.text);
     }
+    struct topic_settings initial = {
+        .backup_target_ms = settings_int(bs->values, "remote.backup.initial.target.ms")};
+    if (tiered_topic_config_check(bs, &initial, text) != ERR_NONE) {
+        err_wrap(text, "remote.backup.initial.target.ms");
+        return ERR_INVALID;
+    }
     if (!is_system_enabled(bs)) {
         return ERR_NONE;
     }

@@ -1,5 +1,6 @@
 /* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868).
  * A cluster that other software created gets only the row STORED_KEY_VERSIONED. */
+#include "broker/config/broker_config.h"
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
@@ -26,6 +27,20 @@ static void require_versioned_rows(const struct controller *controller, struct r
     if (!stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED)) {
         stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED,
                                 env_timestamp_ms(controller->env));
+    }
+}
+
+static void set_initial_backup_target(const struct controller *controller,
+                                      struct record_list *records)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    int32_t target_ms =
+        settings != NULL ? settings_int(settings->values, "remote.backup.initial.target.ms") : -1;
+    if (target_ms > 0) {
+        char value[16];
+        snprintf(value, sizeof value, "%" PRId32, target_ms);
+        add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""),
+                          wire_str("remote.backup.target.ms"), wire_str(value));
     }
 }
 
@@ -76,6 +91,9 @@ void bootstrap_records(struct controller *controller, struct record_list *record
                            ADOPTION_FIRST_PRODUCER_ID +
                                PRODUCER_IDS_PER_MS * env_timestamp_ms(controller->env),
                            records);
+    } else {
+        /* Adopted topics may have backups already, so their targets are left to the operator. */
+        set_initial_backup_target(controller, records);
     }
     WIRE_MESSAGE(end_transaction_record, end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);

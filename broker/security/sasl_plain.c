@@ -1,11 +1,12 @@
 /* The server side of PLAIN (RFC 4616). The users are the options user_NAME="PASSWORD" of the
- * listener's JAAS entry. */
+ * listener's JAAS entry, or those of password_hash.h. */
 #include "broker/security/sasl_plain.h"
 
 #include <openssl/crypto.h>
 
 #include "broker/config/sasl_config.h"
 #include "broker/security/sasl_server_internal.h"
+#include "common/sasl/password_hash.h"
 #include "common/sasl/scram.h"
 
 /* Comparing digests hides the length of the correct password as well as its content. */
@@ -21,14 +22,21 @@ static bool passwords_equal(const char *a, const char *b)
 
 static const char NO_SUCH_USER[] = "the listener's sasl.jaas.config has no such user";
 
-const char *sasl_plain_check(const struct jaas *users, const char *user, const char *password)
+static const char *find_user(const struct jaas *users, const char *prefix, const char *user)
 {
     LOCAL_BYTES(option);
-    bytes_printf(&option, "user_%s", user);
+    bytes_printf(&option, "%s%s", prefix, user);
     /* As in Kafka, the options of another login module define no users. */
-    const char *expected =
-        users->module == JAAS_PLAIN ? jaas_option(users, (const char *)option.data) : NULL;
-    bool matches = passwords_equal(password, expected != NULL ? expected : "");
+    return users->module == JAAS_PLAIN ? jaas_option(users, (const char *)option.data) : NULL;
+}
+
+const char *sasl_plain_check(const struct jaas *users, const char *user, const char *password)
+{
+    const char *expected_hash = find_user(users, PASSWORD_HASH_OPTION, user);
+    const char *expected = expected_hash != NULL ? expected_hash : find_user(users, "user_", user);
+    struct password_hash hash = password_hash_of(password);
+    bool matches = passwords_equal(expected_hash != NULL ? hash.hex : password,
+                                   expected != NULL ? expected : "");
     if (expected == NULL) {
         return NO_SUCH_USER;
     }

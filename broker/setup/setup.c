@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "broker/config/metrics_config.h"
 #include "broker/config/remote_storage_config.h"
 #include "broker/setup/setup_internal.h"
 #include "common/base/node_files.h"
@@ -64,16 +65,26 @@ static enum broker_exit check_name(struct setup *setup)
                       why.text);
 }
 
+static enum err check_ports(struct setup *setup)
+{
+    FOR_EACH_ITEM(listener, setup->settings->listeners) {
+        RETURN_IF_ERROR(host_check_port(listener, &setup->error));
+    }
+    struct endpoint metrics = {.name = METRICS_LISTENER};
+    const char *address = settings_string(setup->settings->values, "metrics.listener");
+    return host_port_parse(address, metrics.host, &metrics.port)
+               ? host_check_port(&metrics, &setup->error)
+               : ERR_NONE;
+}
+
 static enum broker_exit check_ports_and_limits(struct setup *setup)
 {
     if (setup->is_running || setup->options->skips_host_check) {
         return BROKER_EXIT_OK;
     }
-    FOR_EACH_ITEM(listener, setup->settings->listeners) {
-        enum err e = host_check_port(listener, &setup->error);
-        if (e != ERR_NONE) {
-            return exit_code_for(e);
-        }
+    enum err e = check_ports(setup);
+    if (e != ERR_NONE) {
+        return exit_code_for(e);
     }
     if (!setup->is_service && host_open_files_max() < OPEN_FILES_WANTED) {
         SETUP_WARN("the node can open only %" PRId64 " files, which limits its partitions and "
@@ -178,7 +189,7 @@ static enum broker_exit start_node(struct setup *setup)
     if (!setup->is_running) {
         printf("start the node with: barnabasd --config %s\n", setup->files[SETUP_CONFIG].path);
     } else if (setup->needs_reload) {
-        puts("send SIGHUP to the running node, so that it reads the new files");
+        puts("send SIGHUP to the running node, so that it reads the new files at once");
     }
     return BROKER_EXIT_OK;
 }

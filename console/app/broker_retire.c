@@ -113,6 +113,8 @@ static bool can_remove_voter(struct retirement *r, const struct model *m)
                  "without node %s, only %d of the %d voters would run, which is no "
                  "majority; start the others, or add a controller first",
                  r->id, others, all);
+    } else if (model_voter_is_one_of_three(m, r->node.id) && !r->options->copy.allows_two_voters) {
+        text_add(r->message, "without node %s, " VOTERS_TWO_REFUSAL, r->id);
     }
     return r->message[0] == '\0';
 }

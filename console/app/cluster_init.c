@@ -3,6 +3,7 @@
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/base/advice.h"
+#include "console/provision/backup_url.h"
 #include "console/provision/cluster_dir.h"
 
 enum { CONTEXT_NAME_MAX = 48 }; /* inih shortens longer section names. */
@@ -107,14 +108,56 @@ static void print_next_steps(const struct cluster_dir *dir, const char *context)
     if (!is_new && brokers >= LAYOUT_FULL_REPLICATION &&
         cluster_layout_count_brokers(&dir->before) < LAYOUT_FULL_REPLICATION) {
         printf("  barnabas -c %s topic set-replicas TOPIC 3    # for each topic\n", context);
-        printf("  barnabas -c %s topic set-replicas __consumer_offsets 3    # likewise "
-               "__transaction_state and __share_group_state, if they exist\n",
-               context);
+        printf(
+            "  barnabas -c %s topic set-replicas __consumer_offsets 3    # likewise "
+            "__transaction_state, __share_group_state and __remote_log_metadata, if they exist\n",
+            context);
         printf("  barnabas -c %s cluster alter-config min.insync.replicas=2\n", context);
     }
     if (is_new) {
         printf("\nKeep %s secret, and back it up: it has the passwords%s.\n", TEXT_SAFE(dir->path),
                layout->has_own_ca ? " and the key of the CA" : "");
+    }
+}
+
+static void print_ports(const struct options *o, const struct cluster_layout *layout)
+{
+    if (ARRAY_ANY(node, layout->nodes, layout->node_count, node->is_new)) {
+        printf("\nOpen TCP port %d for clients, and %d and %d between the nodes.\n",
+               layout->port + LAYOUT_CLIENTS, layout->port + LAYOUT_CONTROLLER,
+               layout->port + LAYOUT_BROKERS);
+    }
+    if (o->init.layout.external_addresses != NULL) {
+        LOCAL_ARENA(arena);
+        printf("\nOutside clients use bootstrap.servers=%s\nEach address must lead to port %d of "
+               "its own host.\n",
+               cluster_layout_addresses(layout, LAYOUT_EXTERNAL, &arena),
+               layout->port + LAYOUT_EXTERNAL);
+    }
+}
+
+static void print_metrics_and_backup(const struct options *o, const struct cluster_dir *dir,
+                                     const char *context)
+{
+    const struct cluster_layout *layout = &dir->after;
+    bool is_new = dir->before.cluster_id == NULL;
+    if (layout->metrics_password == NULL &&
+        cluster_layout_setting(layout, "metrics.security.protocol") == NULL) {
+        puts("\nThe cluster has no metrics with TLS and a password: add them with --metrics.");
+    } else if (ARRAY_ANY(file, dir->files, dir->file_count,
+                         file->is_changed && file->contents != NULL &&
+                             ends_with(file->path, "/" CLUSTER_DIR_SCRAPE_FILE))) {
+        printf("\nGive Prometheus %s/" CLUSTER_DIR_SCRAPE_FILE
+               " and ca.pem, and let it reach the targets in that file.\n",
+               TEXT_SAFE(dir->path));
+    }
+    if (is_new && cluster_layout_setting(layout, BACKUP_URL_ENABLE_KEY) == NULL) {
+        puts("\nThe cluster has no backup: add one with --backup URL.");
+    } else if (!is_new && o->init.layout.backup_url != NULL) {
+        printf(
+            "\nIf the cluster has already run, restart its nodes, and then start the backups:\n"
+            "  barnabas -c %s cluster alter-config remote.backup.target.ms=15m --confirm cluster\n",
+            context);
     }
 }
 
@@ -146,14 +189,11 @@ static void print_result(const struct options *o, const struct cluster_dir *dir,
     printf("Cluster %s, context %s%s\n\n", layout->cluster_id, context->name,
            is_changed ? "" : "; nothing was changed");
     print_nodes(dir);
-    if (ARRAY_ANY(node, layout->nodes, layout->node_count, node->is_new)) {
-        printf("\nOpen TCP port %d for clients, and %d and %d between the nodes.\n",
-               layout->port + LAYOUT_CLIENTS, layout->port + LAYOUT_CONTROLLER,
-               layout->port + LAYOUT_BROKERS);
-    }
+    print_ports(o, layout);
     if (ARRAY_ANY(node, layout->nodes, layout->node_count, has_changed_file(dir, node, ""))) {
         print_setup_commands(dir, o->out_dir);
         print_next_steps(dir, context->name);
+        print_metrics_and_backup(o, dir, context->name);
     }
     fflush(stdout);
     print_warnings(dir, context);

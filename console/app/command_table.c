@@ -67,7 +67,7 @@ static const struct command commands[] = {
      "each host; repeat it to add or replace a host, or to renew the certificates",
      .run = cluster_init_run, .prepare = cluster_init_prepare, .access = COMMAND_STANDALONE,
      .options = "out racks data-dirs controllers port certificates renew replace-host remove-host "
-                "name config confirm",
+                "promote external backup metrics name config confirm",
      .example = "host1 host2 host3 --out prod"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},
@@ -163,7 +163,7 @@ static const struct command commands[] = {
      "take a node out of the cluster for good: drain it, have it stopped, and remove its vote and "
      "its registrations. BROKER may be a dedicated controller",
      .run = broker_retire_run, .prepare = broker_retire_prepare, .access = COMMAND_WRITES,
-     .options = "exec node-timeout throttle dry-run confirm", .confirm = "BROKER",
+     .options = "exec node-timeout throttle allow-two-voters dry-run confirm", .confirm = "BROKER",
      .example = "4 --dry-run"},
     {"broker list-dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
     {"broker empty-dir", "BROKER DIR",
@@ -450,7 +450,8 @@ static const struct command commands[] = {
      "make a running observer a voter; give its controller listeners, separated by commas",
      .action = &action_quorum_voter, .example = "4 CONTROLLER://host4:9093"},
     {"quorum remove-voter", "NODE", "remove a voter from the quorum",
-     .action = &action_quorum_voter, .confirm = "NODE", .example = "4 --confirm 4"},
+     .action = &action_quorum_voter, .options = "allow-two-voters", .confirm = "NODE",
+     .example = "4 --confirm 4"},
     {"quorum unregister", "NODE",
      "remove the registration of a stopped controller, which would block feature upgrades",
      .action = &action_unregister_controller, .confirm = "NODE", .example = "4 --confirm 4"},

@@ -100,10 +100,19 @@ enum err certificates_create_authority(const char *cluster_id, struct arena *are
     return issue(&request, arena, &out->key, &out->certificate, text);
 }
 
-enum err certificates_issue(const struct certificate_authority *ca, int32_t node_id,
-                            const char *host, struct arena *arena, const char **keystore,
-                            struct err_text *text)
+static const char *format_alt_name(const char *host, struct arena *arena)
 {
+    return arena_printf(arena, "%s:%s", host_name_is_address(host) ? "IP" : "DNS", host);
+}
+
+enum err certificates_issue(const struct certificate_authority *ca, int32_t node_id,
+                            const char *host, const char *external_host, struct arena *arena,
+                            const char **keystore, struct err_text *text)
+{
+    const char *names = format_alt_name(host, arena);
+    if (external_host != NULL) {
+        names = arena_printf(arena, "%s,%s", names, format_alt_name(external_host, arena));
+    }
     BIO *certificate_input = BIO_new_mem_buf(ca->certificate, -1);
     BIO *key_input = BIO_new_mem_buf(ca->key, -1);
     char no_password[] = ""; /* OpenSSL would otherwise ask for one. */
@@ -113,9 +122,7 @@ enum err certificates_issue(const struct certificate_authority *ca, int32_t node
         .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
                        {NID_key_usage, "critical,digitalSignature"},
                        {NID_ext_key_usage, "serverAuth,clientAuth"},
-                       {NID_subject_alt_name,
-                        arena_printf(arena, "%s:%s", host_name_is_address(host) ? "IP" : "DNS",
-                                     host)},
+                       {NID_subject_alt_name, names},
                        {NID_subject_key_identifier, "hash"},
                        {NID_authority_key_identifier, "keyid"}},
         .issuer = PEM_read_bio_X509(certificate_input, NULL, NULL, NULL),

@@ -14,12 +14,13 @@ struct certificate_authority {
 /* Creates a CA that is valid for twenty years. */
 enum err certificates_create_authority(const char *cluster_id, struct arena *arena,
                                        struct certificate_authority *out, struct err_text *text);
-/* Sets *keystore to a new key and its certificate for `host`, a name or an IP address. The subject
- * depends only on the node's id, so a reload accepts a renewed certificate. Returns ERR_INVALID if
- * the CA's key or certificate is unreadable. */
+/* Sets *keystore to a new key and its certificate for `host` and, unless it is NULL,
+ * `external_host`. Each is a name or an IP address. The subject depends only on the node's id, so a
+ * reload accepts a renewed certificate. Returns ERR_INVALID if the CA's key or certificate is
+ * unreadable. */
 enum err certificates_issue(const struct certificate_authority *ca, int32_t node_id,
-                            const char *host, struct arena *arena, const char **keystore,
-                            struct err_text *text);
+                            const char *host, const char *external_host, struct arena *arena,
+                            const char **keystore, struct err_text *text);
 
 struct checked_certificates {
     /* Both stores without anything but their certificates and the node's key. */

@@ -149,9 +149,9 @@ static enum err read_layout(struct preparation *p)
 
 static enum err check_request(const struct preparation *p)
 {
-    static const char *const own_files[] = {LAYOUT_FILE,          CA_KEY_FILE,
-                                            NODE_FILE_TRUSTSTORE, CLUSTER_DIR_ADMIN_FILE,
-                                            ADMIN_KCAT_FILE,      NODE_LOGIN_FILE};
+    static const char *const own_files[] = {
+        LAYOUT_FILE,     CA_KEY_FILE,     NODE_FILE_TRUSTSTORE,   CLUSTER_DIR_ADMIN_FILE,
+        ADMIN_KCAT_FILE, NODE_LOGIN_FILE, CLUSTER_DIR_SCRAPE_FILE};
     const struct cluster_dir_request *request = p->request;
     const struct cluster_layout *after = &p->dir->after;
     FOR_EACH(name, own_files, ARRAY_LENGTH(own_files)) {
@@ -226,13 +226,20 @@ static enum err read_given_keystore(const struct preparation *p, const char *hos
     return ERR_NONE;
 }
 
+static bool has_new_external_host(const struct cluster_dir *dir, const struct layout_node *node)
+{
+    const struct layout_node *old = cluster_layout_find(&dir->before, node->host);
+    return node->external_host != NULL &&
+           (old == NULL || !str_equal(old->external_host, node->external_host));
+}
+
 /* Sets *out to the node's next key and certificate, or to NULL if it keeps the `current` ones. */
 static enum err choose_keystore(const struct preparation *p, const struct layout_node *node,
                                 const char *current, const char **out)
 {
     struct cluster_dir *dir = p->dir;
     bool names_any = ARRAY_ANY(other, dir->after.nodes, dir->after.node_count, other->is_named);
-    bool needs_one = current == NULL || node->is_new;
+    bool needs_one = current == NULL || node->is_new || has_new_external_host(dir, node);
     *out = NULL;
     if (!dir->after.has_own_ca) {
         RETURN_IF_ERROR(read_given_keystore(p, node->host, out));
@@ -255,7 +262,7 @@ static enum err choose_keystore(const struct preparation *p, const struct layout
                         dir->path, node->host);
     }
     return certificates_issue(&(struct certificate_authority){dir->truststore, p->ca_key}, node->id,
-                              node->host, &dir->arena, out, p->text);
+                              node->host, node->external_host, &dir->arena, out, p->text);
 }
 
 /* A certificate that stays as it is does not stop the change of another node. */
@@ -284,6 +291,10 @@ static enum err prepare_keystore(const struct preparation *p, const struct layou
     RETURN_IF_ERROR(read_text(
         p, join_path(dir, join_path(dir, dir->path, node->host), NODE_FILE_KEYSTORE), &current));
     RETURN_IF_ERROR(choose_keystore(p, node, current, &next));
+    if (node->external_host != NULL && (next != NULL || has_new_external_host(dir, node))) {
+        RETURN_IF_ERROR(certificates_check(next != NULL ? next : current, dir->truststore,
+                                           node->external_host, &dir->arena, &checked, p->text));
+    }
     if (next == NULL) {
         warn_of_kept_keystore(dir, node, current);
         add_file(dir, node, NODE_FILE_KEYSTORE, current);
@@ -414,6 +425,10 @@ enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_r
     }
     RETURN_IF_ERROR(prepare_client_files(&p));
     add_file(dir, NULL, NODE_FILE_TRUSTSTORE, dir->truststore);
+    if (dir->after.metrics_password != NULL) {
+        add_file(dir, NULL, CLUSTER_DIR_SCRAPE_FILE,
+                 node_settings_format_scrape(&dir->after, &dir->arena));
+    }
     add_file(dir, NULL, LAYOUT_FILE, cluster_layout_encode(&dir->after, &dir->arena));
     prepare_removals(dir);
     FOR_EACH(file, dir->files, dir->file_count) {

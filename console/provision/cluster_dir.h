@@ -11,7 +11,8 @@
 
 #include "console/provision/cluster_layout.h"
 
-#define CLUSTER_DIR_ADMIN_FILE "admin.properties"
+#define CLUSTER_DIR_ADMIN_FILE  "admin.properties"
+#define CLUSTER_DIR_SCRAPE_FILE "prometheus.yml"
 
 struct cluster_dir_request {
     const char *path;

@@ -3,10 +3,12 @@
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
 #include "common/base/utf8.h"
+#include "console/provision/backup_url.h"
 #include "console/provision/host_name.h"
 #include "console/provision/random_text.h"
 
-enum { PORT_MIN = 1024, PORT_MAX = 65533, CONTROLLERS_MAX = 9 };
+enum { PORT_MIN = 1024, PORT_MAX = UINT16_MAX - LAYOUT_EXTERNAL, CONTROLLERS_MAX = 9 };
+enum { BACKUP_SETTINGS_MAX = BACKUP_URL_SETTINGS + 2 };
 
 #define WORD_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -22,6 +24,17 @@ struct layout_node *cluster_layout_find(const struct cluster_layout *layout, con
     return ARRAY_FIND(node, layout->nodes, layout->node_count, strcmp(node->host, host) == 0);
 }
 
+const char *cluster_layout_setting(const struct cluster_layout *layout, const char *key)
+{
+    size_t size = strlen(key);
+    FOR_EACH(setting, layout->settings, layout->setting_count) {
+        if (starts_with(*setting, key) && (*setting)[size] == '=') {
+            return *setting + size + 1;
+        }
+    }
+    return NULL;
+}
+
 int cluster_layout_count_brokers(const struct cluster_layout *layout)
 {
     return ARRAY_SUM(int, node, layout->nodes, layout->node_count, node->is_broker);
@@ -34,15 +47,18 @@ int cluster_layout_count_controllers(const struct cluster_layout *layout)
 
 bool cluster_layout_has_listener(const struct layout_node *node, enum layout_listener listener)
 {
-    return listener == LAYOUT_CONTROLLER ? node->is_controller : node->is_broker;
+    return listener == LAYOUT_CONTROLLER ? node->is_controller
+           : listener == LAYOUT_EXTERNAL ? node->external_host != NULL
+                                         : listener == LAYOUT_METRICS || node->is_broker;
 }
 
 const char *cluster_layout_address(const struct cluster_layout *layout,
                                    const struct layout_node *node, enum layout_listener listener,
                                    struct arena *arena)
 {
-    return arena_printf(arena, strchr(node->host, ':') != NULL ? "[%s]:%d" : "%s:%d", node->host,
-                        layout->port + (int)listener);
+    return listener == LAYOUT_EXTERNAL
+               ? host_name_with_port(node->external_host, node->external_port, arena)
+               : host_name_with_port(node->host, layout->port + (int)listener, arena);
 }
 
 const char *cluster_layout_addresses(const struct cluster_layout *layout,
@@ -79,10 +95,10 @@ static enum err apply_port(struct change *c)
     return ERR_NONE;
 }
 
-static enum err apply_settings(struct change *c)
+static enum err apply_settings(struct change *c, const char *const *settings, int count)
 {
     struct cluster_layout *layout = c->layout;
-    FOR_EACH(setting, c->request->settings, c->request->setting_count) {
+    FOR_EACH(setting, settings, count) {
         size_t key_size = strspn(*setting, WORD_CHARACTERS);
         if (key_size == 0 || (*setting)[key_size] != '=' || strpbrk(*setting, "\r\n") != NULL ||
             !utf8_is_plain(*setting, strlen(*setting))) {
@@ -99,6 +115,28 @@ static enum err apply_settings(struct change *c)
         }
     }
     return ERR_NONE;
+}
+
+/* Refuses another location, because the objects in the previous one would become unreadable. */
+static enum err apply_backup(struct change *c)
+{
+    struct backup_url_setting location[BACKUP_URL_SETTINGS];
+    const char *settings[BACKUP_SETTINGS_MAX] = {BACKUP_URL_ENABLE_KEY "=true",
+                                                 "remote.backup.initial.target.ms=900000"};
+    int count = BACKUP_SETTINGS_MAX - BACKUP_URL_SETTINGS;
+    bool has_store = cluster_layout_setting(c->layout, BACKUP_URL_ENABLE_KEY) != NULL;
+    RETURN_IF_ERROR(backup_url_parse(c->request->backup_url, c->arena, location, c->text));
+    FOR_EACH(part, location, BACKUP_URL_SETTINGS) {
+        const char *current = cluster_layout_setting(c->layout, part->key);
+        if (has_store && strcmp(current != NULL ? current : "", part->value) != 0) {
+            return ERR_FAIL(c->text, ERR_INVALID,
+                            "--backup: the cluster already has a store, with another %s. Move its "
+                            "objects, and change that setting with --config",
+                            part->key);
+        }
+        settings[count++] = arena_printf(c->arena, "%s=%s", part->key, part->value);
+    }
+    return apply_settings(c, settings, count);
 }
 
 static bool is_inside(const char *path, const char *dir)
@@ -187,6 +225,15 @@ static enum err remove_node(struct change *c)
             c->text, ERR_INVALID,
             "--remove-host %s: the cluster needs a broker and a controller; add one first", host);
     }
+    return ERR_NONE;
+}
+
+/* With auto-join, the node becomes a voter at its next start (KIP-853). */
+static enum err promote_node(struct change *c)
+{
+    struct layout_node *node = NULL;
+    RETURN_IF_ERROR(find_existing(c, "--promote", c->request->promoted_host, &node));
+    node->is_controller = true;
     return ERR_NONE;
 }
 
@@ -297,6 +344,57 @@ static enum err name_nodes(struct change *c, const char *data_dirs)
     return ERR_NONE;
 }
 
+static enum err set_external_address(struct change *c, struct layout_node *node, char *address)
+{
+    int64_t port = c->layout->port + LAYOUT_EXTERNAL;
+    char *colon = strrchr(address, ':');
+    if (colon != NULL && (colon == strchr(address, ':') || colon[-1] == ']')) {
+        if (!str_parse_unsigned(colon + 1, UINT16_MAX, &port) || port == 0) {
+            return ERR_FAIL(c->text, ERR_INVALID, "--external %.200s: expected NAME or NAME:PORT",
+                            address);
+        }
+        *colon = '\0';
+    }
+    if (!node->is_broker) {
+        return ERR_FAIL(c->text, ERR_INVALID, "--external: %s is not a broker, so omit it",
+                        node->host);
+    }
+    node->external_port = (int32_t)port;
+    return host_name_parse(address, c->arena, &node->external_host, c->text);
+}
+
+static enum err apply_external_addresses(struct change *c)
+{
+    char *rest = arena_strdup(c->arena, c->request->external_addresses);
+    int count = 0;
+    for (; rest != NULL && count < c->request->host_count; count++) {
+        struct layout_node *node = NULL;
+        RETURN_IF_ERROR(find_existing(c, "--external", c->request->hosts[count], &node));
+        RETURN_IF_ERROR(set_external_address(c, node, strsep(&rest, ",")));
+    }
+    err_set(c->text, "--external needs one address for each HOST, in the same order");
+    return rest == NULL && count == c->request->host_count ? ERR_NONE : ERR_INVALID;
+}
+
+static enum err check_external_addresses(const struct change *c)
+{
+    const struct cluster_layout *layout = c->layout;
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        FOR_EACH(other, layout->nodes, node->external_host != NULL ? layout->node_count : 0) {
+            if (other != node && other->is_broker &&
+                (other->external_host == NULL ||
+                 (str_equal(other->external_host, node->external_host) &&
+                  other->external_port == node->external_port))) {
+                return ERR_FAIL(c->text, ERR_INVALID,
+                                "%s has no external address of its own, but outside clients must "
+                                "reach each broker: give it a name or a port with --external",
+                                other->host);
+            }
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err check_nodes(const struct change *c)
 {
     const struct cluster_layout *layout = c->layout;
@@ -347,8 +445,9 @@ static void copy_layout(const struct cluster_layout *before, const struct layout
 {
     *after = *before;
     after->nodes = arena_array(arena, LAYOUT_NODES_MAX, sizeof *after->nodes);
-    after->settings = arena_array(arena, before->setting_count + (size_t)request->setting_count + 1,
-                                  sizeof *after->settings);
+    after->settings = arena_array(
+        arena, before->setting_count + (size_t)request->setting_count + BACKUP_SETTINGS_MAX,
+        sizeof *after->settings);
     for (size_t i = 0; i < before->node_count; i++) {
         after->nodes[i] = before->nodes[i];
         after->nodes[i].is_named = after->nodes[i].is_new = false;
@@ -356,6 +455,22 @@ static void copy_layout(const struct cluster_layout *before, const struct layout
     for (size_t i = 0; i < before->setting_count; i++) {
         after->settings[i] = before->settings[i];
     }
+}
+
+static enum err change_nodes(struct change *c, const char *data_dirs)
+{
+    if (c->request->removed_host != NULL) {
+        RETURN_IF_ERROR(remove_node(c));
+    }
+    RETURN_IF_ERROR(name_nodes(c, data_dirs));
+    if (c->request->promoted_host != NULL) {
+        RETURN_IF_ERROR(promote_node(c));
+    }
+    if (c->request->external_addresses != NULL) {
+        RETURN_IF_ERROR(apply_external_addresses(c));
+    }
+    RETURN_IF_ERROR(check_external_addresses(c));
+    return check_nodes(c);
 }
 
 enum err cluster_layout_apply(const struct cluster_layout *before,
@@ -368,18 +483,20 @@ enum err cluster_layout_apply(const struct cluster_layout *before,
     ASSERT(before->node_count <= LAYOUT_NODES_MAX);
     copy_layout(before, request, arena, after);
     RETURN_IF_ERROR(apply_port(&c));
-    RETURN_IF_ERROR(apply_settings(&c));
+    if (request->backup_url != NULL) {
+        RETURN_IF_ERROR(apply_backup(&c));
+    }
+    RETURN_IF_ERROR(apply_settings(&c, request->settings, request->setting_count));
     RETURN_IF_ERROR(parse_data_dirs(&c, &data_dirs));
     if (is_new) {
         after->next_node_id = 1;
         after->data_dirs = data_dirs != NULL ? data_dirs : NODE_DATA_DIR;
         after->has_own_ca = request->has_own_ca;
     }
-    if (request->removed_host != NULL) {
-        RETURN_IF_ERROR(remove_node(&c));
+    RETURN_IF_ERROR(change_nodes(&c, data_dirs));
+    if ((is_new || request->enables_metrics) && after->metrics_password == NULL) {
+        after->metrics_password = random_text_password(arena);
     }
-    RETURN_IF_ERROR(name_nodes(&c, data_dirs));
-    RETURN_IF_ERROR(check_nodes(&c));
     if (is_new) {
         create_cluster(after, arena);
     }

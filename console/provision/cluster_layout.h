@@ -4,11 +4,18 @@
 
 #include "common/base/prelude.h"
 
-#define LAYOUT_ADMIN_USER "admin"
-#define LAYOUT_NODE_USER  "barnabas-node"
+#define LAYOUT_ADMIN_USER   "admin"
+#define LAYOUT_METRICS_USER "prometheus"
+#define LAYOUT_NODE_USER    "barnabas-node"
 
 /* Each listener's port is the cluster's `port` plus this number. */
-enum layout_listener { LAYOUT_CLIENTS, LAYOUT_CONTROLLER, LAYOUT_BROKERS };
+enum layout_listener {
+    LAYOUT_CLIENTS,
+    LAYOUT_CONTROLLER,
+    LAYOUT_BROKERS,
+    LAYOUT_METRICS,
+    LAYOUT_EXTERNAL
+};
 enum { LAYOUT_DEFAULT_PORT = 9092, LAYOUT_NODES_MAX = 1000, LAYOUT_FULL_REPLICATION = 3 };
 
 struct layout_node {
@@ -20,6 +27,8 @@ struct layout_node {
     const char *rack;      /* "" for none */
     const char *data_dirs; /* separated by commas; "" for a dedicated controller */
     const char *metadata_dir;
+    const char *external_host; /* where outside clients reach the broker, or NULL */
+    int32_t external_port;
     /* These two describe the current command, and are not stored. */
     bool is_named;
     bool is_new; /* It has been added, or replaces a dead node. */
@@ -32,8 +41,9 @@ struct cluster_layout {
     int32_t next_node_id; /* The id of a removed node is not used again. */
     const char *admin_password;
     const char *node_password;
-    const char *initial_voters; /* as for `barnabasd format --initial-controllers` */
-    const char *data_dirs;      /* the default for new brokers */
+    const char *metrics_password; /* NULL in a cluster of 0.11.0, until --metrics is given */
+    const char *initial_voters;   /* as for `barnabasd format --initial-controllers` */
+    const char *data_dirs;        /* the default for new brokers */
     bool has_own_ca;
     const char **settings; /* "KEY=VALUE" for every node */
     size_t setting_count;
@@ -45,12 +55,16 @@ struct cluster_layout {
 struct layout_request {
     const char *const *hosts;
     int host_count;
-    const char *controllers; /* Like the next two, it is separated by commas. */
+    const char *controllers; /* Like the next three, it is separated by commas. */
     const char *racks;
+    const char *external_addresses;
     const char *data_dirs;
     const char *port;
     const char *replaced_host;
     const char *removed_host;
+    const char *promoted_host;
+    const char *backup_url;
+    bool enables_metrics;
     const char *const *settings;
     int setting_count;
     bool has_own_ca; /* Only a new cluster uses this. */
@@ -63,9 +77,11 @@ enum err cluster_layout_apply(const struct cluster_layout *before,
                               struct cluster_layout *after, struct err_text *text);
 /* Returns NULL if no node has this host. */
 struct layout_node *cluster_layout_find(const struct cluster_layout *layout, const char *host);
+/* Returns the value that --config or --backup has given a setting, or NULL. */
+const char *cluster_layout_setting(const struct cluster_layout *layout, const char *key);
 int cluster_layout_count_brokers(const struct cluster_layout *layout);
 int cluster_layout_count_controllers(const struct cluster_layout *layout);
-/* Returns HOST:PORT of a node's listener, with brackets around an IPv6 address. */
+/* Returns the advertised HOST:PORT of a node's listener, with brackets around an IPv6 address. */
 const char *cluster_layout_address(const struct cluster_layout *layout,
                                    const struct layout_node *node, enum layout_listener listener,
                                    struct arena *arena);

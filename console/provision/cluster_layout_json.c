@@ -5,7 +5,7 @@
 #include "console/provision/cluster_layout.h"
 #include "console/provision/host_name.h"
 
-enum { FORMAT_VERSION = 1 };
+enum { FORMAT_VERSION = 2 };
 
 const char *cluster_layout_encode(const struct cluster_layout *layout, struct arena *arena)
 {
@@ -13,20 +13,23 @@ const char *cluster_layout_encode(const struct cluster_layout *layout, struct ar
     json_t *settings = json_array();
     FOR_EACH(node, layout->nodes, layout->node_count) {
         json_array_append_new(
-            nodes, json_pack("{si ss sb sb sb ss ss ss}", "id", node->id, "host", node->host,
-                             "broker", node->is_broker, "controller", node->is_controller,
-                             "creates_cluster", node->creates_cluster, "rack", node->rack,
-                             "data_dirs", node->data_dirs, "metadata_dir", node->metadata_dir));
+            nodes,
+            json_pack("{si ss sb sb sb ss ss ss ss* si}", "id", node->id, "host", node->host,
+                      "broker", node->is_broker, "controller", node->is_controller,
+                      "creates_cluster", node->creates_cluster, "rack", node->rack, "data_dirs",
+                      node->data_dirs, "metadata_dir", node->metadata_dir, "external_host",
+                      node->external_host, "external_port", node->external_port));
     }
     FOR_EACH(setting, layout->settings, layout->setting_count) {
         json_array_append_new(settings, json_string(*setting));
     }
     json_auto_t *document =
-        json_pack("{si ss si si ss ss ss ss sb so so}", "version", FORMAT_VERSION, "cluster_id",
+        json_pack("{si ss si si ss ss ss ss sb ss* so so}", "version", FORMAT_VERSION, "cluster_id",
                   layout->cluster_id, "port", layout->port, "next_node_id", layout->next_node_id,
                   "admin_password", layout->admin_password, "node_password", layout->node_password,
                   "initial_voters", layout->initial_voters, "data_dirs", layout->data_dirs,
-                  "own_ca", layout->has_own_ca, "settings", settings, "nodes", nodes);
+                  "own_ca", layout->has_own_ca, "metrics_password", layout->metrics_password,
+                  "settings", settings, "nodes", nodes);
     char *text = json_dumps(document, JSON_INDENT(2));
     ASSERT(text != NULL);
     const char *copy = arena_printf(arena, "%s\n", text);
@@ -38,10 +41,12 @@ static bool decode_node(json_t *json, struct arena *arena, struct layout_node *n
 {
     int flags[3] = {0};
     const char *host = NULL;
-    if (json_unpack(json, "{si ss sb sb sb ss ss ss}", "id", &node->id, "host", &host, "broker",
-                    &flags[0], "controller", &flags[1], "creates_cluster", &flags[2], "rack",
-                    &node->rack, "data_dirs", &node->data_dirs, "metadata_dir",
-                    &node->metadata_dir) != 0) {
+    const char *external_host = NULL;
+    if (json_unpack(json, "{si ss sb sb sb ss ss ss s?s s?i}", "id", &node->id, "host", &host,
+                    "broker", &flags[0], "controller", &flags[1], "creates_cluster", &flags[2],
+                    "rack", &node->rack, "data_dirs", &node->data_dirs, "metadata_dir",
+                    &node->metadata_dir, "external_host", &external_host, "external_port",
+                    &node->external_port) != 0) {
         return false;
     }
     node->is_broker = flags[0];
@@ -51,6 +56,8 @@ static bool decode_node(json_t *json, struct arena *arena, struct layout_node *n
     node->data_dirs = arena_strdup(arena, node->data_dirs);
     node->metadata_dir = arena_strdup(arena, node->metadata_dir);
     return (node->is_broker || node->is_controller) &&
+           (external_host == NULL ||
+            host_name_parse(external_host, arena, &node->external_host, NULL) == ERR_NONE) &&
            host_name_parse(host, arena, &node->host, NULL) == ERR_NONE;
 }
 
@@ -87,19 +94,20 @@ enum err cluster_layout_decode(const char *json, struct arena *arena, struct clu
         return ERR_FAIL(text, ERR_CORRUPT, "a later release has written it: upgrade barnabas");
     }
     if (document == NULL ||
-        json_unpack(document, "{ss si si ss ss ss ss sb so so}", "cluster_id", &out->cluster_id,
+        json_unpack(document, "{ss si si ss ss ss ss sb s?s so so}", "cluster_id", &out->cluster_id,
                     "port", &out->port, "next_node_id", &out->next_node_id, "admin_password",
                     &out->admin_password, "node_password", &out->node_password, "initial_voters",
                     &out->initial_voters, "data_dirs", &out->data_dirs, "own_ca", &has_own_ca,
-                    "settings", &settings, "nodes", &nodes) != 0 ||
+                    "metrics_password", &out->metrics_password, "settings", &settings, "nodes",
+                    &nodes) != 0 ||
         !uuid_parse(out->cluster_id, &(struct uuid){{0}}) ||
         !decode_lists(settings, nodes, arena, out)) {
         return ERR_FAIL(text, ERR_CORRUPT, "the file is damaged: restore it from a backup");
     }
-    const char **texts[] = {&out->cluster_id, &out->admin_password, &out->node_password,
-                            &out->initial_voters, &out->data_dirs};
+    const char **texts[] = {&out->cluster_id,     &out->admin_password, &out->node_password,
+                            &out->initial_voters, &out->data_dirs,      &out->metrics_password};
     for (size_t i = 0; i < ARRAY_LENGTH(texts); i++) {
-        *texts[i] = arena_strdup(arena, *texts[i]);
+        *texts[i] = arena_strdup_or_null(arena, *texts[i]);
     }
     out->has_own_ca = has_own_ca;
     return ERR_NONE;

@@ -68,3 +68,8 @@ enum err host_name_parse(const char *word, struct arena *arena, const char **out
     }
     return ERR_NONE;
 }
+
+const char *host_name_with_port(const char *host, int port, struct arena *arena)
+{
+    return arena_printf(arena, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, port);
+}

@@ -4,11 +4,16 @@
 #include "console/provision/node_settings.h"
 
 #include "common/base/node_files.h"
+#include "common/sasl/password_hash.h"
 #include "common/sasl/scram.h"
 #include "console/provision/host_name.h"
 
-static const char *const listener_names[] = {
-    [LAYOUT_CLIENTS] = "CLIENTS", [LAYOUT_CONTROLLER] = "CONTROLLER", [LAYOUT_BROKERS] = "BROKERS"};
+#define METRICS_USERS_KEY "listener.name.metrics.plain.sasl.jaas.config"
+
+static const char *const listener_names[] = {[LAYOUT_CLIENTS] = "CLIENTS",
+                                             [LAYOUT_CONTROLLER] = "CONTROLLER",
+                                             [LAYOUT_BROKERS] = "BROKERS",
+                                             [LAYOUT_EXTERNAL] = "EXTERNAL"};
 
 struct writer {
     const struct cluster_layout *layout;
@@ -37,8 +42,7 @@ bool node_settings_is_reserved(const char *setting)
 /* Omits a setting that the operator gives with --config. */
 static void put(const struct writer *w, const char *key, const char *value)
 {
-    const char *prefix = arena_printf(w->arena, "%s=", key);
-    if (!ARRAY_ANY(own, w->layout->settings, w->layout->setting_count, starts_with(*own, prefix))) {
+    if (cluster_layout_setting(w->layout, key) == NULL) {
         bytes_printf(w->out, "%s = %s\n", key, value);
     }
 }
@@ -69,15 +73,28 @@ static void put_identity(const struct writer *w)
     put(w, "service.await.in.sync.enable", "true");
 }
 
-static void put_listeners(const struct writer *w, const char *key, bool names_host)
+/* A host that is given as an address listens only there, except for outside clients, which may
+ * arrive on another interface. */
+static const char *bound_address(const struct writer *w, enum layout_listener listener)
 {
-    LOCAL_BYTES(list);
+    const char *host = w->node->host;
+    bool names_host =
+        host_name_is_loopback(host) || (host_name_is_address(host) && listener != LAYOUT_EXTERNAL);
+    return host_name_with_port(names_host ? host : "", w->layout->port + (int)listener, w->arena);
+}
+
+static void put_listeners(const struct writer *w, const char *key, bool is_advertised)
+{
     /* A dedicated controller logs in at a broker's first listener, so that must be BROKERS. */
-    for (enum layout_listener i = ARRAY_LENGTH(listener_names); i-- > 0;) {
-        const char *address = cluster_layout_address(w->layout, w->node, i, w->arena);
-        if (cluster_layout_has_listener(w->node, i)) {
-            bytes_printf(&list, ",%s://%s", listener_names[i],
-                         names_host ? address : strrchr(address, ':'));
+    static const enum layout_listener order[] = {LAYOUT_BROKERS, LAYOUT_CONTROLLER, LAYOUT_CLIENTS,
+                                                 LAYOUT_EXTERNAL};
+    LOCAL_BYTES(list);
+    FOR_EACH(listener, order, ARRAY_LENGTH(order)) {
+        if (cluster_layout_has_listener(w->node, *listener)) {
+            bytes_printf(&list, ",%s://%s", listener_names[*listener],
+                         is_advertised
+                             ? cluster_layout_address(w->layout, w->node, *listener, w->arena)
+                             : bound_address(w, *listener));
         }
     }
     ASSERT(list.size > 0);
@@ -86,12 +103,12 @@ static void put_listeners(const struct writer *w, const char *key, bool names_ho
 
 static void put_network(const struct writer *w)
 {
-    const char *host = w->node->host;
     bytes_printf(w->out, "\n# Only the other nodes need to reach CONTROLLER and BROKERS.\n");
-    put_listeners(w, "listeners", host_name_is_address(host) || host_name_is_loopback(host));
+    put_listeners(w, "listeners", false);
     put_listeners(w, "advertised.listeners", true);
     put(w, "listener.security.protocol.map",
-        "CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL,BROKERS:SASL_SSL");
+        arena_printf(w->arena, "CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL,BROKERS:SASL_SSL%s",
+                     w->node->external_host != NULL ? ",EXTERNAL:SASL_SSL" : ""));
     if (w->node->is_broker) {
         put(w, "inter.broker.listener.name", listener_names[LAYOUT_BROKERS]);
     }
@@ -143,6 +160,56 @@ static void put_security(const struct writer *w)
     }
 }
 
+/* Returns false if --config has replaced the generated login. */
+static bool has_metrics_login(const struct cluster_layout *layout)
+{
+    const char *protocol = cluster_layout_setting(layout, "metrics.security.protocol");
+    return layout->metrics_password != NULL &&
+           (protocol == NULL || strcasecmp(protocol, "SASL_SSL") == 0) &&
+           cluster_layout_setting(layout, METRICS_USERS_KEY) == NULL;
+}
+
+static void put_metrics(const struct writer *w)
+{
+    bytes_printf(w->out, "\n# The host has only a hash of the password in prometheus.yml.\n");
+    put(w, "metrics.listener", bound_address(w, LAYOUT_METRICS));
+    put(w, "metrics.security.protocol", "SASL_SSL");
+    if (has_metrics_login(w->layout)) {
+        put(w, METRICS_USERS_KEY,
+            arena_printf(w->arena,
+                         "%s required\n    " PASSWORD_HASH_OPTION LAYOUT_METRICS_USER "=\"%s\";",
+                         sasl_mechanisms[SASL_PLAIN].module_class,
+                         password_hash_of(w->layout->metrics_password).hex));
+    }
+}
+
+const char *node_settings_format_scrape(const struct cluster_layout *layout, struct arena *arena)
+{
+    if (!has_metrics_login(layout)) {
+        return NULL;
+    }
+    const char *own_address = cluster_layout_setting(layout, "metrics.listener");
+    const char *colon = own_address != NULL ? strrchr(own_address, ':') : NULL;
+    int port = colon != NULL ? (int)strtol(colon + 1, NULL, 10) : layout->port + LAYOUT_METRICS;
+    LOCAL_BYTES(text);
+    bytes_printf(
+        &text,
+        "# `barnabas cluster init` replaces this file. Keep ca.pem in the same directory.\n"
+        "scrape_configs:\n"
+        "  - job_name: barnabas-%s\n"
+        "    scrape_interval: 15s\n"
+        "    scheme: https\n"
+        "    tls_config: {ca_file: " NODE_FILE_TRUSTSTORE "}\n"
+        "    basic_auth: {username: " LAYOUT_METRICS_USER ", password: \"%s\"}\n"
+        "    static_configs:\n"
+        "      - targets:\n",
+        layout->cluster_id, layout->metrics_password);
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        bytes_printf(&text, "          - \"%s\"\n", host_name_with_port(node->host, port, arena));
+    }
+    return arena_strdup(arena, (const char *)text.data);
+}
+
 const char *node_settings_format(const struct cluster_layout *layout,
                                  const struct layout_node *node, struct arena *arena)
 {
@@ -154,6 +221,9 @@ const char *node_settings_format(const struct cluster_layout *layout,
     put_network(&w);
     put_replication(&w);
     put_security(&w);
+    if (layout->metrics_password != NULL) {
+        put_metrics(&w);
+    }
     FOR_EACH(setting, layout->settings, layout->setting_count) {
         int key_size = (int)strcspn(*setting, "=");
         bytes_printf(&text, "%s%.*s = %s\n", setting == layout->settings ? "\n" : "", key_size,

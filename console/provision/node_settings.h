@@ -6,6 +6,9 @@
 /* Returns the node's broker.ini. */
 const char *node_settings_format(const struct cluster_layout *layout,
                                  const struct layout_node *node, struct arena *arena);
+/* Returns a configuration with which Prometheus scrapes all nodes, or NULL if their metrics do not
+ * use the generated password. */
+const char *node_settings_format_scrape(const struct cluster_layout *layout, struct arena *arena);
 /* Returns true if `cluster init` chooses the setting "KEY=VALUE" itself, so that --config must not.
  */
 bool node_settings_is_reserved(const char *setting);

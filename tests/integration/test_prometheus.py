@@ -12,9 +12,11 @@ import time
 import unittest
 import urllib.parse
 import urllib.request
+from pathlib import Path
 
 import pytest
 
+from tests.integration.test_setup import Site
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, Cluster, free_ports, read, wait_for
 from tests.support.kafka_client import Conn
@@ -132,13 +134,16 @@ class Prometheus(unittest.TestCase):
             time.sleep(0.2)
 
     def start_prometheus(self, endpoints, **job):
-        server = Endpoint()
-        self.address = server.address
         config = {'global': {'scrape_interval': '1s', 'evaluation_interval': '1s'},
                   'rule_files': [self.write('alerts.yml', re.sub(r'for: \w+', 'for: 0s', read(ALERTS))), ALIASES],
                   'scrape_configs': [{'job_name': 'barnabas', **job, 'static_configs': [{'targets': [e.address for e in endpoints]}]}]}
+        self.run_prometheus(self.write('prometheus.yml', json.dumps(config)))
+
+    def run_prometheus(self, config_file):
+        server = Endpoint()
+        self.address = server.address
         process = self.enterContext(subprocess.Popen([
-            'prometheus', '--config.file', self.write('prometheus.yml', json.dumps(config)), '--log.level=error',
+            'prometheus', '--config.file', config_file, '--log.level=error',
             '--storage.tsdb.path', self.folder + '/data', '--web.listen-address', self.address]))
         self.addCleanup(process.kill)
         wait_for('Prometheus', lambda: server.get('/-/ready')[0] == 200)
@@ -277,6 +282,13 @@ class Prometheus(unittest.TestCase):
         self.start_prometheus([endpoint], scheme='https', basic_auth={'username': 'prometheus', 'password': 'secret'},
                               tls_config={'ca_file': authority.certificate, 'cert_file': client.certificate, 'key_file': client.key})
         wait_for('a scrape', lambda: self.query('barnabas_ready == 1'))
+
+    @pytest.mark.long
+    def test_the_file_of_cluster_init(self):
+        site = Site(Path(self.folder))
+        site.create(1, 2, '--controllers', site.host(3), nodes=[1, 2, 3])
+        self.run_prometheus(self.folder + '/prod/prometheus.yml')
+        wait_for('a scrape of each node', lambda: self.query('sum(barnabas_ready{job=~"barnabas.*"}) == 3'))
 
     def test_rules(self):
         subprocess.run(['promtool', 'check', 'rules', ALERTS, ALIASES], check=True)

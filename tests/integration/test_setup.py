@@ -2,6 +2,8 @@
 
 tests/service/test_cluster_of_hosts.py does the same with systemd and the packages.
 """
+import base64
+import http.client
 import json
 import os
 import random
@@ -29,7 +31,7 @@ class Site:
     def __init__(self, root):
         self.root, self.nodes = root, {}
         self.network = '127.%d.%d.' % (random.randrange(1, 255), random.randrange(255))
-        self.port = free_port_range(3)
+        self.port = free_port_range(5)
         self.environment = dict(os.environ, XDG_CONFIG_HOME=str(root / 'config'), XDG_STATE_HOME=str(root / 'state'))
 
     def host(self, number):
@@ -146,7 +148,7 @@ def test_a_controller_that_the_quorum_needs_is_replaced_with_a_warning(site):
 def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):
     output = site.init(1) + site.setup(1)
     layout = json.loads((site.root / 'prod/cluster.json').read_text())
-    secrets = [layout['admin_password'].encode(), layout['node_password'].encode(), b'PRIVATE KEY']
+    secrets = [layout['admin_password'].encode(), layout['node_password'].encode(), layout['metrics_password'].encode(), b'PRIVATE KEY']
     ca_key = (site.root / 'prod/ca.key').read_bytes()
     assert not any(secret in output.encode() for secret in secrets)
     for path, (contents, _) in site.files('.').items():
@@ -165,6 +167,12 @@ def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):
     ([1, '--data-dirs', '/srv/a,/srv/a/b'], 'overlap'),
     ([1, '--config', 'node.id=7'], 'follows from the hosts'),
     ([1, '--certificates', 'missing'], 'missing'),
+    ([1, '--promote', 2], 'no such host'),
+    ([1, 2, '--external', 'a.example'], 'one address for each HOST'),
+    ([1, 2, '--external', 'a.example,a.example'], 'no external address of its own'),
+    ([1, '--external', 'a.example:0'], 'NAME:PORT'),
+    *(([1, '--backup', url], '--backup: expected') for url in
+      ('s3://bucket', 's3://key:secret@bucket?region=r', 's3://bucket?region=r&typo=1', 'file://host/path', 'file:///a?region=r', 'gs://bucket')),
     (['--renew'], 'has no cluster to change'),
 ])
 def test_a_wrong_argument_writes_nothing(site, arguments, message):
@@ -223,6 +231,43 @@ def test_a_company_certificate_must_name_its_host(site):
     assert site.served_certificate(1) == (site.root / 'company' / (site.host(1) + '.crt')).read_text()
 
 
+def test_a_new_cluster_has_metrics_a_backup_and_an_external_address(site):
+    (site.root / 'store').mkdir()
+    site.create(1, '--backup', 'file://%s/store?prefix=first' % site.root, '--external', 'kafka.example:443',
+                '--config=rlmm.config.remote.log.metadata.topic.num.partitions=1', nodes=[1])
+    context = ssl.create_default_context(cafile=site.root / 'prod/ca.pem')
+
+    def scrape(password):
+        connection = http.client.HTTPSConnection(site.host(1), site.port + 3, context=context)
+        connection.request('GET', '/metrics', headers={'Authorization': b'Basic ' + base64.b64encode(b'prometheus:' + password.encode())})
+        return connection.getresponse().status
+    password = re.search(r'password: "(\w+)"', (site.root / 'prod/prometheus.yml').read_text())[1]
+    settings = (site.root / 'node1/broker.ini').read_text()
+    assert password not in settings
+    assert [scrape(password), scrape(re.search(r'sha256_prometheus="(\w+)"', settings)[1])] == [200, 401]
+
+    context.wrap_socket(socket.create_connection((site.host(1), site.port + 4)), server_hostname='kafka.example').close()
+    assert 'at kafka.example:443' in site.run('kcat', '-F', 'prod/admin.kcat', '-L', '-m', '60', '-b', '%s:%d' % (site.host(1), site.port + 4))
+    assert 'no external address of its own' in site.init(2, status=2)
+
+    site.console('topic', 'create', 'orders')
+    wait_for('the backup of the topic', lambda: re.search(r'orders .*15m', site.console('backup', 'describe')))
+    wait_for('an object', (site.root / 'store/first').exists)
+    assert 'already has a store' in site.init('--backup', 'file:///elsewhere', status=2)
+
+
+def test_a_bucket_and_an_external_address_are_added_later(site):
+    assert 'has no backup' in site.init(1)
+    arguments = 1, '--external', '[2001:db8::1]', '--backup', 's3://bucket/a/b?endpoint=https://store.example:9000&region=r'
+    output = site.init(*arguments)
+    assert 'new settings and certificates' in output and 'remote.backup.target.ms=15m' in output
+    assert 'nothing was changed' in site.init(*arguments)
+    site.setup(1)
+    settings = (site.root / 'node1/broker.ini').read_text()
+    for text in 'bucket.name = bucket', 'prefix = a/b/', 'url = https://store.example:9000', 'region = r', '[2001:db8::1]:%d' % (site.port + 4):
+        assert text + '\n' in settings
+
+
 @pytest.mark.slow
 def test_users_and_certificates_of_a_running_cluster(site):
     site.create(1, '--controllers', site.host(2), nodes=[1, 2])
@@ -274,10 +319,18 @@ def test_nodes_are_added_replaced_and_retired(site, request):
     site.start(4)
     site.expect_health(load)
 
+    for command in ('broker', 'retire'), ('quorum', 'remove-voter'):
+        assert '--allow-two-voters' in site.run(BARNABAS, *command, '3', '--confirm', '3', status=1)
+        site.console(*command, '3', '--allow-two-voters', '--dry-run')
+    site.init('--promote', 4)
+    assert 'needs a restart' in site.setup(4)
+    assert site.nodes[4].stop() == 0
+    site.start(4)
+    wait_for('the fourth voter', lambda: site.voters() == [1, 2, 3, 4])
     assert 'requires --confirm 3' in site.console('broker', 'retire', '3', status=1)
     site.console('broker', 'retire', '3', '--confirm', '3', '--exec', 'kill %d # {id}' % site.nodes[3].process.pid)
     assert site.nodes[3].process.wait(60) == 0
-    assert site.voters() == [1, 2]
+    assert site.voters() == [1, 2, 4]
     assert [row['broker'] for row in json.loads(site.console('broker', 'list', '--sample', '0', '--format', 'json'))] == [1, 2, 4]
     assert 'not registered' in site.console('quorum', 'unregister', '3', '--confirm', '3', status=1).lower().replace('_', ' ')
     assert 'cannot be undone' in site.console('change', 'undo', 'last', status=1)

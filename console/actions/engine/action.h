@@ -72,9 +72,10 @@ struct action_copy_options {
     int64_t dir_rate; /* For moves between the log directories of a broker. */
     bool no_wait;     /* Submit all the work at once, and leave it to the cluster. */
     bool is_exact; /* The plan is saved to a file, so the controller must not choose other moves. */
-    bool skips_handover;  /* Elect at once, without waiting for the current leader. */
-    bool keeps_factor;    /* Refuse to change a replication factor. */
-    bool keeps_throttles; /* Do not remove the throttles after a verification or cancellation. */
+    bool skips_handover;    /* Elect at once, without waiting for the current leader. */
+    bool allows_two_voters; /* One of three voters may be removed. */
+    bool keeps_factor;      /* Refuse to change a replication factor. */
+    bool keeps_throttles;   /* Do not remove the throttles after a verification or cancellation. */
 };
 
 /* The parameters of a requested action. Release it with action_spec_free(), or pass it to

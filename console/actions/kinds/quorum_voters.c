@@ -123,6 +123,14 @@ static void plan_addition(struct action_plan *plan, const struct action_spec *sp
     }
 }
 
+/* A node that runs with a new metadata directory must lose its old vote to get a new one. */
+static bool may_leave_two_voters(const struct action_spec *spec, const struct model *m)
+{
+    const struct model_voter *successor = find_node(m, spec->broker, false);
+    return spec->copy.allows_two_voters || spec->undo ||
+           (successor != NULL && model_voter_is_active(m, successor));
+}
+
 static void plan_removal(struct action_plan *plan, const struct action_spec *spec,
                          const struct model *m, const char *name)
 {
@@ -142,6 +150,8 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
                  "Cannot remove the voter: only %d of the other %d are following the leader, so "
                  "the quorum would lose its majority.",
                  active, remaining);
+    } else if (model_voter_is_one_of_three(m, spec->broker) && !may_leave_two_voters(spec, m)) {
+        text_add(plan->notice, "Cannot remove the voter: " VOTERS_TWO_REFUSAL ".");
     } else {
         struct action_row *row = action_resource_row(plan, name, directory_of(plan, voter), NULL);
         row->detail = arena_strdup_or_null(&plan->arena, voter->endpoints);

@@ -53,6 +53,11 @@ struct model_voters model_count_voters(const struct model *m)
     return n;
 }
 
+bool model_voter_is_one_of_three(const struct model *m, int32_t node)
+{
+    return model_count_voters(m).all == 3 && model_find_voter(m, node) != NULL;
+}
+
 static bool is_following_voter(const struct model *m, const struct model_voter *v)
 {
     return v->voter && m->quorum.leader != MODEL_NO_BROKER && v->node != m->quorum.leader;

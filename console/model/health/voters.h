@@ -20,3 +20,9 @@ struct model_voters {
 };
 
 struct model_voters model_count_voters(const struct model *m);
+/* Returns true if removing `node` would leave two voters, which tolerate no failure. */
+bool model_voter_is_one_of_three(const struct model *m, int32_t node);
+
+#define VOTERS_TWO_REFUSAL                                                                         \
+    "two voters would remain, which tolerate no failure. First add one (\"Replacing a live "       \
+    "host\" in setup.md), or pass --allow-two-voters"

@@ -82,7 +82,8 @@ static void add_successor(const struct model *m, int32_t node, bool has_replicas
     int id = (int)node;
     advice_add(out, "; if node %d is gone for good, replace it (" RUNBOOK_DEAD_HOST ")", id);
     if (!has_replicas && !is_static_voter(m, node)) {
-        advice_add(out, ", or run: barnabas broker retire %d --confirm %d", id, id);
+        advice_add(out, ", or run: barnabas broker retire %d --confirm %d%s", id, id,
+                   model_voter_is_one_of_three(m, node) ? " --allow-two-voters" : "");
     }
 }
 

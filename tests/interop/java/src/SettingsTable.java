@@ -75,7 +75,7 @@ public class SettingsTable {
         // Kafka has no backups.
         intend("extra", "remote.backup.history.ms", "remote.backup.interval.ms", "remote.backup.target.min.ms", "remote.backup.target.ms");
         // Kafka's elections ignore remote storage.
-        intend("extra", "remote.backup.election.timeout.ms");
+        intend("extra", "remote.backup.election.timeout.ms", "remote.backup.initial.target.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
