@@ -236,7 +236,9 @@ void ui_paste(struct ui *ui, int key)
 
 static void handle_view_key(struct ui *ui, int key, int screen_rows_count)
 {
-    if (record_commands_handle_key(ui, key)) {
+    struct view *v = ui_view(ui);
+    if (record_commands_handle_key(ui, key) ||
+        (v->ops->move_cursor != NULL && v->ops->move_cursor(v, key))) {
         return;
     }
     enum input input = keys_lookup(key);

@@ -96,6 +96,13 @@ static const char *format_dir_cancel(struct arena *arena, const struct object *o
     return format_dir_move_to(arena, o, "cancel");
 }
 
+static const char *format_move_leaders(struct arena *arena, const struct object *o)
+{
+    const struct pair_totals *t = o->row->item;
+    return arena_printf(arena, "broker transfer-leaders %d %s", (int)t->pair.leader,
+                        t->pair.follower == MODEL_NO_BROKER ? "" : TEXT_NUMBER(t->pair.follower));
+}
+
 /* Without an argument, the command takes the marked rows. */
 static const char *format_unclean(struct arena *arena, const struct object *o)
 {
@@ -311,6 +318,15 @@ const struct row_action row_actions[] = {
      .takes_marks = true, .run = action_dialog_elect},
     {OBJECT_PARTITION, "elect an unclean leader", "partition elect-unclean", .takes_marks = true,
      .format = format_unclean},
+
+    {OBJECT_BROKER_PAIR, "move the leaders of these partitions", "broker transfer-leaders {number}",
+     INPUT_MOVE, .format = format_move_leaders},
+    {OBJECT_BROKER_PAIR, "evacuate the leader for maintenance", "broker evacuate {number}",
+     INPUT_PICK_LEADER, .hint = "evacuate"},
+    {OBJECT_BROKER_PAIR, "return its leaders", .line = "broker return-leaders {number}"},
+    {OBJECT_BROKER_PAIR, "balance the leaders by traffic", "cluster balance-leaders traffic",
+     .input = INPUT_EDIT, .hint = "balance"},
+    {OBJECT_BROKER_PAIR, "balance the leaders by count", .line = "cluster balance-leaders"},
 
     {OBJECT_RECORD, "republish", "republish {id} ", .format = format_republish,
      .find_obstacle = record_commands_find_obstacle},

@@ -15,6 +15,7 @@ static const struct tab {
     {{"Topics", "Topics", "Top"}, INPUT_VIEW_3, VIEW_TOPICS},
     {{"Partitions", "Parts", "Part"}, INPUT_VIEW_4, VIEW_PARTITIONS},
     {{"Groups", "Groups", "Grp"}, INPUT_VIEW_5, VIEW_GROUPS},
+    {{"Leaders", "Leaders", "Lead"}, INPUT_VIEW_6, VIEW_LEADERS},
     {{"Events", "Events", "Evt"}, INPUT_VIEW_7, VIEW_EVENTS},
     {{"Clients", "Clients", "Cli"}, INPUT_VIEW_8, VIEW_CLIENTS},
     {{"Cluster", "Cluster", "Clu"}, INPUT_VIEW_9, VIEW_QUORUM},

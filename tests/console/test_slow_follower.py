@@ -34,7 +34,21 @@ def test_a_slow_follower_makes_problem_rows():
         cluster.until('the partition is slow', lambda: states('partition list') == expected)
         cluster.until('the topic is slow', lambda: states('topic list', '--standard-apis') == ['slow-follower'])
         cluster.until('the link is slow', lambda: states('cluster list-links').count('slow') == 1)
+        for options in [], ['--standard-apis']:
+            cluster.until('one cell of the leader map is slow', lambda: [(1, 3)] == [
+                (row['leader'], row['follower']) for row in cluster.console('cluster list-leaders', *options) if row['state'] == 'slow'])
+        terminal.keys('6')
+        terminal.expect('Broker 3 lags behind leader 1 on 1 of 1 partition')
+        terminal.keys('[')
+        terminal.expect('(?si)playback.*Broker 3 lags behind leader 1')
+        terminal.keys('Escape')
+        terminal.expect('showing live data')
 
         workload.add_producer('till', {('clicks', led_by[2]): 20}, acks=1, interval_s=0.2)
         terminal.keys('1')
         terminal.expect('broker 3 lags behind several leaders')
+
+        assert 'Moved 1 leader off broker 1' in cluster.command('broker', 'transfer-leaders', '1', '3')
+        assert cluster.partitions('clicks')[led_by[1]]['leader'] == 2
+        cluster.command('change', 'undo', 'last')
+        assert cluster.partitions('clicks')[led_by[1]]['leader'] == 1

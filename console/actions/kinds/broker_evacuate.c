@@ -1,4 +1,5 @@
-/* Moves all leaderships off a broker before maintenance, without copying data.
+/* Moves leaderships off a broker without copying data: all of them before maintenance, or those of
+ * one cell of the leader map.
  *
  * Each partition's replicas are reordered so that another in-sync replica comes first, and that
  * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
@@ -9,6 +10,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
 #include "console/model/prediction/leader_choice.h"
+#include "console/model/snapshot/leader_map.h"
 
 struct leader_counts {
     const struct model *m;
@@ -83,15 +85,19 @@ static void add_row(struct action_plan *plan, struct leader_counts *s,
     }
 }
 
-static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker)
+/* Without `only`, this includes the partitions that merely prefer the broker. */
+static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker,
+                     const struct broker_pair *only)
 {
     struct leader_counts s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
     for (int i = 0; i < m->broker_count; i++) {
-        s.leaders[i] = m->brokers[i].leaders;
+        /* If the follower led instead, the same link would carry the partitions. */
+        bool is_last_choice = only != NULL && m->brokers[i].id == only->follower;
+        s.leaders[i] = is_last_choice ? INT32_MAX : m->brokers[i].leaders;
     }
     action_reserve_rows(plan, m);
     FOR_EACH_PARTITION(p, m) {
-        if (is_selected(p, broker)) {
+        if (only != NULL ? leader_map_selects(*only, p) : is_selected(p, broker)) {
             add_row(plan, &s, p, broker);
         }
     }
@@ -127,6 +133,18 @@ static void describe_changes(struct action_plan *plan)
                 plan->row_count - plan->change_count);
 }
 
+static void plan_moves(struct action_plan *plan, const struct model *m, int32_t broker,
+                       const struct broker_pair *only)
+{
+    plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
+    plan->needs_verification = true;
+    action_broker_text(m, broker, action_add_detail(plan, "from"));
+    add_rows(plan, m, broker, only);
+    add_shares(plan, m);
+    describe_changes(plan);
+    plan->possible = plan->change_count > 0;
+}
+
 static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
@@ -137,13 +155,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     if (intent_awaits_controller(plan, m)) {
         return true;
     }
-    plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
-    plan->needs_verification = true;
-    action_broker_text(m, spec->broker, action_add_detail(plan, "from"));
-    add_rows(plan, m, spec->broker);
-    add_shares(plan, m);
-    describe_changes(plan);
-    plan->possible = plan->change_count > 0;
+    plan_moves(plan, m, spec->broker, NULL);
     if (plan->row_count == 0) {
         PLAN_NOTHING_TO_DO(plan,
                            "the broker is not the current or preferred leader of any partition.");
@@ -187,5 +199,71 @@ ACTION_KIND(action_evacuate) = {
     .state_label = "leaders",
     .done = format_success,
     .failed = "Evacuation failed",
+    PARTITION_REPLAY_OPS,
+};
+
+static enum err parse_pair(struct action_spec *spec, struct err_text *text)
+{
+    struct broker_pair *pair = spec->data;
+    *pair = (struct broker_pair){spec->broker, MODEL_NO_BROKER};
+    return spec->arg_count == 0 ? ERR_NONE
+                                : action_parse_number(spec->args[0], "a broker id", 0, INT32_MAX,
+                                                      &pair->follower, text);
+}
+
+static bool plan_pair(struct action_plan *plan, const struct action_spec *spec,
+                      const struct model *m, struct err_text *text)
+{
+    const struct broker_pair *pair = spec->data;
+    text_add(plan->title, "Move the leaders of broker %d", (int)pair->leader);
+    if (action_find_broker(spec, m, text) == NULL) {
+        return false;
+    }
+    if (pair->follower != MODEL_NO_BROKER) {
+        text_add(plan->title, " that broker %d follows", (int)pair->follower);
+        if (pair->follower == pair->leader || model_find_broker(m, pair->follower) == NULL) {
+            return ERR_FAIL(text, false, "follower %d: expected another broker of the cluster",
+                            (int)pair->follower);
+        }
+    }
+    plan_moves(plan, m, pair->leader, pair);
+    if (plan->row_count == 0) {
+        PLAN_NOTHING_TO_DO(plan, "the broker leads no such partition.");
+    } else if (!plan->possible) {
+        text_add(plan->notice, "Cannot move any leader; see the reasons above.");
+    }
+    action_warn_hidden_topics(plan, m);
+    return true;
+}
+
+static void format_moved(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Moved %d leader%s off broker %d.", action_progress(a).done,
+             text_plural(action_progress(a).done), (int)a->spec.broker);
+}
+
+static bool verify_pair(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct broker_pair *pair = a->spec.data;
+    int count = 0;
+    FOR_EACH_PARTITION(p, m) {
+        count += leader_map_selects(*pair, p);
+    }
+    text_add(now, "broker %d leads %d of these partitions", (int)pair->leader, count);
+    return count == a->plan.row_count - a->plan.change_count;
+}
+
+ACTION_KIND(action_transfer_leaders) = {
+    .name = "transfer-leaders",
+    .data_size = sizeof(struct broker_pair),
+    .arguments = {action_spec_set_broker},
+    .parse = parse_pair,
+    .plan = plan_pair,
+    .row = action_format_leader_row,
+    .confirm_hint = "y: move leaders",
+    .verify = verify_pair,
+    .state_label = "leaders",
+    .done = format_moved,
+    .failed = "Moving the leaders failed",
     PARTITION_REPLAY_OPS,
 };

@@ -51,6 +51,7 @@ extern const struct action_ops action_drain;
 
 /* broker_evacuate.c */
 extern const struct action_ops action_evacuate;
+extern const struct action_ops action_transfer_leaders;
 
 /* broker_fill.c */
 extern const struct action_ops action_spread;

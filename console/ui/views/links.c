@@ -48,9 +48,9 @@ static int find_target(const struct targets *targets, const struct model_link *l
 }
 
 DEFINE_ORDER(compare_targets, int64_t, COMPARE(*a, *b));
-DEFINE_ORDER(compare_links, struct model_link, COMPARE(b->is_broken, a->is_broken),
-             COMPARE(b->is_slow, a->is_slow), COMPARE(a->from, b->from),
-             COMPARE(target_of(a), target_of(b)));
+DEFINE_ORDER(compare_links, struct model_link,
+             COMPARE(2 * b->is_broken + b->is_slow, 2 * a->is_broken + a->is_slow),
+             COMPARE(a->from, b->from), COMPARE(target_of(a), target_of(b)));
 
 static void load(struct view *v)
 {

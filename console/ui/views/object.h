@@ -41,7 +41,8 @@ enum object_kind {
     OBJECT_TOKEN = 1 << 27,
     OBJECT_CONNECTOR = 1 << 28,
     OBJECT_SUBJECT = 1 << 29,
-    OBJECT_CHANGE = 1 << 30
+    OBJECT_CHANGE = 1 << 30,
+    OBJECT_BROKER_PAIR = 1u << 31 /* description, leader; the row has its pair_totals */
 };
 
 /* An object borrows from its view, and is valid until the view is reloaded. */

@@ -109,7 +109,8 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
     if (s->broker != MODEL_NO_BROKER && model_find_replica(p, s->broker) == NULL) {
         return false;
     }
-    return model_reason_of_partition(s->reason, p);
+    return (!s->has_pair || leader_map_selects(s->pair, p)) &&
+           model_reason_of_partition(s->reason, p);
 }
 
 static void load(struct view *v)

@@ -248,6 +248,12 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if (v->scope.broker != MODEL_NO_BROKER) {
         text_add(out, " on broker %d", (int)v->scope.broker);
     }
+    if (s->has_pair) {
+        text_add(out, " with leader %d%s", (int)s->pair.leader,
+                 s->pair.follower == MODEL_NO_BROKER
+                     ? ""
+                     : TEXT_FORMAT(" and follower %d", (int)s->pair.follower));
+    }
     if (v->problems_only) {
         text_add(out, ", problems only");
     }

@@ -6,6 +6,7 @@
 
 #include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/leader_map.h"
 #include "console/records/format.h"
 #include "console/records/key_sample.h"
 #include "console/records/record_list.h"
@@ -67,6 +68,7 @@
     X(VIEW_CONNECTOR_OFFSETS, view_connector_offsets) \
     X(VIEW_CONNECTOR_PLUGINS, view_connector_plugins) \
     X(VIEW_FEATURES, view_features) \
+    X(VIEW_LEADERS, view_leaders) \
     X(VIEW_LINKS, view_links) \
     X(VIEW_HEALING, view_healing) \
     X(VIEW_SET_ASIDE, view_set_aside) \
@@ -101,6 +103,8 @@ struct view_target {
     int32_t broker;      /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
     enum model_reason_id reason;
+    bool has_pair; /* Show only the partitions of `pair`. */
+    struct broker_pair pair;
     /* The list for VIEW_MESSAGES, or NULL for a new one that starts at `from`. */
     struct record_list *records;
     struct position from;
@@ -276,6 +280,8 @@ struct view_ops {
     bool (*join_command)(const char *const words[], int count, char *line, struct err_text *text);
     /* Returns the exit status of a command that has printed the loaded view. May be NULL. */
     int (*exit_status)(const struct view *v);
+    /* Returns true if it has handled a key that moves the cursor. May be NULL. */
+    bool (*move_cursor)(struct view *v, int key);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
