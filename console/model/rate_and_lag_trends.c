@@ -19,6 +19,7 @@
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/backup_health.h"
 #include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/lag_history.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/snapshot/throughput.h"
@@ -32,6 +33,7 @@ enum {
     TREND_POINTS = 4,
     SPARK_EVERY_MS = 900, /* Below a second, so that jitter skips no poll at --interval 1. */
     STALE_MS = 90000,
+    SPARKLINE_STEP_MS = 3900,
     EXPIRY_MS = 4000000,
     SWEEP_EVERY = 512,
     ALL_POINTS = 400000,
@@ -65,6 +67,7 @@ struct trends {
     int64_t spark_ms;
     int64_t rates_since_ms; /* See model.rate_window_ms. */
     int64_t overloads_checked_ms;
+    int64_t sparklines_ms;
     uint64_t update_count;
     size_t bytes;
     size_t max_bytes;
@@ -466,6 +469,9 @@ static void update_topics(struct trends *h, struct model *draft)
             t->is_idle = t->is_idle && is_idle(p, before);
             t->idle_not_preferred += !model_leader_is_preferred(p);
         }
+        FOR_EACH_MUTABLE(p, t->partitions, t->is_idle ? count : 0) {
+            p->recent_rates = (struct sparkline){0}; /* Snapshots will share the partition. */
+        }
     }
     struct model_throughput sum = model_broker_throughput(draft, MODEL_NO_BROKER);
     int64_t rate_milli = value_unmarked(sum.rate_milli);
@@ -599,6 +605,39 @@ static void update_traffic(struct trends *h, struct model *draft)
     }
 }
 
+static void update_sparklines(struct trends *h, struct model *draft)
+{
+    if (h->last == NULL || llabs(draft->taken_ms - h->sparklines_ms) < SPARKLINE_STEP_MS) {
+        return;
+    }
+    h->sparklines_ms = draft->taken_ms;
+    AUTO_FREE int64_t *led = mem_array((size_t)draft->broker_count + 1, sizeof *led);
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+        int64_t sum = t->is_idle ? 0 : MODEL_UNKNOWN;
+        FOR_EACH_MUTABLE(p, t->partitions, model_active_count(t)) {
+            int64_t rate =
+                model_sample_is_stale(draft, p->sampled_ms) ? MODEL_UNKNOWN : p->rate_milli;
+            const struct model_broker *b = rate > 0 ? model_find_broker(draft, p->leader) : NULL;
+            sparkline_append(&p->recent_rates, rate);
+            sum = rate < 0 ? sum : model_sum(MAX(sum, 0), rate);
+            if (b != NULL) {
+                led[b - draft->brokers] = model_sum(led[b - draft->brokers], rate);
+            }
+        }
+        sparkline_append(&t->recent_rates, sum);
+    }
+    FOR_EACH_MUTABLE(b, draft->brokers, draft->broker_count) {
+        int64_t rate = led[b - draft->brokers];
+        bool is_known =
+            b->unresponsive_since_ms == 0 && (rate > 0 || model_known(draft->rate_milli));
+        sparkline_append(&b->recent_rates, is_known ? rate : MODEL_UNKNOWN);
+    }
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
+        bool is_stale = model_sample_is_stale(draft, g->offsets_read_ms);
+        sparkline_append(&g->recent_lags, is_stale ? MODEL_UNKNOWN : model_group_lag(g));
+    }
+}
+
 /* Records when the console first saw each current health condition. */
 static void update_reasons(struct model *draft)
 {
@@ -627,6 +666,7 @@ void trends_update(struct trends *h, struct model *draft)
     group_judge_all(draft);
     broker_status_update(draft, h->last);
     update_traffic(h, draft);
+    update_sparklines(h, draft);
     update_reasons(draft);
     if (h->last != NULL) {
         events_compare(h->last, draft);

@@ -230,6 +230,12 @@ void cell_meter(struct cell *c, int64_t value, int64_t total)
     c->meter_total = total > 0 ? total : 1;
 }
 
+void cell_sparkline(struct cell *c, const struct sparkline *s)
+{
+    cell_sort_by(c, sparkline_format(s, c->text));
+    c->style = STYLE_DIM;
+}
+
 void cell_group_digits(struct cell *c)
 {
     if (c->numeric && !c->names) {

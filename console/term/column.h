@@ -3,6 +3,7 @@
 
 #include "common/base/prelude.h"
 #include "console/model/snapshot/field_value.h"
+#include "console/base/sparkline.h"
 #include "console/base/text_format.h"
 #include "console/term/theme.h"
 
@@ -55,11 +56,17 @@ struct column {
     const char *key;           /* Such as "size_bytes" or "tiering.remote_bytes", or NULL. */
     const struct field *outer; /* column_bind() sets these two from the parts of the key. */
     const struct field *field;
+    bool is_graph; /* Only the screen has the column, and only while a visible row fills it. */
 };
 
 /* These start a column that shows a field, as in {FIELD(dir, "size_bytes"), 9, 0, TEXT_RIGHT}. */
 #define FIELD(table, name)             FIELD_AS(NULL, table, name)
 #define FIELD_AS(heading, table, name) .of = &table##_fields, .key = (name), .title = (heading)
+/* A column whose function calls cell_sparkline(). */
+#define TREND_COLUMN(rank, function)                                                               \
+    {                                                                                              \
+        "trend", 0, 0, TEXT_RIGHT, rank, function, .is_graph = true                                \
+    }
 /* Ends a column that shows a member of a struct that has no field table. */
 #define SHOW(type, member, unit_)                                                                  \
     .field = &(const struct field)                                                                 \
@@ -111,6 +118,8 @@ void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id
 void cell_size(struct cell *c, int64_t bytes);
 /* Makes the cell a meter, whose preferred width is its column's max_cells. */
 void cell_meter(struct cell *c, int64_t value, int64_t total);
+/* The cell sorts by how far the newest value is above the mean. */
+void cell_sparkline(struct cell *c, const struct sparkline *s);
 /* Adds thousands separators to the text of a quantity, as the screen shows it. */
 void cell_group_digits(struct cell *c);
 /* Formats an estimated duration, such as "~12s". */

@@ -3,7 +3,7 @@
 #include "console/model/snapshot/model.h"
 #include "console/term/filter.h"
 
-enum { WHEEL_ROWS = 3 };
+enum { WHEEL_ROWS = 3, REACTION_MS = 700 };
 
 void table_init(struct table *t, const struct column *columns, int column_count)
 {
@@ -25,8 +25,8 @@ void table_free(struct table *t)
 {
     row_selection_clear(&t->also_kept);
     row_selection_clear(&t->marks);
-    mem_free(t->rows);
-    mem_free(t->shown);
+    row_order_clear(&t->order);
+    table_release_rows(t);
     mem_free(t->selected_name);
     memset(t, 0, sizeof *t);
 }
@@ -67,16 +67,35 @@ static struct sort_item read_sort_item(const struct table *t, const struct colum
     return (struct sort_item){row, cell.number, cell.numeric ? NULL : mem_strdup(cell.text)};
 }
 
+static void sort_indexes(const struct table *t, size_t *indexes, size_t count,
+                         const struct column *column, bool is_descending)
+{
+    AUTO_FREE struct sort_item *items = mem_array(count + 1, sizeof *items);
+    for (size_t i = 0; i < count; i++) {
+        items[i] = read_sort_item(t, column, indexes[i]);
+    }
+    qsort_r(items, count, sizeof *items, compare_items, &is_descending);
+    for (size_t i = 0; i < count; i++) {
+        indexes[i] = items[i].row;
+        mem_free(items[i].text);
+    }
+}
+
 void table_sort_shown(struct table *t, const struct column *column, bool is_descending)
 {
-    AUTO_FREE struct sort_item *items = mem_array(t->shown_count + 1, sizeof *items);
-    for (size_t i = 0; i < t->shown_count; i++) {
-        items[i] = read_sort_item(t, column, t->shown[i]);
+    sort_indexes(t, t->shown, t->shown_count, column, is_descending);
+}
+
+static void sort_rows(struct table *t)
+{
+    t->sorted = mem_realloc(t->sorted, (t->row_count + 1) * sizeof *t->sorted);
+    for (size_t i = 0; i < t->row_count; i++) {
+        t->sorted[i] = i;
     }
-    qsort_r(items, t->shown_count, sizeof *items, compare_items, &is_descending);
-    for (size_t i = 0; i < t->shown_count; i++) {
-        t->shown[i] = items[i].row;
-        mem_free(items[i].text);
+    if (t->sort_column >= 0) {
+        sort_indexes(t, t->sorted, t->row_count, &t->columns[t->sort_column], t->sort_descending);
+    } else if (t->rank != NULL && t->model != NULL) {
+        row_order_sort(&t->order, t->rows, t->row_count, t->rank, t->model->taken_ms, t->sorted);
     }
 }
 
@@ -93,18 +112,36 @@ static void remember_selected(struct table *t)
     t->selected_number = row->id.number;
 }
 
-static void find_selected(struct table *t)
+/* Returns the index of the remembered row in `shown`, or SIZE_MAX. */
+static size_t find_remembered(const struct table *t)
 {
-    if (!t->moved) {
-        t->selected = t->at_end && t->shown_count > 0 ? t->shown_count - 1 : 0;
-        return;
-    }
     for (size_t i = 0; t->selected_name != NULL && i < t->shown_count; i++) {
         const struct row_id *id = &t->rows[t->shown[i]].id;
         if (id->number == t->selected_number && strcmp(id->name, t->selected_name) == 0) {
-            t->selected = i;
-            return;
+            return i;
         }
+    }
+    return SIZE_MAX;
+}
+
+static void find_selected(struct table *t)
+{
+    if (!t->moved && (t->rank == NULL || !t->is_cursor_drawn)) {
+        t->selected = t->at_end && t->shown_count > 0 ? t->shown_count - 1 : 0;
+        return;
+    }
+    size_t index = find_remembered(t);
+    if (!t->moved) { /* Following the row any further would scroll the problems out of view. */
+        t->selected = index < (size_t)t->page_rows ? index : 0;
+        t->is_displaced |= index != t->selected && index != SIZE_MAX;
+        return;
+    }
+    if (index != SIZE_MAX) {
+        /* The row keeps its line, unless that would hide a new first row. */
+        size_t line = t->selected - MIN(t->top, t->selected);
+        t->top = t->top == 0 ? 0 : index - MIN(line, index);
+        t->selected = index;
+        return;
     }
     t->selection_lost = t->selection_lost || t->selected_name != NULL;
     if (t->selected >= t->shown_count) {
@@ -114,8 +151,8 @@ static void find_selected(struct table *t)
 
 static void refresh_shown(struct table *t)
 {
-    mem_free(t->shown);
-    t->shown = mem_array(t->row_count + 1, sizeof *t->shown);
+    AUTO_FREE bool *is_match = mem_array(t->row_count + 1, sizeof *is_match);
+    t->shown = mem_realloc(t->shown, (t->row_count + 1) * sizeof *t->shown);
     t->shown_count = t->undecided_count = 0;
     /* A view may have changed its columns, so the filter is compiled each time. */
     struct filter *filter = filter_new(t, t->filter, &t->filter_error);
@@ -125,13 +162,13 @@ static void refresh_shown(struct table *t)
                        row_selection_has(&t->also_kept, row->id.name, row->id.number);
         enum filter_result result = is_kept ? filter_test(filter, row) : FILTER_REJECTED;
         t->undecided_count += result == FILTER_UNDECIDED;
-        if (result == FILTER_MATCHED) {
-            t->shown[t->shown_count++] = i;
-        }
+        is_match[i] = result == FILTER_MATCHED;
     }
     filter_free(filter);
-    if (t->sort_column >= 0) {
-        table_sort_shown(t, &t->columns[t->sort_column], t->sort_descending);
+    FOR_EACH(index, t->sorted, t->row_count) {
+        if (is_match[*index]) {
+            t->shown[t->shown_count++] = *index;
+        }
     }
     find_selected(t);
     remember_selected(t);
@@ -166,15 +203,15 @@ static void prune_marks(struct table *t)
 void table_end(struct table *t)
 {
     prune_marks(t);
+    sort_rows(t);
     refresh_shown(t);
 }
 
 void table_release_rows(struct table *t)
 {
-    mem_free(t->rows);
-    mem_free(t->shown);
-    t->rows = NULL;
-    t->shown = NULL;
+    MEM_FREE_AND_NULL(t->rows);
+    MEM_FREE_AND_NULL(t->sorted);
+    MEM_FREE_AND_NULL(t->shown);
     t->row_count = t->row_capacity = t->shown_count = 0;
 }
 
@@ -182,6 +219,7 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
 {
     snprintf(t->filter, sizeof t->filter, "%s", expression);
     memset(t->content, 0, sizeof t->content);
+    t->is_cursor_drawn = false;
     refresh_shown(t);
     if (t->filter_error.text[0] != '\0') {
         return ERR_FAIL(text, ERR_INVALID, "filter, at character %zu: %s",
@@ -209,6 +247,9 @@ void table_sort_by(struct table *t, int column)
         column >= 0 && (column == t->sort_column ? !t->sort_descending
                                                  : table_holds_quantities(t, &t->columns[column]));
     t->sort_column = column;
+    t->is_cursor_drawn = false;
+    row_order_clear(&t->order);
+    sort_rows(t);
     refresh_shown(t);
 }
 
@@ -222,6 +263,12 @@ void table_sort_step(struct table *t, int step)
         to = to >= t->column_count ? -1 : to < -1 ? t->column_count - 1 : to;
     } while (drawn && to >= 0 && t->widths[to] == 0);
     table_sort_by(t, to);
+}
+
+bool table_cursor_has_jumped(const struct table *t, int64_t now_ms)
+{
+    return !t->moved && (t->is_displaced ||
+                         (t->displaced_ms != 0 && llabs(now_ms - t->displaced_ms) < REACTION_MS));
 }
 
 const struct row *table_selected(const struct table *t)

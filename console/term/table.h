@@ -6,6 +6,7 @@
 
 #include "console/term/column.h"
 #include "console/term/key_bindings.h"
+#include "console/term/row_order.h"
 #include "console/term/row_selection.h"
 #include "console/term/screen.h"
 
@@ -42,10 +43,19 @@ struct table {
     struct row *rows;
     size_t row_count;
     size_t row_capacity;
-    size_t *shown; /* Indexes into `rows`, filtered and sorted. */
+    row_rank_function *rank; /* Gives the default order. If NULL, that is the load order. */
+    struct row_order order;
+    size_t *sorted; /* All indexes into `rows`, so that a change of the filter needs no sort. */
+    size_t *shown;  /* Those that pass the filter. */
     size_t shown_count;
     size_t selected; /* The cursor, as an index into `shown`. */
-    bool moved;      /* The user has moved the cursor; until then it stays on the first row. */
+    /* The user has moved the cursor. Until then it stays on the first row or, in a table with
+     * `rank`, on the row on which it was drawn, as long as that row is on the first page. */
+    bool moved;
+    bool is_cursor_drawn;
+    int64_t
+        displaced_ms;  /* The now_ms of the first frame after that row has left the page, or 0. */
+    bool is_displaced; /* That frame is yet to be drawn. */
     /* Set when the selected row disappears in a refresh, leaving the cursor on a different row. The
      * UI resets the flag. */
     bool selection_lost;
@@ -57,7 +67,7 @@ struct table {
     int64_t selected_number;
     size_t top;    /* Index into `shown` of the first visible row. */
     int page_rows; /* The number of rows that fitted when the table was last drawn, or 0. */
-    /* The index of the column to sort by, or -1 to keep the rows in the order they were added. */
+    /* The index of the column to sort by, or -1 for the default order. */
     int sort_column;
     bool sort_descending;
     char filter[TABLE_FILTER_BYTES];
@@ -93,9 +103,9 @@ void table_release_rows(struct table *t);
  * row, sets t->filter_error and returns ERR_INVALID. */
 enum err table_filter(struct table *t, const char *expression, struct err_text *text);
 /* Sorts by the next (step 1) or previous (step -1) visible column. Quantities sort in descending
- * order. Stepping past the last column restores the load order. */
+ * order. Stepping past the last column restores the default order. */
 void table_sort_step(struct table *t, int step);
-/* Sorts by `column`, or in the load order if it is -1. Choosing it again reverses the order. */
+/* Sorts by `column`, and in reverse if it is chosen again. -1 ranks the rows afresh. */
 void table_sort_by(struct table *t, int column);
 /* Sorts the shown rows once, by a bound column that need not be one of the table's. */
 void table_sort_shown(struct table *t, const struct column *column, bool is_descending);
@@ -111,6 +121,8 @@ void table_scroll(struct table *t, int direction);
 /* Handles the keys that mark rows or jump to a match. Returns false for any other key. */
 bool table_mark(struct table *t, enum input input);
 void table_mark_range(struct table *t);
+/* Returns true if a refresh moved the cursor to another row too recently for the user to react. */
+bool table_cursor_has_jumped(const struct table *t, int64_t now_ms);
 /* Returns the row under the cursor, or NULL if no row is shown. */
 const struct row *table_selected(const struct table *t);
 

@@ -63,7 +63,7 @@ static void measure(struct frame *f, int c)
     struct table *t = f->table;
     const struct column *column = &t->columns[c];
     struct column_content *content = &t->content[c];
-    int compact = text_cells(column->title);
+    int compact = column->is_graph ? 0 : text_cells(column->title);
     int full = MAX(compact, column->min_cells);
     if (column->align == TEXT_NAME) {
         collect_names(f, c);
@@ -149,6 +149,11 @@ static void highlight_keys(struct screen *s, struct area area, const char *text)
     }
 }
 
+static bool is_idle(const struct table *t, const struct row *row)
+{
+    return t->rank != NULL && t->rank(row).traffic == 0 && t->rank(row).severity <= 0;
+}
+
 static void draw_row(const struct frame *f, int y, size_t index)
 {
     const struct table *t = f->table;
@@ -156,6 +161,7 @@ static void draw_row(const struct frame *f, int y, size_t index)
     struct area line = {y, f->area.column, 1, f->area.columns};
     bool selected = index == t->selected && (f->parts & TABLE_CURSOR) != 0;
     int x = line.column + gutter(t);
+    bool is_dim = t->stale || is_idle(t, row);
     if (selected) {
         screen_restyle(f->screen, y, line.column, line.columns, STYLE_SELECTED);
     }
@@ -174,7 +180,7 @@ static void draw_row(const struct frame *f, int y, size_t index)
         table_get_cell(t, c, row, &cell);
         bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
         bool blank = cell.text[0] == '\0' && cell.meter_total == 0;
-        enum style style = blank ? STYLE_NORMAL : t->stale && healthy ? STYLE_DIM : cell.style;
+        enum style style = blank ? STYLE_NORMAL : is_dim && healthy ? STYLE_DIM : cell.style;
         screen_put(f->screen, y, x, selected ? style_selected(style) : style,
                    fit_cell(f, c, &cell, TEXT_BUFFER));
         if (cell.lists_keys && !selected) {
@@ -204,6 +210,9 @@ void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned
         return;
     }
     t->page_rows = area.rows - title_rows;
+    t->is_cursor_drawn = t->shown_count > 0;
+    t->displaced_ms = t->is_displaced ? t->now_ms : t->displaced_ms;
+    t->is_displaced = false;
     scroll_to_cursor(t);
     struct frame f = {.table = t, .screen = s, .area = area, .parts = parts};
     f.end = MIN(t->top + (size_t)t->page_rows, t->shown_count);

@@ -155,6 +155,7 @@ static void toggle_problem_filter(struct ui *ui)
         return;
     }
     v->problems_only = !v->problems_only;
+    v->table.is_cursor_drawn = false;
     view_reload(v);
 }
 
@@ -192,6 +193,7 @@ static void handle_key(struct ui *ui, int key, enum input input)
         command_open_prompt(ui, "");
         break;
     case INPUT_REFRESH:
+        row_order_clear(&ui_view(ui)->table.order);
         ui->refresh = true;
         UI_INFORM(ui, "refreshing");
         break;
@@ -244,6 +246,10 @@ static void handle_view_key(struct ui *ui, int key, int screen_rows_count)
     enum input input = keys_lookup(key);
     struct table *t = &ui_view(ui)->table;
     int page = t->page_rows > 0 ? t->page_rows : page_rows(ui, screen_rows_count);
+    if (table_cursor_has_jumped(t, ui->now_ms) && (input == INPUT_OPEN || input == INPUT_MARK)) {
+        UI_INFORM(ui, "the selected row has just changed; press the key again");
+        return;
+    }
     if (!tab_bar_handle_key(ui, input) && !table_move(t, input, page) && !table_mark(t, input) &&
         !menu_run_key(ui, input)) {
         handle_key(ui, key, input);
@@ -279,7 +285,7 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
     }
     /* selection_lost blocks commands after a refresh has removed the selected row. Clear it on this
      * key press, since the user can now see which row is selected. */
-    ui_view(ui)->table.selection_lost = false;
+    ui_view(ui)->table.selection_lost = table_cursor_has_jumped(&ui_view(ui)->table, ui->now_ms);
     if (ui->interval_menu_open) {
         choose_interval(ui, key);
         return;

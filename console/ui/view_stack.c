@@ -56,6 +56,8 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     memcpy(v->is_key_dimmed, ui_view(ui)->is_key_dimmed, sizeof v->is_key_dimmed);
     v->format = ui->format;
     v->is_on_screen = true;
+    v->table.is_cursor_drawn = false;
+    row_order_clear(&v->table.order);
     v->contexts = ui->contexts;
     v->grammar = ui->grammar;
     /* Release the previous view's cluster data only after view_new() has copied the strings in

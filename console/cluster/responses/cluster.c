@@ -219,6 +219,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     keep_configs(draft, t, previous);
     if (previous != NULL) {
         t->newest_record = previous->newest_record;
+        t->recent_rates = previous->recent_rates;
     }
     if (from->error_code != KAFKA_NONE) {
         t->denied = is_authorization_error(from->error_code);

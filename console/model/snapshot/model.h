@@ -16,6 +16,7 @@
 
 #include "common/base/uuid.h"
 #include "console/base/sentinels.h"
+#include "console/base/sparkline.h"
 
 enum { MODEL_NO_BROKER = -1, MODEL_DEFAULT_MAX_BYTES = 512 << 20 };
 
@@ -233,6 +234,7 @@ struct model_broker {
      * lasted, its share of the cluster's traffic; otherwise 0. See leader_traffic.h. */
     int64_t overloaded_since_ms;
     int64_t overload_percent;
+    struct sparkline recent_rates; /* The sum over the partitions that it leads. */
 };
 
 /* A follower is considered unresponsive if the console's last reading of its log end offset is this
@@ -312,6 +314,7 @@ struct model_partition {
     int32_t record_bytes;              /* Estimated stored bytes per new offset, or 0 if unknown. */
     struct partition_tiering *tiering; /* May be NULL. Read it with tiering_of(). */
     struct partition_backup *backup;   /* May be NULL; see backup.h. */
+    struct sparkline recent_rates;     /* Of rate_milli. Empty while the topic is idle. */
 };
 
 enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
@@ -334,10 +337,11 @@ struct model_topic {
     /* Its retention.ms and retention.bytes; MODEL_NONE if that limit deletes nothing. */
     int64_t retention_ms;
     int64_t retention_bytes;
-    struct newest_record newest_record; /* Not recorded. */
-    bool unclean_election;              /* Its unclean.leader.election.enable; false if unknown. */
-    bool is_tiered;                     /* Its remote.storage.enable; false if unknown. */
-    bool throttled;                     /* The topic has throttled replicas configured. */
+    struct newest_record newest_record;
+    struct sparkline recent_rates; /* The sum over its partitions. */
+    bool unclean_election;         /* Its unclean.leader.election.enable; false if unknown. */
+    bool is_tiered;                /* Its remote.storage.enable; false if unknown. */
+    bool throttled;                /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
     /* The configs that are set on the topic. NULL unless poll_scope.topic_settings has asked for
@@ -461,8 +465,9 @@ struct model_group {
     bool is_simple;
     struct model_subscription *subscriptions; /* Its members' topics, sorted; none if unknown. */
     int subscription_count;
-    struct model_topology *topology;   /* Of a streams group (topology.h); otherwise NULL. */
-    struct lag_history *lag_history;   /* See lag_history.h. May be NULL. */
+    struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
+    struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
+    struct sparkline recent_lags;
     struct group_obstacle *obstacle;   /* See group_obstacle.h. NULL if there is none. */
     struct group_activity *activity;   /* May be NULL. Read it with group_activity_of(). */
     struct group_diagnosis *diagnosis; /* May be NULL. Read it with group_diagnosis_of(). */

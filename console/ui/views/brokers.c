@@ -110,6 +110,9 @@ static void restart_value(const struct row *row, struct cell *c)
 
 DEFINE_STYLE(style_response, void, broker_is_slow(it, SLOW_RESPONSES) ? STYLE_WARNING : c->style)
 
+DEFINE_CELL(trend_value, struct model_broker, cell_sparkline(c, &it->recent_rates))
+
+enum { RESPONSE_RANK = 4 };
 static const struct column columns[] = {
     {FIELD(broker, "broker"), 6, 0, TEXT_RIGHT, 0},
     {"address", 14, 0, TEXT_LEFT, 8, .value = address_value},
@@ -121,8 +124,9 @@ static const struct column columns[] = {
     {FIELD(broker, "out_of_sync"), 11, 0, TEXT_RIGHT, 1, view_warn_if_positive},
     {"restart?", 16, 0, TEXT_LEFT, 0, .value = restart_value},
     {FIELD(broker, "bytes_in_per_second"), 8, 0, TEXT_RIGHT, 5},
+    TREND_COLUMN(5, trend_value),
     {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 5},
-    {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, 4, style_response},
+    {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, RESPONSE_RANK, style_response},
     {FIELD(broker, "size_bytes"), 9, 0, TEXT_RIGHT, 9},
     {FIELD(broker, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 7, add_age},
     {"disks used", 10, 40, TEXT_LEFT, 5, .value = dirs_value},
@@ -130,14 +134,17 @@ static const struct column columns[] = {
     {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 7},
     {FIELD(broker, "restart_count"), 7, 0, TEXT_RIGHT, 6, view_warn_if_positive},
 };
-enum { RESPONSE_COLUMN = 11 };
 
 static void load(struct view *v)
 {
-    v->table.columns[RESPONSE_COLUMN].rank = columns[RESPONSE_COLUMN].rank;
+    struct column *response = v->table.columns;
+    while (response->value != style_response) {
+        response++;
+    }
+    response->rank = RESPONSE_RANK;
     FOR_EACH(b, v->model->brokers, v->model->broker_count) {
         if (b->alive && broker_is_slow(b, SLOW_RESPONSES)) {
-            v->table.columns[RESPONSE_COLUMN].rank = 0; /* It explains the state "slow". */
+            response->rank = 0; /* It explains the state "slow". */
         }
         if (model_reason_of_broker(v->scope.reason, b)) {
             table_add(&v->table, (struct row){{"", b->id}, b, v->model});
@@ -149,6 +156,18 @@ DEFINE_ROW_TEST(has_problem, struct model_broker,
                 !model_broker_responds(row->owner, it->id) ||
                     broker_status_of(it)->restart_count > 0)
 
+/* Brokers are easier to find by id, so a problem comes first only if it could be out of view. */
+static struct row_rank rank_row(const struct row *row)
+{
+    enum { FIRST_PAGE_ROWS = 10 };
+    const struct model *m = row->owner;
+    const struct model_broker *b = row->item;
+    bool is_impaired = broker_is_slow(b, SLOW_RESPONSES) || broker_is_slow(b, SLOW_FOLLOWER) ||
+                       b->out_of_sync > 0 || ARRAY_ANY(d, b->dirs, b->dir_count, d->error != NULL);
+    int severity = model_broker_responds(m, b->id) ? is_impaired : 2;
+    return (struct row_rank){m->broker_count > FIRST_PAGE_ROWS ? severity : 0, MODEL_NONE};
+}
+
 const struct view_ops view_brokers = {
     .name = "brokers",
     .rows = OBJECT_BROKER,
@@ -158,6 +177,7 @@ const struct view_ops view_brokers = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
     .load = load,
     .has_problem = has_problem,
+    .rank = rank_row,
     .cause_kind = CAUSE_BROKER,
     .opens = VIEW_PARTITIONS,
 };

@@ -186,6 +186,14 @@ static struct view_quota list_quota(const struct view *v, const struct row *row)
 
 enum { PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
 
+/* Of a client that is known only as a group's member, only the records are known. */
+DEFINE_RANK(rank_row, struct model_client,
+            client_is_flooding(row->owner, it) ? 2
+            : it->kind != CLIENT_APPLICATION   ? -1
+                                               : has_problem(row),
+            client_load(&it->rates) > 0 ? client_load(&it->rates)
+                                        : rate_of(row, CLIENT_RECORDS_OUT))
+
 const struct view_ops view_clients = {
     .name = "clients",
     .rows = OBJECT_CLIENT,
@@ -195,6 +203,7 @@ const struct view_ops view_clients = {
     .parts = PARTS,
     .load = load_list,
     .has_problem = has_problem,
+    .rank = rank_row,
     .opens = VIEW_CLIENT,
     .head = list_header,
     .quota = list_quota,

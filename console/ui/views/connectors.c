@@ -54,6 +54,8 @@ static bool has_problem(const struct row *row)
     return c->last_seen_ms != 0 || connector_worst_status(c)->state > CONNECT_STOPPED;
 }
 
+DEFINE_RANK(rank_row, void, has_problem(row), MODEL_NONE)
+
 const struct view_ops view_connectors = {
     .name = "connectors",
     .rows = OBJECT_CONNECTOR,
@@ -63,6 +65,7 @@ const struct view_ops view_connectors = {
     CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load,
     .has_problem = has_problem,
+    .rank = rank_row,
     .opens = VIEW_CONNECTOR,
 };
 

@@ -301,6 +301,16 @@ static const struct model_offset *group_offset(UNUSED const struct view *v, cons
                : model_worst_offset(row->owner, &count);
 }
 
+static struct row_rank rank_row(const struct row *row)
+{
+    const struct model_offset *o = offset_of(row);
+    if (o == NULL || o->is_unsubscribed) {
+        return (struct row_rank){-1, 0};
+    }
+    return (struct row_rank){o->progress > MODEL_KEEPS_UP ? o->progress : 0,
+                             o->rate_milli == 0 && o->lag != 0 ? MODEL_NONE : o->rate_milli};
+}
+
 const struct view_ops view_group = {
     .name = "group",
     .object = OBJECT_GROUP,
@@ -311,6 +321,7 @@ const struct view_ops view_group = {
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
+    .rank = rank_row,
     .open = open_row,
     .head = group_detail_head,
 };

@@ -34,6 +34,10 @@ static void progress_value(const struct row *row, struct cell *c)
 DEFINE_STYLE(style_name, struct model_group,
              it->muted || group_is_idle(it) ? STYLE_DIM : STYLE_NORMAL)
 
+DEFINE_CELL(trend_value, struct model_group,
+            cell_sparkline(c, it->muted || group_is_idle(it) ? &(struct sparkline){0}
+                                                             : &it->recent_lags))
+
 static const struct column columns[] = {
     {FIELD(group, "group"), 16, 0, TEXT_NAME, 0, style_name},
     {FIELD(group, "state"), 8, 0, TEXT_LEFT, 0},
@@ -42,6 +46,7 @@ static const struct column columns[] = {
     {FIELD(group, "coordinator"), 11, 0, TEXT_RIGHT, 6},
     {FIELD(group, "members"), 7, 0, TEXT_RIGHT, 0},
     {FIELD(group, "lag"), 8, 0, TEXT_RIGHT, 0, lag_value},
+    TREND_COLUMN(4, trend_value),
     {FIELD(group, "lag_ms"), 6, 0, TEXT_RIGHT, 2},
     {FIELD(group, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
     {FIELD(group, "eta_ms"), 4, 0, TEXT_RIGHT, 5},
@@ -87,6 +92,17 @@ static void header_line(const struct view *v, struct view_head *h)
     view_head_text(h, STYLE_WARNING, v->model->mute_error);
 }
 
+static struct row_rank rank_row(const struct row *row)
+{
+    const struct model_group *g = row->item;
+    if (g->muted || group_is_idle(g)) {
+        return (struct row_rank){-1, 0};
+    }
+    bool is_reported = group_diagnosis_is_problem(g) || group_is_catching_up(g);
+    return (struct row_rank){is_reported ? group_diagnosis_urgency(g) : g->error != NULL,
+                             g->rate_milli > 0 ? g->rate_milli : MODEL_NONE};
+}
+
 const struct view_ops view_groups = {
     .name = "groups",
     .rows = OBJECT_GROUP,
@@ -98,6 +114,7 @@ const struct view_ops view_groups = {
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
+    .rank = rank_row,
     .cause_kind = CAUSE_GROUP,
     .opens = VIEW_GROUP,
     .head = header_line,

@@ -199,6 +199,8 @@ DEFINE_ROW_TEST(has_problem, struct model_dir,
                     model_reason_of_dir(MODEL_REASON_SPACE_WAIT, it) || count_damaged(it) > 0 ||
                     is_at_limit(it))
 
+DEFINE_RANK(rank_row, void, has_problem(row), MODEL_NONE)
+
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
     .rows = OBJECT_DIRECTORY,
@@ -210,4 +212,5 @@ const struct view_ops view_log_dirs = {
     .details = details,
     .opens = VIEW_DIR_REPLICAS,
     .has_problem = has_problem,
+    .rank = rank_row,
 };

@@ -77,6 +77,8 @@ static void state_value(const struct row *row, struct cell *c)
     }
 }
 
+DEFINE_CELL(trend_value, struct model_partition, cell_sparkline(c, &it->recent_rates))
+
 static const struct column columns[] = {
     {FIELD(partition, "topic"), 12, 0, TEXT_NAME, 0, style_topic},
     {FIELD(partition, "partition"), 4, 0, TEXT_RIGHT, 0},
@@ -90,6 +92,7 @@ static const struct column columns[] = {
     {FIELD(partition, "last_stable_offset"), 9, 0, TEXT_RIGHT, 11, style_stable},
     {FIELD(partition, "high_watermark"), 6, 0, TEXT_RIGHT, 4},
     {FIELD(partition, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
+    TREND_COLUMN(5, trend_value),
     {FIELD(partition, "traffic_in"), 8, 0, TEXT_RIGHT, 6},
     {FIELD(partition, "traffic_out"), 9, 0, TEXT_RIGHT, 8},
     {"size", 9, 0, TEXT_RIGHT, 6, .value = size_value},
@@ -156,6 +159,16 @@ static void head(const struct view *v, struct view_head *out)
     }
 }
 
+static struct row_rank rank_row(const struct row *row)
+{
+    const struct model_partition *p = row->item;
+    bool is_quiet = p->topic->is_idle &&
+                    ((const struct model *)row->owner)->counted[MODEL_REASON_UNRESPONSIVE] == 0;
+    return (struct row_rank){!is_quiet && has_problem(row) ? 1 + (int)model_partition_fault(p)
+                                                           : -p->topic->internal,
+                             p->bytes_out_per_s > 0 ? MAX(p->rate_milli, 1) : p->rate_milli};
+}
+
 const struct view_ops view_partitions = {
     .name = "partitions",
     .rows = OBJECT_PARTITION,
@@ -167,6 +180,7 @@ const struct view_ops view_partitions = {
     .head = head,
     .group_offset = group_offset,
     .has_problem = has_problem,
+    .rank = rank_row,
     .cause_kind = CAUSE_PARTITION,
     .opens = VIEW_PARTITION,
 };

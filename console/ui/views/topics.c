@@ -2,6 +2,7 @@
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/tiering.h"
 #include "console/model/snapshot/topic_usage.h"
 #include "console/model/text/summary_fields.h"
@@ -14,6 +15,10 @@ static int count_unresponsive_leaders(const struct row *row)
 {
     const struct model_topic *t = row->item;
     const struct topic_readers *of = row->owner;
+    if (ARRAY_ALL(b, of->m->brokers, of->m->broker_count, b->unresponsive_since_ms == 0) &&
+        of->m->unreachable_ms == 0) {
+        return 0;
+    }
     return ARRAY_SUM(int, partition, t->partitions, t->partition_count,
                      model_leader_is_unresponsive(of->m, partition));
 }
@@ -65,6 +70,8 @@ static void groups_value(const struct row *row, struct cell *c)
     }
 }
 
+DEFINE_CELL(trend_value, struct model_topic, cell_sparkline(c, &it->recent_rates))
+
 static const struct column columns[] = {
     {FIELD(topic, "topic"), 16, 0, TEXT_NAME, 0, style_topic},
     {FIELD(topic, "partitions"), 10, 0, TEXT_RIGHT, 0},
@@ -72,6 +79,7 @@ static const struct column columns[] = {
     {FIELD(topic, "min_insync_replicas"), 7, 0, TEXT_RIGHT, 8},
     {FIELD(topic, "size_bytes"), 9, 0, TEXT_RIGHT, 4},
     {FIELD(topic, "rate_milli"), 5, 0, TEXT_RIGHT, 2},
+    TREND_COLUMN(3, trend_value),
     {FIELD(topic, "traffic_in"), 12, 0, TEXT_RIGHT, 9},
     {FIELD(topic, "traffic_out"), 9, 0, TEXT_RIGHT, 10},
     {FIELD(topic, "worst_lag"), 12, 0, TEXT_RIGHT, 6},
@@ -132,6 +140,16 @@ static bool has_problem(const struct row *row)
            backup_misses_target(backup_totals_of(t));
 }
 
+static struct row_rank rank_row(const struct row *row)
+{
+    const struct model_topic *t = row->item;
+    struct model_throughput sum = model_topic_throughput(t);
+    bool is_quiet = t->is_idle && count_unresponsive_leaders(row) == 0;
+    return (struct row_rank){
+        !is_quiet && has_problem(row) ? 1 + (int)model_worst_fault(t, &(int){0}) : -t->internal,
+        sum.bytes_out.number > 0 ? MAX(sum.rate_milli.number, 1) : sum.rate_milli.number};
+}
+
 const struct view_ops view_topics = {
     .name = "topics",
     .rows = OBJECT_TOPIC,
@@ -142,6 +160,7 @@ const struct view_ops view_topics = {
              1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
     .load = load,
     .has_problem = has_problem,
+    .rank = rank_row,
     .cause_kind = CAUSE_TOPIC,
     .opens = VIEW_PARTITIONS,
 };

@@ -206,6 +206,8 @@ enum {
         1u << MODEL_CLUSTER | 1u << MODEL_TRANSACTIONS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS
 };
 
+DEFINE_RANK(rank_row, void, has_problem(row), MODEL_NONE)
+
 const struct view_ops view_transactions = {
     .name = "transactions",
     .rows = OBJECT_TRANSACTION,
@@ -216,6 +218,7 @@ const struct view_ops view_transactions = {
     .rows_from = MODEL_TRANSACTIONS,
     .load = load_list,
     .has_problem = has_problem,
+    .rank = rank_row,
     .opens = VIEW_TRANSACTION,
     .head = list_header,
 };

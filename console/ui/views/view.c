@@ -144,8 +144,22 @@ static void keep_object(void *ctx, struct cause_object object)
     }
 }
 
+static void remove_graphs(struct table *t)
+{
+    for (int i = t->column_count - 1; i >= 0; i--) {
+        if (t->columns[i].is_graph) {
+            ARRAY_REMOVE(t->columns, t->column_count, i, 1);
+        }
+    }
+}
+
 void view_reload(struct view *v)
 {
+    if (v->is_on_screen) {
+        v->table.rank = v->ops->rank;
+    } else {
+        remove_graphs(&v->table);
+    }
     table_begin(&v->table);
     v->table.model = v->model;
     v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
@@ -215,6 +229,20 @@ const struct key_summary *view_key_summary(const struct view *v)
     return v->model->is_recorded ? NULL : v->keys;
 }
 
+/* If the rows are sorted by a column, its arrow says so, and the counts are 0. */
+static void add_order(const struct table *t, char out[TEXT_MAX])
+{
+    int64_t problems = (int64_t)t->order.problem_count;
+    if (problems > 0 && t->shown_count < t->row_count) {
+        text_add(out, " (problems first)");
+    } else if (problems > 0) {
+        text_add(out, " (%s problem%s%s)", TEXT_COUNT(problems), text_plural(problems),
+                 t->order.busy_count > 0 ? ", then busiest" : " first");
+    } else if (t->order.busy_count > 0) {
+        text_add(out, " (busiest first)");
+    }
+}
+
 char *view_title(const struct view *v, char out[TEXT_MAX])
 {
     out[0] = '\0';
@@ -259,6 +287,9 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     if (v->hide_internal) {
         text_add(out, ", without internal topics");
+    }
+    if (s->group == NULL && v->table.row_count > 1 && !v->problems_only) {
+        add_order(&v->table, out);
     }
     return out;
 }

@@ -256,6 +256,7 @@ struct view_ops {
     bool (*has_problem)(const struct row *row);
     /* That mode also shows every object of this kind that a health line names. */
     enum cause_object_kind cause_kind;
+    row_rank_function *rank; /* Orders the rows if view.is_on_screen is set. May be NULL. */
     /* The view that Enter opens for the object that the row's id names. The default is none. */
     enum view_id opens;
     /* Replaces `opens` if the view depends on the row; see view_open_row(). May be NULL. */

@@ -336,7 +336,7 @@ static void test_a_partition_shows_its_writers_keys_and_replicas(void **state)
     (void)state;
     add(1, "alice", "shop", 10, 1000);
     poll_twice();
-    keys("4/^orders\ng\n");
+    keys("4/^orders-0\ng\n");
     struct view *v = ui_view(&ui);
     assert_int_equal(v->id, VIEW_PARTITION);
     assert_true(shows("writer") && shows("shop") && shows("Replicas of orders-0"));

@@ -50,8 +50,8 @@ static void test_marked_rows(void **state)
     keys("4g ");
     const struct table *t = &ui_view(&ui)->table;
     assert_int_equal(t->selected, 1);
-    assert_true(row_selection_has(&t->marks, "orders", 0));
-    keys("jamark\n"); /* Move down (j) and extend the marked range to orders-1 and orders-2. */
+    assert_true(row_selection_has(&t->marks, "orders", 2));
+    keys("jamark\n"); /* Move down (j) and extend the marked range to orders-1 and orders-0. */
     assert_int_equal(row_selection_count(&t->marks), 3);
     keys("c");
     assert_string_equal(ui.copy, "orders-0\norders-1\norders-2");
@@ -108,13 +108,13 @@ static void test_single_mark_overrides_cursor(void **state)
     ui_show(&ui, model);
     /* Space marks topic orders and moves the cursor down. Ctrl+D (delete) must still target
      * orders. */
-    keys("3gj \004");
+    keys("3g \004");
     assert_string_equal(ui.action.plan.title, "Delete topic orders");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("2g aevac\n");
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys("n");
-    keys("4g m\n");
+    keys("4gjj m\n");
     assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
     keys("n");
 }
@@ -126,9 +126,9 @@ static void test_bulk_actions_use_marked_rows(void **state)
         const char *keys;
         const char *marked;
         int rows;
-    } elections[] = {{"3gj  e", "orders, __consumer_offsets", 2},
+    } elections[] = {{"3g j e", "orders, __consumer_offsets", 2},
                      {"2Ug  e", "broker 1, broker 2", 1},
-                     {"4Ug  e", "orders-0, orders-1", 1}};
+                     {"4Ugj  e", "orders-0, orders-1", 1}};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof elections / sizeof *elections; i++) {
         keys(elections[i].keys);
@@ -140,7 +140,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
     assert_int_equal(ui.action.plan.row_count, 2); /* Two of the three partitions are marked. */
     assert_string_equal(ui.action.plan.rows[1].topic, "orders");
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
-    keys("n3Ugjdg  \n");
+    keys("n3Ugdg  \n");
     assert_string_equal(ui.prompt.text,
                         "topic alter-config orders cleanup.policy=compact retention.ms=1h");
 }
@@ -167,7 +167,7 @@ static void test_command_keeps_its_row_while_typing(void **state)
     keys("4:partition reassign 1,3,2");
     rename_topic("__consumer_offsets", "first");
     keys("\n");
-    assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
+    assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-2");
     keys("n:partition reassign 1,3");
     rename_topic("orders", "others");
     keys("\n");
@@ -196,7 +196,7 @@ static void test_covered_screens_keep_no_snapshot(void **state)
     const struct table *t = &ui_view(&ui)->table;
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     assert_string_equal(table_selected(t)->id.name, "orders");
-    assert_int_equal(table_selected(t)->id.number, 2);
+    assert_int_equal(table_selected(t)->id.number, 0);
     /* Partition orders-1 must still be marked after the user returns to this screen. */
     assert_true(row_selection_has(&t->marks, "orders", 1));
     model_unref(next);

@@ -286,7 +286,7 @@ static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
 static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **state)
 {
     ui_show(&ui, model);
-    keys("4O");
+    keys("4jjO");
     assert_true(shows("O is not bound; press a") && shows("a menu  : find"));
     keys("a");
     assert_false(shows("title and tabs"));
@@ -305,7 +305,7 @@ static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **s
 static void test_the_menu_never_passes_to_another_row(UNUSED void **state)
 {
     ui_show(&ui, model);
-    keys("3jadelete");
+    keys("3adelete");
     struct model *m = model_copy(model);
     model_find_topic(m, "orders")->name = "others";
     show(m);
@@ -316,7 +316,7 @@ static void test_the_menu_never_passes_to_another_row(UNUSED void **state)
 static void test_the_menu_never_passes_from_a_mark_to_the_cursor(UNUSED void **state)
 {
     ui_show(&ui, model);
-    keys("3j gadelete");
+    keys("3 adelete");
     assert_true(shows("Actions for orders"));
     struct model *m = model_copy(model);
     model_find_topic(m, "orders")->name = "others";

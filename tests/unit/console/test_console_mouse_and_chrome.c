@@ -221,7 +221,7 @@ static void test_ctrl_u_keeps_the_command(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4m");
+    keys("4jjm");
     press(KEY_CTRL('u'));
     keys("3,1");
     assert_string_equal(ui.prompt.text, "partition reassign orders-0 3,1");

@@ -158,7 +158,7 @@ static void test_leader_picker(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4Lj\n"); /* The cursor skips the leader, and broker 3, which is down. */
+    keys("4jjLj\n"); /* The cursor skips the leader, and broker 3, which is down. */
     assert_line("Make broker 2 the leader of orders-0");
     press(KEY_CODE_ESCAPE);
     struct model *m = model_copy(model);
@@ -177,7 +177,7 @@ static void test_leader_picker_keeps_its_partition(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4L");
+    keys("4jjL");
     struct model *m = model_copy(model);
     model_find_topic(m, "orders")->name = "others";
     show(m);

@@ -138,7 +138,7 @@ static void test_counts_in_sentences_have_separators(void **state)
     assert_string_equal(cause.symptoms, "orders-0 at offset 1000, lag 152,769");
     model_find_partition(m, "orders", 0)->rate_milli = 1234000;
     show(m);
-    keys("4/^orders\ng\n");
+    keys("4/^orders-0\ng\n");
     assert_true(shows("1,234 records/s"));
 }
 

@@ -90,7 +90,7 @@ static void test_golden(void **state)
     check("elect");
     keys("n");
     check("elect-declined");
-    keys("je"); /* Try an election for orders-2, whose preferred leader is down. */
+    keys("ke"); /* Try an election for orders-2, whose preferred leader is down. */
     check("elect-impossible");
     keys("n");
     keys("gjm"); /* The prompt is prefilled with the current replicas. */
@@ -99,7 +99,7 @@ static void test_golden(void **state)
     check("reassign");
     keys("n9");
     check("configs");
-    keys("3gjd");
+    keys("3gd");
     check("configs-of-a-topic");
     keys("!");
     check("configs-set");
@@ -341,7 +341,7 @@ static void test_cursor_stays_on_its_object(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4jj");
+    keys("4g");
     const struct row *row = table_selected(&ui_view(&ui)->table);
     assert_string_equal(row->id.name, "orders");
     assert_int_equal(row->id.number, 2);
@@ -530,7 +530,7 @@ static void test_oversized_preview_cannot_be_confirmed(void **state)
     model_sort(m);
     model_freeze(m);
     ui_show(&ui, m);
-    keys("4gje");
+    keys("4/part=1\ne");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     bool fits = screen_rows(screen) >= 24;
     /* Pretend that the confirmation dialog was displayed before the window became too small. */

@@ -234,6 +234,7 @@ struct field_table model_broker_fields = TABLE(
     {0, AT(is_drained), FIELD_FLAG},
     {0, AT(idle), FIELD_FLAG},
     {0, AT(overloaded_since_ms), FIELD_TIME},
+    {0, AT(recent_rates), FIELD_BYTES},
     {30, AT(overload_percent), FIELD_BOUNDED, .max = 100},
     {9, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
     {10, AT(total_bytes), FIELD_NUMBER, MODEL_UNKNOWN},

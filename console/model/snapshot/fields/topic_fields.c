@@ -154,6 +154,7 @@ struct field_table partition_fields = TABLE(
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
     {0, AT(found_for_ms), FIELD_TIME},
     {0, AT(found_offset), FIELD_NUMBER},
+    {0, AT(recent_rates), FIELD_BYTES},
 );
 
 GETTER(get_reassignment_adding, list_reassigned(at, true))
@@ -252,6 +253,7 @@ struct field_table topic_fields = TABLE(
     {0, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
     {0, AT(is_idle), FIELD_FLAG},
     {0, AT(idle_not_preferred), FIELD_NUMBER},
+    {0, AT(recent_rates), FIELD_BYTES},
 );
 #undef OWNER
 /* clang-format on */
