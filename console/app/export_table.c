@@ -27,7 +27,7 @@ static void print_rows(struct ui *ui, enum output_format format, FILE *to)
 {
     struct view *v = ui_view(ui);
     struct gaps gaps = listing_gaps_find(ui_displayed_model(ui), &v->scope, 0);
-    if (v->ops->source == SOURCE_RECORDS) {
+    if (v->ops->source == SOURCE_RECORDS && !(v->scope.shows_schemas && format == FORMAT_TABLE)) {
         print_records(v, format, to);
     } else if (v->registry != NULL) {
         registry_session_print(v, format, to);
@@ -54,9 +54,8 @@ static void write_rows(struct ui *ui, const char *path)
                   : v->ops->source == SOURCE_REGISTRY ? v->registry == NULL
                                                       : ui_displayed_model(ui) == NULL;
     bool csv = ends_with(path, ".csv");
-    if ((json || csv) &&
-        (v->ops->source == SOURCE_GRAMMAR || v->ops->source == SOURCE_RECORD_SCHEMA || unread ||
-         (v->ops->source == SOURCE_JOURNAL && v->history == NULL))) {
+    if ((json || csv) && (v->ops->source == SOURCE_GRAMMAR || unread ||
+                          (v->ops->source == SOURCE_JOURNAL && v->history == NULL))) {
         UI_INFORM(ui, "this screen has no data to export as %s", json ? "JSON" : "CSV");
         return;
     }

@@ -188,8 +188,10 @@ static struct view_target widen_target(struct view_target to)
     to.id = ops->object == OBJECT_GROUP         ? VIEW_GROUPS
             : ops->object == OBJECT_TRANSACTION ? VIEW_TRANSACTIONS
                                                 : to.id;
-    to.broker = ops->object == OBJECT_DIRECTORY || ops->source == SOURCE_HISTORY ? to.broker
-                                                                                 : MODEL_NO_BROKER;
+    to.broker =
+        to.is_leader_only || ops->object == OBJECT_DIRECTORY || ops->source == SOURCE_HISTORY
+            ? to.broker
+            : MODEL_NO_BROKER;
     to.events.rows = EVENT_ROWS_EVENTS;
     to.reason = MODEL_REASON_NONE;
     return to;
@@ -227,6 +229,13 @@ static json_t *rows_of(const struct model *m, struct view_target to)
     return document;
 }
 
+static json_t *flow_of(const struct model *m, const struct view_target *target)
+{
+    json_t *document = client_list_of(m, target);
+    journal_set(document, "groups", rows_of(m, VIEW_TARGET(VIEW_GROUPS, .topic = target->topic)));
+    return document;
+}
+
 json_t *json_document(const struct model *m, const struct view_target *target)
 {
     const struct view_ops *ops = view_ops_of(target->id);
@@ -246,7 +255,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
     case OBJECT_LOGGER:
         return configs_of(m, target);
     case OBJECT_CLIENT:
-        return client_list_of(m, target);
+        return ops->object == OBJECT_PARTITION ? flow_of(m, target) : client_list_of(m, target);
     case OBJECT_CONNECTOR:
         return json_of_struct(&connector_fields, m, m, connector_find(m, target->connector));
     default:

@@ -94,7 +94,7 @@ bool list_options_apply(const struct options *o, struct table *t)
         (l->sort != NULL && !sort_rows(t, l->sort))) {
         return false;
     }
-    t->exports_columns = l->columns != NULL || (t->fields == NULL && list_options_are_given(o));
+    t->exports_columns |= l->columns != NULL || (t->fields == NULL && list_options_are_given(o));
     if (l->columns != NULL) {
         return str_equal(l->columns, "all") || choose_columns(t, l->columns);
     }

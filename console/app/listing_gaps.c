@@ -15,6 +15,7 @@ static const struct listing listings[VIEW_COUNT] = {
                          .shell_parts = 1u << MODEL_QUORUM},
     [VIEW_LEADERS] = {.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS,
                       .shell_parts = 1u << MODEL_QUORUM},
+    [VIEW_PARTITION] = {.needs = NEEDS_PARTITIONS | NEEDS_GROUPS, .shows_group_status = true},
     [VIEW_LINKS] = {.shell_parts = 1u << MODEL_OFFSETS}, /* Follower lag reveals a slow link. */
     [VIEW_BACKUPS] = {.needs = NEEDS_PARTITIONS},
     [VIEW_GROUPS] = {.needs = NEEDS_GROUPS, .shows_group_status = true},

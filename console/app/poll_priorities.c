@@ -10,11 +10,16 @@ static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
     size_t first = 0;
     size_t last = ui_visible_rows(ui, rows, &first);
     for (size_t i = first; i < last; i++) {
-        const struct row_id *id = &v->table.rows[v->table.shown[i]].id;
+        const struct row *row = &v->table.rows[v->table.shown[i]];
+        const struct row_id *id = &row->id;
+        struct object o = {v->ops->rows, id->name, id->number, v, .row = row};
+        if (v->ops->identify_row != NULL) {
+            v->ops->identify_row(&o);
+        }
         if (v->ops->rows == OBJECT_PARTITION) {
             poll_scope_add_partition(scope, id->name, (int32_t)id->number);
-        } else if (v->ops->rows == OBJECT_GROUP) {
-            poll_scope_add_group(scope, id->name);
+        } else if (o.kind == OBJECT_GROUP) {
+            poll_scope_add_group(scope, o.name);
         }
     }
 }
@@ -54,6 +59,8 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
         poll_scope_add_group(&scope, v->scope.group);
     }
     poll_scope_add_view_settings(&scope, &v->scope);
+    /* The time of a topic's last write is read along with its settings. */
+    scope.topic_settings |= object_selected(v, OBJECT_OF_VIEW).kind == OBJECT_TOPIC;
     if (v->ops->object == OBJECT_DIRECTORY) {
         scope.dir_contents[scope.dir_contents_count++] = v->scope.broker;
     }

@@ -261,7 +261,8 @@ static int64_t view_duration_ms(const struct options *o, const struct model *m)
 {
     enum { CLIENT_SAMPLE_MS = 2000, FOLLOWER_SAMPLE_MS = 8000 };
     if (view_ops_of(o->view)->rows == OBJECT_CLIENT) {
-        return MIN(o->sample_ms, CLIENT_SAMPLE_MS);
+        return MAX(MIN(o->sample_ms, CLIENT_SAMPLE_MS),
+                   listing_of(o->view)->shows_group_status ? once_sampling_ms(o, m, NULL) : 0);
     }
     enum cause_object_kind kind = view_ops_of(o->view)->cause_kind;
     if ((kind == CAUSE_PARTITION || kind == CAUSE_TOPIC || kind == CAUSE_LINK) &&

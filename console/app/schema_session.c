@@ -25,10 +25,10 @@ void schema_session_update(struct record_session *s)
 {
     struct schema_session *session = &s->schemas;
     struct view *v = ui_view(s->ui);
-    if (v->ops->source != SOURCE_RECORD_SCHEMA || !v->schema.is_requested) {
+    if (!v->scope.shows_schemas || !v->schema.is_requested) {
         cancel(session);
     }
-    while (v->ops->source == SOURCE_RECORD_SCHEMA && v->schema.next_part < MESSAGE_PART_COUNT) {
+    while (v->scope.shows_schemas && v->schema.next_part < MESSAGE_PART_COUNT) {
         struct record_schema schema;
         struct err_text error;
         if (session->decoder == NULL) {

@@ -35,12 +35,14 @@ SECURITY = ['user create analytics', 'user create billing', 'user create shop sc
 # Each scene is the name of a picture, followed by tmux key names or text to type.
 HEALTHY = [
     ('brokers', '2'), ('menu', 'a'),
-    ('topics', 'Escape', '3', 'j'), ('topic-configs', 'd'), ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
+    ('topics', 'Escape', '3', 'j'), ('topic', 'Enter'), ('topic-configs', 'Escape', 'd'),
+    ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
     ('leader-picker', 'Escape', 'L'), ('leader-preview', 'Enter'), ('partition', 'Escape', '1', 'End', 'Up', 'Enter'),
     ('messages', 't'), ('message', 'Enter'), ('produce', 'Escape', 'a', 'republish', 'Enter', 'Enter'),
     ('search', 'Escape', '3', '/' + HOT_PARTITION[0], 'Enter', 't', '/:499.', 'Enter'), ('groups', '5'),
     ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('reset-prompt', 'o', 'Tab'), ('reset-preview', 'Enter'),
-    ('clients', 'Escape', ':clients', 'Enter'), ('client', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'),
+    ('clients', 'Escape', ':clients', 'Enter'), ('client', 'Enter'), ('quorum', 'Escape', '9'),
+    ('configs', ':configs', 'Enter'), ('log-dirs', 'BTab'),
     ('log-dir', 'Enter'), ('help', '?'), ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'),
     ('drain-preview', 'broker drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'a', 'evacuate', 'Enter'),
     ('delete-preview', 'Escape', ':topic delete ' + TOPICS[-1], 'Enter'),
@@ -143,13 +145,13 @@ def capture(tour):
     time.sleep(15)
     tour.show(BROKER_DOWN)
     cluster.command('cluster', 'throttle', '200KB')
-    tour.press('Escape', '8')
+    tour.press('Escape', '9', 'Tab')
     tour.press(':broker drain 2', 'Enter', terminals=tour.terminals[:1])  # Only one console can run the drain.
     time.sleep(2)
     tour.await_previews()
     tour.press('End', 'y', terminals=tour.terminals[:1])
     time.sleep(5)
-    tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('healing', ':healing describe', 'Enter'),
+    tour.show([('drain-progress',), ('reassignments', 'Escape', '9', 'Tab'), ('healing', ':healing describe', 'Enter'),
                ('changes', ':change list', 'Enter'), ('change', 'Enter')])
     cluster.broker(3).kill9()
     cluster.broker(4).kill9()

@@ -138,10 +138,17 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
     return true;
 }
 
-/* Handles a line that is not a command. ":topic orders" is short for ":topic describe orders". */
+const char *command_page_verb(const char *noun)
+{
+    return str_equal(noun, "topic")    ? "describe-flow"
+           : str_equal(noun, "broker") ? "list-leaders"
+                                       : "describe";
+}
+
+/* Handles a line that is not a command. ":topic orders" opens the topic's page. */
 static bool open_or_explain(struct ui *ui, const struct command_words *w, struct err_text *why)
 {
-    const char *const words[] = {w->words[0], "describe", w->words[1]};
+    const char *const words[] = {w->words[0], command_page_verb(w->words[0]), w->words[1]};
     struct command_call call;
     struct err_text missing = {""};
     if (w->count == 2 && command_resolve(ui->grammar, words, 3, &call) && call.count == 1 &&

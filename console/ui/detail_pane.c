@@ -45,6 +45,7 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     struct view *preview = view_new(to);
     bool boxed = body.rows >= VIEW_BOXED_ROWS;
     int visible = rows - 2 - boxed;
+    preview->is_on_screen = true;
     view_show(preview, v->model);
     if (preview->table.row_count > (size_t)visible) {
         text_add(note, "first %d of %s", visible, TEXT_COUNT(preview->table.row_count));
@@ -59,39 +60,28 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     return rows;
 }
 
-/* Shows the selected broker's statistics, and its log directories if they fit too. */
 static int draw_broker(const struct view *v, const struct model_broker *b, struct screen *s,
                        struct area body)
 {
     bool boxed = body.rows >= VIEW_BOXED_ROWS;
     int rows = spare_rows(v, body);
-    struct area detail = bottom_rows(body, rows);
-    int dir_rows = rows - broker_detail_rows(b, boxed);
-    if (dir_rows >= 3 + boxed) {
-        detail.rows -= draw_preview(v, &(struct view_target){.id = VIEW_LOG_DIRS, .broker = b->id},
-                                    s, body, dir_rows);
-    }
     if (rows > 0) {
-        broker_detail_draw(v->model, b, s, detail, boxed);
+        broker_detail_draw(v->model, b, s, fitted_rows(body, rows, broker_detail_rows(b, boxed)),
+                           boxed);
     }
     return rows;
 }
 
-/* Shows the selected group's partitions and, in the rows that they leave or in a third of a tall
- * pane, the history of its lag. */
+/* Shows the history of the selected group's lag. */
 static int draw_group(const struct view *v, const struct model_group *g, struct screen *s,
                       struct area body)
 {
-    enum { MIN_GRAPH_ROWS = 6 };
+    enum { MIN_GRAPH_ROWS = 8 };
     const struct model *m = v->model;
     bool boxed = body.rows >= VIEW_BOXED_ROWS;
     int rows = spare_rows(v, body);
-    int wanted = g->offset_count + 2 + boxed;
-    FOR_EACH(member, g->members, g->member_count) {
-        wanted += member->partition_count == 0;
-    }
-    int graph_rows = MAX(rows - wanted, rows / 3);
-    if (g->lag_history != NULL && graph_rows >= MIN_GRAPH_ROWS) {
+    int graph_rows = g->lag_history != NULL ? MIN(rows, MAX(body.rows / 3, MIN_GRAPH_ROWS)) : 0;
+    if (graph_rows > 0) {
         int count = g->lag_history->count;
         int64_t milli[MODEL_SPARK_POINTS]; /* The axis of a graph counts in thousandths. */
         for (int i = 0; i < count; i++) {
@@ -109,12 +99,8 @@ static int draw_group(const struct view *v, const struct model_group *g, struct 
         struct area inside = short_names_draw_panel(m, s, bottom_rows(body, graph_rows), frame);
         inside.rows += boxed; /* The bottom border serves as the time axis. */
         panel_draw_graph(s, inside, &graph);
-    } else {
-        graph_rows = 0;
     }
-    struct view_target to = VIEW_TARGET(VIEW_GROUP, .group = g->group);
-    body.row -= graph_rows; /* Its height, which decides on borders, stays the same. */
-    return graph_rows + draw_preview(v, &to, s, body, rows - graph_rows);
+    return graph_rows;
 }
 
 /* Shows the selected record, in several columns if the window is wide. */
@@ -226,7 +212,10 @@ static int draw_row_pane(const struct view *v, const struct row *row, struct scr
     case PANE_REPLICAS:
         return draw_replicas(v, row->item, MODEL_NO_BROKER, s, body);
     case PANE_ACCESS:
-        rows = security_view_explanation(v) == NULL ? rows : 0;
+        rows =
+            security_view_explanation(v) == NULL && v->scope.topic == NULL && v->scope.group == NULL
+                ? rows
+                : 0;
         if (rows > 0) {
             security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
         }

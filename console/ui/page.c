@@ -1,6 +1,9 @@
 #include "console/ui/page.h"
 
+#include "console/model/snapshot/group_type.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/group_detail.h"
+#include "console/ui/views/object_summary.h"
 
 enum { MAX_SUBTABS = 8 };
 
@@ -8,10 +11,13 @@ struct subtab {
     const char *label; /* NULL after the last sub-tab. */
     enum view_id view;
     bool (*is_available)(const struct view *v); /* NULL means always. v->model is set. */
+    bool is_leader_only;                        /* As in struct view_target. */
 };
 
 struct page {
     enum view_id home;
+    enum object_kind object; /* OBJECT_NONE for the page of a top-level tab. */
+    void (*summarize)(const struct view *v, struct object_summary *out);
     struct subtab tabs[MAX_SUBTABS + 1];
     bool names_principal;
 };
@@ -21,7 +27,41 @@ static bool has_extensions(const struct view *v)
     return !v->model->parts[MODEL_HEALING].is_unsupported;
 }
 
+static bool is_live(const struct view *v)
+{
+    return !v->model->is_recorded;
+}
+
+static bool has_tasks(const struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    return g != NULL && group_type_of(g)->has_topology;
+}
+
+/* A view is on the first page that fits it. */
 static const struct page pages[] = {
+    {VIEW_TOPICS, OBJECT_TOPIC, object_summary_of_topic,
+     .tabs = {{"Flow", .view = VIEW_PARTITION},
+              {"Partitions", .view = VIEW_PARTITIONS},
+              {"Records", VIEW_MESSAGES, .is_available = is_live},
+              {"Settings", .view = VIEW_CONFIGS},
+              {"Access", .view = VIEW_ACLS},
+              {"Events", .view = VIEW_EVENTS}}},
+    {VIEW_GROUPS, OBJECT_GROUP, object_summary_of_group,
+     .tabs = {{"Partitions", .view = VIEW_GROUP},
+              {"Topics", .view = VIEW_GROUP_TOPOLOGY},
+              {"Members", .view = VIEW_GROUP_MEMBERS},
+              {"Tasks", VIEW_GROUP_TASKS, .is_available = has_tasks},
+              {"Settings", .view = VIEW_CONFIGS},
+              {"Access", .view = VIEW_ACLS},
+              {"Events", .view = VIEW_EVENTS}}},
+    {VIEW_BROKERS, OBJECT_BROKER, object_summary_of_broker,
+     .tabs = {{"Leaders", VIEW_PARTITIONS, .is_leader_only = true},
+              {"Partitions", .view = VIEW_PARTITIONS},
+              {"Disks", .view = VIEW_LOG_DIRS},
+              {"Settings", .view = VIEW_CONFIGS},
+              {"Loggers", .view = VIEW_LOGGERS},
+              {"Events", .view = VIEW_EVENTS}}},
     {VIEW_QUORUM, .tabs = {{"Quorum", .view = VIEW_QUORUM},
                            {"Moves", .view = VIEW_REASSIGNMENTS},
                            {"Healing", VIEW_HEALING, .is_available = has_extensions},
@@ -45,11 +85,26 @@ struct place {
     const struct subtab *tab;
 };
 
+/* Returns the kind of the one whole object that the target selects, or OBJECT_NONE. */
+static enum object_kind find_object(const struct view_target *t)
+{
+    bool is_pattern = t->topic != NULL && strpbrk(t->topic, "*?,") != NULL;
+    if (t->reason != MODEL_REASON_NONE || is_pattern || view_target_has_partition(t)) {
+        return OBJECT_NONE;
+    }
+    return t->group != NULL               ? OBJECT_GROUP
+           : t->topic != NULL             ? OBJECT_TOPIC
+           : t->broker != MODEL_NO_BROKER ? OBJECT_BROKER
+                                          : OBJECT_NONE;
+}
+
 static struct place find_place(const struct view_target *target)
 {
+    enum object_kind object = find_object(target);
     FOR_EACH(page, pages, ARRAY_LENGTH(pages)) {
         for (const struct subtab *tab = page->tabs; tab->label != NULL; tab++) {
-            if (tab->view == target->id) {
+            if (tab->view == target->id && tab->is_leader_only == target->is_leader_only &&
+                (page->object == object || page->object == OBJECT_NONE)) {
                 return (struct place){page, tab};
             }
         }
@@ -96,6 +151,13 @@ void page_open_tab(struct ui *ui, size_t index)
         return;
     }
     struct view_target to = VIEW_TARGET(at.page->tabs[index].view, .partition = ANY_PARTITION);
+    if (at.page->object != OBJECT_NONE) {
+        to.topic = v->scope.topic;
+        to.group = v->scope.group;
+        to.broker = v->scope.broker;
+        to.is_leader_only = at.page->tabs[index].is_leader_only;
+        to.from = (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS};
+    }
     view_stack_replace(ui, &to);
 }
 
@@ -103,6 +165,9 @@ bool page_step(struct ui *ui, int step)
 {
     struct shown_tabs shown = list_tabs(ui_view(ui));
     int to = shown.active + step;
+    if (shown.page != NULL && shown.page->object != OBJECT_NONE) {
+        to = (to + shown.count) % shown.count;
+    }
     if (to < 0 || to >= shown.count) {
         return false;
     }
@@ -124,17 +189,23 @@ static int draw_tabs(const struct shown_tabs *shown, struct screen *s, int row)
             TEXT_FORMAT(i == shown->active ? "[%s]" : " %s ", shown->items[i]->label);
         screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_SUBTAB,
                           (size_t)(shown->items[i] - shown->page->tabs));
-        at = screen_put(s, row, at, i == shown->active ? STYLE_TITLE : STYLE_DIM, label);
+        at = screen_put(s, row, at, i == shown->active ? STYLE_TITLE : STYLE_NORMAL, label);
     }
     return screen_put(s, row, screen_put(s, row, at + 1, STYLE_KEY, "Tab") + 1, STYLE_DIM, ">");
 }
 
 int page_draw(const struct view *v, struct screen *s, int top, int bottom)
 {
-    enum { MIN_ROWS = 6 }; /* Above a dialog, the selected row matters more. */
+    enum { MIN_ROWS = 8 }; /* Above a dialog, the selected row matters more. */
     struct shown_tabs shown = list_tabs(v);
     if (shown.page == NULL || bottom - top < MIN_ROWS) {
         return top;
+    }
+    int margin_rows = screen_rows(s) > VIEW_BOXED_ROWS && shown.page->summarize != NULL;
+    if (shown.page->summarize != NULL) {
+        struct object_summary summary = {0};
+        shown.page->summarize(v, &summary);
+        top = object_summary_draw(&summary, s, top + margin_rows) + margin_rows;
     }
     int at = draw_tabs(&shown, s, top);
     if (shown.page->names_principal && v->model->security.principal != NULL) {

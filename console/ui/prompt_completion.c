@@ -97,9 +97,9 @@ static void offer_object(const struct context *x, enum kind kind, const char *na
     int rank = rank_of(match, kind, "");
     if (match != NAME_MATCH_NONE && prompt_admit(x->choices, rank)) {
         LOCAL_ARENA(arena);
-        const char *text = arena_printf(&arena, "%s %s %s", kind_names[kind],
-                                        kind == KIND_BROKER ? "list-partitions" : "describe",
-                                        command_quote(&arena, name));
+        const char *text =
+            arena_printf(&arena, "%s %s %s", kind_names[kind], command_page_verb(kind_names[kind]),
+                         command_quote(&arena, name));
         prompt_offer(x->choices,
                      (struct prompt_choice){text, kind_names[kind], name, help, rank, true});
     }
@@ -108,7 +108,7 @@ static void offer_object(const struct context *x, enum kind kind, const char *na
 static void offer_objects(const struct context *x, const struct model *m)
 {
     FOR_EACH(t, m->topics, m->topic_count) {
-        offer_object(x, KIND_TOPIC, t->name, "show its partitions",
+        offer_object(x, KIND_TOPIC, t->name, "show who writes and reads it",
                      match_object(x, KIND_TOPIC, t->name));
     }
     FOR_EACH(g, m->groups, m->group_count) {

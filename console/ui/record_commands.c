@@ -276,7 +276,8 @@ void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call
 {
     const struct message *m = require_record(ui);
     if (m != NULL) {
-        view_stack_push(ui, &VIEW_TARGET(VIEW_SCHEMA, .topic = ui_view(ui)->scope.topic,
+        view_stack_push(ui, &VIEW_TARGET(VIEW_MESSAGE, .shows_schemas = true,
+                                         .topic = ui_view(ui)->scope.topic,
                                          .partition = m->partition, .message = m));
     }
 }

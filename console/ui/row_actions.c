@@ -237,6 +237,18 @@ static void open_events(struct ui *ui, const struct object *o)
     view_stack_push(ui, &to);
 }
 
+static const char *require_leader(const struct object *o)
+{
+    const struct model_partition *p = find_partition(o);
+    return p != NULL && p->leader != MODEL_NO_BROKER ? NULL : "it has no leader";
+}
+
+static void open_leader(struct ui *ui, const struct object *o)
+{
+    view_stack_push(ui, &(struct view_target){VIEW_PARTITIONS, .broker = find_partition(o)->leader,
+                                              .is_leader_only = true});
+}
+
 static void open_blocking_transaction(struct ui *ui, const struct object *o)
 {
     const struct model_transaction *t = view_blocking_transaction(o->view);
@@ -414,6 +426,10 @@ const struct row_action row_actions[] = {
     {OBJECT_DAMAGE, "skip the damaged range", "partition skip-damage {id}", INPUT_DELETE,
      .format = format_skip_damage, .hint = "skip"},
 
+    {IN_TOPIC | OBJECT_REPLICA | OBJECT_RECORD_LIST, "show who writes and reads the topic",
+     .line = "topic describe-flow {name}"},
+    {OBJECT_PARTITION, "open the leader's page", .run = open_leader,
+     .find_obstacle = require_leader},
     {WITH_SETTINGS, "describe the settings", .input = INPUT_DESCRIBE, .run = open_settings},
     {WITH_EVENTS, "list the events", .input = INPUT_EVENTS, .run = open_events},
     {OBJECT_SETTING, "edit the value", "topic alter-config {id}=", INPUT_EDIT, .takes_marks = true,

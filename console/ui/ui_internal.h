@@ -32,6 +32,8 @@ struct command_words {
 void command_split(const char *text, struct command_words *out);
 /* Returns `word`, or a quoted copy in `arena` if command_split() would change it. */
 const char *command_quote(struct arena *arena, const char *word);
+/* Returns the verb of the command that opens the page of a "topic", a "broker" or another noun. */
+const char *command_page_verb(const char *noun);
 /* Opens the `:` prompt, prefilled with `text`. */
 void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);

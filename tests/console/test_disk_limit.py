@@ -39,7 +39,7 @@ def test_a_disk_at_its_limit(tmp_path):
 
     terminal = cluster.start().terminal(columns=120, rows=40)
     terminal.expect('Brokers')
-    terminal.keys('0')
+    terminal.keys(':log-dirs', 'Enter')
     terminal.expect('load unknown')
     assert metric() == [] and cluster.console('log-dirs')[0]['load'] is None
 

@@ -279,7 +279,7 @@ class Maintenance(unittest.TestCase):
         terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
         self.addCleanup(terminal.close)
         terminal.expect('barnabas overview')
-        terminal.keys('8')
+        terminal.keys('9', 'Tab')
         terminal.expect('^barnabas reassignments')
         # The controller would refuse to drain only some partitions, so the console runs the plan.
         drain = subprocess.Popen([BARNABAS, '-b', self.servers.bootstrap, 'broker', 'drain', '1', '--standard-apis', '--format', 'json'],

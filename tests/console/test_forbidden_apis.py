@@ -83,5 +83,5 @@ class ForbiddenApis(unittest.TestCase):
             terminal.keys(':quorum', 'Enter')
             terminal.expect(r'\((not available|hidden by ACLs)\)', 20)
             self.assertEqual(sum('DescribeQuorum' in line for line in terminal.screen().splitlines()), 1, terminal.screen())
-            terminal.keys('8')
+            terminal.keys('9', 'Tab')
             terminal.expect('ListPartitionReassignments|reassignment status(?s:.*)hidden by ACLs', 20)

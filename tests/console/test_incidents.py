@@ -115,7 +115,7 @@ def quorum_lost(t):
         node.kill9()
     yield
     t.terminal.expect(r'critical +\d+ groups? (is|are) blocked by this outage', 60)
-    t.expect_on_screen('6', 'no controller', '3 +voter, unreachable')
+    t.expect_on_screen('9', 'no controller', '3 +voter, unreachable')
     t.expect_on_screen('2', 'no: no controller')
     t.expect_on_screen('3', r'^orders .* (leader silent|no controller|under|offline)')
     listed = t.barnabas('topic', 'list', '--timeout', '20', status=3)

@@ -62,7 +62,7 @@ class LogDirs(unittest.TestCase):
                                                               self.servers.bootstrap), columns=130)
         self.addCleanup(terminal.close)
         terminal.expect('^ok ')
-        for keys, expected in [(['0'], 'data2'), (['/', '!data2', 'Enter', 'Enter'], r'orders +2'), (['m', 'Enter'], 'y: apply'),
+        for keys, expected in [([':log-dirs', 'Enter'], 'data2'), (['/', '!data2', 'Enter', 'Enter'], r'orders +2'), (['m', 'Enter'], 'y: apply'),
                                (['y'], r'0 of 1 done, 1 copying'), (['Escape'], r'orders +0 .* to \S+data2')]:
             terminal.keys(*keys)
             terminal.expect(expected)
@@ -70,7 +70,7 @@ class LogDirs(unittest.TestCase):
         self.assertIn('cancels the move', self.command('partition', 'move-dir', 'orders-0', '1', 'cancel'))
         terminal.expect('a move failed or was cancelled')
         self.assert_in_second(1)
-        for keys, expected in [(['0', 'a', 'cordon', 'Enter'], 'y: apply'), (['y'], 'to undo'), (['Space'], r'data .* cordoned')]:
+        for keys, expected in [([':log-dirs', 'Enter', 'a', 'cordon', 'Enter'], 'y: apply'), (['y'], 'to undo'), (['Space'], r'data .* cordoned')]:
             terminal.keys(*keys)
             terminal.expect(expected)
 

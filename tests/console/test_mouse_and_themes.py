@@ -87,7 +87,7 @@ class Mouse(Case):
         self.start(term=term)
         expect('^warning')
         self.expect_mouse(True)
-        self.click('Partitions')
+        self.click('Part')
         expect('Replicas of archive-0-0')
         self.turn_wheel(WHEEL_DOWN, 5)
         expect('Replicas of orders-3')

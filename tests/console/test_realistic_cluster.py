@@ -22,7 +22,7 @@ from tests.support.workload_fixture import Client
 pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux')]
 SOFTWARE = THIS_BUILD
 # None of these views shows a group or a partition.
-VIEWS = {'6': 'quorum', '2': 'brokers', '9': 'configs', '0': 'log-dirs'}
+VIEWS = {'9': 'quorum', '2': 'brokers', ':configs\r': 'configs', ':log-dirs\r': 'log-dirs'}
 
 # Three JVMs with small heaps share the machine.
 KAFKA_SETTINGS = 'log.cleaner.dedupe.buffer.size=8388608', 'controller.quorum.fetch.timeout.ms=20000'
@@ -41,7 +41,7 @@ class WholeCluster(unittest.TestCase):
 
     def group_off_screen(self):
         partition = (TOPICS[-2], 0)
-        self.open_view('6')
+        self.open_view('9')
         self.workload.append(*partition, 777)
         self.workload.add_group('never-shown', [partition], members=1, stuck=[partition])
 

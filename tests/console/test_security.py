@@ -201,7 +201,7 @@ class Acls(Case):
         self.assertEqual(data('acl explain bob read topic:orders', user='bob', status=3)['outcome'], 'unknown')
         terminal = self.terminal('bob')
         terminal.expect('unknown +hidden by ACLs: disk use, quorum')
-        for tab, hidden in ('3', 'possibly some topics.*'), ('9', 'configs'), ('5', 'groups'), ('0', 'disk use'), (':users\r', 'quotas'):
+        for tab, hidden in ('3', 'possibly some topics.*'), (':configs\r', 'configs'), ('5', 'groups'), (':log-dirs\r', 'disk use'), ('0', 'quotas'):
             terminal.keys(tab)
             terminal.expect('^hidden by ACLs: .*%s$' % hidden)
 

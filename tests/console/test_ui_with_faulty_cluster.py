@@ -327,7 +327,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock() as mock:
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.expect('^ok ')  # The console draws its screens before it has sent any request.
-            for key, view in (('4', 'partitions'), ('5', 'groups'), ('9', 'configs'), ('?', 'help')):
+            for key, view in (('4', 'partitions'), ('5', 'groups'), (':configs\r', 'configs'), ('?', 'help')):
                 terminal.keys(key)
                 terminal.expect('^barnabas ' + view)
                 before = mock.counts()

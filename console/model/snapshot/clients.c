@@ -56,7 +56,7 @@ const struct client_partition *client_find_partition(const struct model_client *
                                                      const char *topic, int32_t partition)
 {
     return ARRAY_FIND(p, client->partitions, client->partition_count,
-                      p->partition == partition && strcmp(p->topic, topic) == 0);
+                      (partition < 0 || p->partition == partition) && strcmp(p->topic, topic) == 0);
 }
 
 struct field_value clients_total(const struct model *m, int64_t sum)

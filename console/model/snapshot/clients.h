@@ -130,7 +130,7 @@ struct model_clients *clients_copy(struct arena *arena, const struct model_clien
                                    int max_clients, int max_partitions);
 /* Sets client->key from the user, the host and the client id. */
 void clients_name(struct arena *arena, struct model_client *client);
-/* These return NULL if there is no match. */
+/* These return NULL if there is no match. A negative partition matches any of the topic. */
 const struct model_client *clients_find(const struct model_clients *all, const char *key);
 const struct client_partition *client_find_partition(const struct model_client *client,
                                                      const char *topic, int32_t partition);

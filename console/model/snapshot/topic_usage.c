@@ -4,23 +4,46 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/totals.h"
 
-/* Adds the group to each topic that it reads. A group's offsets are sorted by topic. */
+struct topic_progress topic_usage_of_group(const struct model *m, const struct model_group *g,
+                                           const char *topic)
+{
+    struct topic_progress p = {
+        g, 0, value_number(MODEL_NONE), MODEL_UNKNOWN, MODEL_UNKNOWN, .keeps_up = true};
+    int first = 0;
+    for (int end = g->offset_count; first < end;) { /* The offsets are sorted by topic. */
+        int middle = first + (end - first) / 2;
+        bool is_before = strcmp(g->offsets[middle].topic, topic) < 0;
+        first = is_before ? middle + 1 : first;
+        end = is_before ? end : middle;
+    }
+    for (int i = first; i < g->offset_count && strcmp(g->offsets[i].topic, topic) == 0; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        p.partition_count++;
+        value_add(&p.lag, totals_offset_lag(o));
+        p.lag_ms = MAX(p.lag_ms, o->lag_ms);
+        p.rate_milli = model_sum(p.rate_milli, o->rate_milli);
+        p.keeps_up = p.keeps_up && o->progress == MODEL_KEEPS_UP;
+        p.is_unsubscribed = o->is_unsubscribed;
+    }
+    p.lag.is_lower_bound |=
+        p.partition_count > 0 && totals_unassigned_records(g, model_find_topic(m, topic)) != 0;
+    p.lag = value_read_at(p.lag, m, g->offsets_read_ms);
+    return p;
+}
+
+/* Adds the group to each topic that it reads. */
 static void add_group(const struct model *m, const struct model_group *g,
                       struct topic_readers *by_topic)
 {
     for (int i = 0; i < g->offset_count;) {
-        const char *topic = g->offsets[i].topic;
-        struct field_value lag = value_number(MODEL_NONE);
-        for (; i < g->offset_count && strcmp(g->offsets[i].topic, topic) == 0; i++) {
-            value_add(&lag, totals_offset_lag(&g->offsets[i]));
-        }
-        const struct model_topic *t = model_find_topic(m, topic);
+        const struct model_topic *t = model_find_topic(m, g->offsets[i].topic);
+        struct topic_progress p = topic_usage_of_group(m, g, g->offsets[i].topic);
+        i += MAX(p.partition_count, 1);
         if (t != NULL) {
             struct topic_readers *of = &by_topic[t - m->topics];
-            lag.is_lower_bound = lag.is_lower_bound || totals_unassigned_records(g, t) != 0;
             of->count.number++;
-            of->slowest = of->slowest == NULL || lag.number > of->lag.number ? g : of->slowest;
-            value_raise(&of->lag, value_read_at(lag, m, g->offsets_read_ms));
+            of->slowest = of->slowest == NULL || p.lag.number > of->lag.number ? g : of->slowest;
+            value_raise(&of->lag, p.lag);
         }
     }
 }

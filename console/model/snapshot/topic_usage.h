@@ -2,6 +2,7 @@
 #pragma once
 
 #include "console/model/snapshot/field_value.h"
+#include "console/model/snapshot/model.h"
 
 /* The groups that have offsets or assigned partitions in a topic. This is the parent of a topic in
  * topic_fields. */
@@ -13,6 +14,19 @@ struct topic_readers {
     bool has_connectors;
 };
 
+/* One group's progress in one topic. */
+struct topic_progress {
+    const struct model_group *group;
+    int partition_count; /* 0 if the group does not read the topic. */
+    struct field_value lag;
+    int64_t lag_ms;     /* Of the partition that is furthest behind. */
+    int64_t rate_milli; /* Thousandths of a record per second. */
+    bool keeps_up;      /* In every partition. */
+    bool is_unsubscribed;
+};
+
+struct topic_progress topic_usage_of_group(const struct model *m, const struct model_group *g,
+                                           const char *topic);
 /* Returns an array with one entry per topic of `m`, which the caller frees. */
 struct topic_readers *topic_usage_find_readers(const struct model *m);
 /* Returns the offsets between the log start offsets and the high watermarks. */

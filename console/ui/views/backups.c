@@ -73,5 +73,5 @@ const struct view_ops view_backups = {
     .load = load,
     .head = head,
     .details = details,
-    .opens = VIEW_PARTITIONS,
+    .opens = VIEW_PARTITION,
 };

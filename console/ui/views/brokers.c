@@ -168,6 +168,14 @@ static struct row_rank rank_row(const struct row *row)
     return (struct row_rank){m->broker_count > FIRST_PAGE_ROWS ? severity : 0, MODEL_NONE};
 }
 
+static bool open_page(UNUSED const struct view *v, const struct row *row, struct view_target *to)
+{
+    const struct model_broker *b = row->item;
+    /* Of a broker that is down, the replicas matter. */
+    *to = (struct view_target){VIEW_PARTITIONS, .broker = b->id, .is_leader_only = b->leaders > 0};
+    return true;
+}
+
 const struct view_ops view_brokers = {
     .name = "brokers",
     .rows = OBJECT_BROKER,
@@ -179,5 +187,5 @@ const struct view_ops view_brokers = {
     .has_problem = has_problem,
     .rank = rank_row,
     .cause_kind = CAUSE_BROKER,
-    .opens = VIEW_PARTITIONS,
+    .open = open_page,
 };

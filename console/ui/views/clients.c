@@ -121,7 +121,9 @@ static void load_list(struct view *v)
     }
     for (int internal = 0; internal <= !v->hide_internal; internal++) {
         FOR_EACH(c, all->items, all->count) {
-            if ((c->kind != CLIENT_APPLICATION && !client_is_flooding(v->model, c)) == internal) {
+            if ((c->kind != CLIENT_APPLICATION && !client_is_flooding(v->model, c)) == internal &&
+                (v->scope.topic == NULL ||
+                 client_find_partition(c, v->scope.topic, ANY_PARTITION) != NULL)) {
                 table_add(&v->table, (struct row){{c->key, 0}, c, v->model});
             }
         }
@@ -210,7 +212,7 @@ const struct view_ops view_clients = {
 };
 
 /* The partition numbers of a topic's total, and of the traffic that no row lists. */
-enum { WHOLE_TOPIC = -1, UNLISTED = -2 };
+enum { WHOLE_TOPIC = ANY_PARTITION, UNLISTED = -2 };
 
 DEFINE_STYLE(style_topic, void,
              row->id.number == WHOLE_TOPIC ? STYLE_EMPHASIS
@@ -387,7 +389,7 @@ static void detail_header(const struct view *v, struct view_head *h)
 static bool open_partition(const struct view *v, const struct row *row, struct view_target *to)
 {
     (void)v;
-    to->id = row->id.number == WHOLE_TOPIC ? VIEW_PARTITIONS : VIEW_PARTITION;
+    to->id = VIEW_PARTITION;
     to->topic = row->id.name;
     to->partition = (int32_t)row->id.number;
     return row->id.number != UNLISTED;

@@ -24,7 +24,8 @@ bool command_target_parse(struct command_target *out, const struct command *c,
                           const char *const words[], int count, struct err_text *text)
 {
     struct view_target *to = &out->view;
-    *to = VIEW_TARGET(view_id_of(c->view));
+    *to = VIEW_TARGET(view_id_of(c->view), .partition = ANY_PARTITION,
+                      .is_leader_only = str_equal(c->name, "broker list-leaders"));
     if (count == 0) {
         return true;
     }

@@ -163,7 +163,6 @@ static const struct column logger_columns[] = {
 
 const struct view_ops view_loggers = {
     .name = "loggers",
-    .tab = VIEW_BROKERS,
     .rows = OBJECT_LOGGER,
     VIEW_COLUMNS(logger_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,

@@ -214,7 +214,7 @@ static void explain_unsubscribed(const struct model_group *g, struct view_head *
     }
 }
 
-static void explain_status(const struct model_group *g, struct view_head *h)
+void group_detail_explain(const struct model_group *g, struct view_head *h)
 {
     struct model_cause cause;
     char text[TEXT_MAX] = "";
@@ -242,31 +242,43 @@ static void explain_status(const struct model_group *g, struct view_head *h)
     explain_unsubscribed(g, h);
 }
 
-static void summarize(const struct model_group *g, struct cell *line)
+void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX])
 {
-    text_add(line->text, "state %.40s, members %s", text_or(g->state, glyph(GLYPH_MISSING)),
+    text_add(out, "state %.40s, members %s", text_or(g->state, glyph(GLYPH_MISSING)),
              TEXT_COUNT(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN));
     if (g->topology != NULL) {
-        text_add(line->text, ", processes %s", TEXT_COUNT(g->topology->process_count));
+        text_add(out, ", processes %s", TEXT_COUNT(g->topology->process_count));
     }
     struct cell lag = {0};
     cell_value(&lag, UNIT_COUNT, totals_group_lag(g));
-    text_add(line->text, ", lag %s", text_group_digits(lag.text));
-    text_add(line->text, "%s%s", g->muted ? ", muted" : "",
+    text_add(out, ", lag %s", text_group_digits(lag.text));
+    text_add(out, "%s%s", g->muted ? ", muted" : "",
              g->connector == NULL ? "" : TEXT_FORMAT(", connector %s", g->connector));
     if (g->commit_interval_ms >= 1000) {
-        text_add(line->text, ", commits every %s", TEXT_AGE(g->commit_interval_ms + 500));
+        text_add(out, ", commits every %s", TEXT_AGE(g->commit_interval_ms + 500));
     }
-    text_add(line->text, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
+    text_add(out, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
              text_or(g->type, glyph(GLYPH_MISSING)),
              g->protocol == NULL      ? glyph(GLYPH_MISSING)
              : g->protocol[0] == '\0' ? glyph(GLYPH_NONE)
                                       : g->protocol);
     if (group_type_of(g)->has_epochs && g->members_state == MODEL_READ) {
-        text_add(line->text, ", epoch %d", (int)g->epoch);
+        text_add(out, ", epoch %d", (int)g->epoch);
     }
-    if (g->error != NULL) {
-        CELL_ADD(line, STYLE_WARNING, "; %.200s", g->error);
+}
+
+void group_detail_topic_status(struct cell *c, const struct model *m,
+                               const struct topic_progress *p)
+{
+    const struct model_group *g = p->group;
+    if (p->is_unsubscribed) {
+        cell_styled(c, STYLE_DIM, "not subscribed");
+    } else if (p->keeps_up && g->member_count > 0 && g->progress > MODEL_KEEPS_UP &&
+               g->obstacle == NULL && p->lag.stale_ms == 0) {
+        cell_text(c, "ok in this topic");
+    } else {
+        struct column status = view_column(&view_groups, "status", 0);
+        column_fill(&status, m, &(struct row){.item = g, .owner = m}, c);
     }
 }
 
@@ -280,15 +292,18 @@ void group_detail_head(const struct view *v, struct view_head *h)
                            : "group not found, but the group list is incomplete");
         return;
     }
-    summarize(g, &h->lines[h->count++]);
-    if (v->ops->group_offset == NULL && v->ops->rows != OBJECT_MEMBER &&
+    if (!v->is_on_screen) { /* The page has its own summary. */
+        group_detail_summarize(g, view_head_line(h, STYLE_NORMAL));
+    }
+    view_head_text(h, STYLE_WARNING, g->error);
+    if (v->ops->group_offset == NULL && v->ops->rows == OBJECT_NONE &&
         !group_type_of(g)->has_topology) {
         view_head_text(h, STYLE_NORMAL, "only a streams group has tasks and a topology");
     } else if (model_sample_is_stale(v->model, g->offsets_read_ms)) {
         HEAD_LINE(h, STYLE_WARNING, "data is %s old: waiting for the group coordinator",
                   TEXT_AGE(model_age_ms(v->model, g->offsets_read_ms)));
     } else {
-        explain_status(g, h);
+        group_detail_explain(g, h);
     }
 }
 
@@ -314,7 +329,6 @@ static struct row_rank rank_row(const struct row *row)
 const struct view_ops view_group = {
     .name = "group",
     .object = OBJECT_GROUP,
-    .tab = VIEW_GROUPS,
     VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,

@@ -2,7 +2,8 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/model/snapshot/model.h"
+#include "console/base/text_format.h"
+#include "console/model/snapshot/topic_usage.h"
 
 struct cell;
 struct column;
@@ -15,6 +16,13 @@ enum { GROUP_DETAIL_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MOD
 const struct model_group *group_detail_selected(const struct view *v);
 /* A `head` operation: the group's state, and its most serious problem. */
 void group_detail_head(const struct view *v, struct view_head *h);
+/* Appends the group's state, members and lag. */
+void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX]);
+/* Adds the group's diagnosis and its remedy, if there are any. */
+void group_detail_explain(const struct model_group *g, struct view_head *h);
+/* Shows the group's status, unless its problem is in another topic. */
+void group_detail_topic_status(struct cell *c, const struct model *m,
+                               const struct topic_progress *p);
 /* Shows the member's client id, and whether a rebalance waits for it. */
 void group_detail_client(struct cell *c, const struct model_group *g,
                          const struct model_member *member);

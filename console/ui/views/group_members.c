@@ -150,7 +150,6 @@ const struct view_ops view_group_members = {
     .name = "members of group",
     .rows = OBJECT_MEMBER,
     .object = OBJECT_GROUP,
-    .tab = VIEW_GROUPS,
     VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,

@@ -58,7 +58,6 @@ DEFINE_ROW_TEST(has_lag, void,
 const struct view_ops view_group_tasks = {
     .name = "tasks of group",
     .object = OBJECT_GROUP,
-    .tab = VIEW_GROUPS,
     VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,

@@ -2,6 +2,7 @@
 #include "console/model/health/group_causes.h"
 #include "console/model/text/group_rebalance.h"
 #include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/topic_usage.h"
 #include "console/model/snapshot/totals.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
@@ -62,7 +63,9 @@ static void load(struct view *v)
     AUTO_FREE struct ranked_group *ranked = model_rank_groups(v->model);
     FOR_EACH(entry, ranked, v->model->group_count) {
         const struct model_group *g = entry->group;
-        if (model_reason_of_group(v->scope.reason, g)) {
+        if (model_reason_of_group(v->scope.reason, g) &&
+            (v->scope.topic == NULL ||
+             topic_usage_of_group(v->model, g, v->scope.topic).partition_count > 0)) {
             table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
         }
         if (totals_group_unread(g).number > 0) {

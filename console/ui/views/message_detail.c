@@ -88,29 +88,18 @@ DEFINE_CELL(line_value, struct message_line, cell_styled(c, it->style, it->text)
 
 static const struct column columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = line_value}};
 
-static void add_rows(struct view *v, const struct message_lines *lines)
-{
-    v->extra = lines->items;
-    for (size_t i = 0; i < lines->count; i++) {
-        table_add(&v->table, (struct row){{"", (int64_t)i}, &lines->items[i], v});
-    }
-}
-
 static void load(struct view *v)
 {
     struct message_lines lines = {.limit = MAX_LINES};
-    message_lines_add(&lines, v->message, v->format);
-    add_rows(v, &lines);
-}
-
-static void load_schema(struct view *v)
-{
-    struct message_lines lines = {.limit = MAX_LINES};
     add_text(&lines, STYLE_NORMAL, v->schema.text.size > 0 ? (char *)v->schema.text.data : "");
-    if (v->schema.next_part < MESSAGE_PART_COUNT) {
+    if (v->scope.shows_schemas && v->schema.next_part < MESSAGE_PART_COUNT) {
         add_text(&lines, STYLE_DIM, "Reading the schema...");
     }
-    add_rows(v, &lines);
+    message_lines_add(&lines, v->message, v->format);
+    v->extra = lines.items;
+    for (size_t i = 0; i < lines.count; i++) {
+        table_add(&v->table, (struct row){{"", (int64_t)i}, &lines.items[i], v});
+    }
 }
 
 static void record_head(const struct view *v, struct view_head *h)
@@ -150,15 +139,6 @@ const struct view_ops view_message = {
     .parts = 1u << MODEL_CLUSTER,
     .source = SOURCE_RECORDS,
     .load = load,
-    .head = record_head,
-};
-
-const struct view_ops view_schema = {
-    .name = "schema",
-    .source = SOURCE_RECORD_SCHEMA,
-    VIEW_COLUMNS(columns),
-    .parts = 1u << MODEL_CLUSTER,
-    .load = load_schema,
     .head = record_head,
 };
 

@@ -53,6 +53,7 @@ struct object object_selected(const struct view *v, enum object_role role)
     }
     enum object_kind kind = role == OBJECT_OF_VIEW ? v->ops->object : OBJECT_SCREEN;
     struct view_target scope = v->scope;
+    kind = kind == OBJECT_PARTITION && scope.partition == ANY_PARTITION ? OBJECT_TOPIC : kind;
     const char **name = find_name(&scope, kind);
     return (struct object){kind, name != NULL ? *name : "",
                            (kind & NUMBERED_BY_BROKER) != 0 ? scope.broker : scope.partition,
@@ -82,6 +83,8 @@ void object_limit_target(const struct object *o, struct view_target *to)
         to->broker = (int32_t)o->number;
     } else if ((o->kind & NUMBERED_BY_PARTITION) != 0) {
         to->partition = (int32_t)o->number;
+    } else if (name == &to->topic) {
+        to->partition = ANY_PARTITION;
     }
 }
 

@@ -113,6 +113,7 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
         return false;
     }
     return (!s->has_pair || leader_map_selects(s->pair, p)) &&
+           (!s->is_leader_only || p->leader == s->broker) &&
            model_reason_of_partition(s->reason, p);
 }
 

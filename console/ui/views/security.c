@@ -268,8 +268,12 @@ static void load_entries(struct view *v)
     struct security_list list = v->model->security.entries[v->id - VIEW_USERS];
     bool filtered =
         v->scope.command != NULL && security_parse_command(&v->arena, v->scope.command, &c, NULL);
+    struct acl object = {.resource_type = v->scope.group != NULL ? ACL_GROUP : ACL_TOPIC,
+                         .resource_name = text_or(v->scope.group, v->scope.topic)};
     for (int i = 0; i < list.count; i++) {
-        if (!filtered || security_command_selects(&c, &list.items[i])) {
+        if (filtered ? security_command_selects(&c, &list.items[i])
+                     : object.resource_name == NULL ||
+                           acl_covers_resource(&list.items[i].acl, &object)) {
             table_add(&v->table, (struct row){{list.items[i].name, 0}, &list.items[i], NULL});
         }
     }

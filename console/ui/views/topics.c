@@ -162,5 +162,5 @@ const struct view_ops view_topics = {
     .has_problem = has_problem,
     .rank = rank_row,
     .cause_kind = CAUSE_TOPIC,
-    .opens = VIEW_PARTITIONS,
+    .opens = VIEW_PARTITION,
 };

@@ -75,6 +75,14 @@ enum view_id view_id_of(const struct view_ops *ops)
     return (enum view_id)id;
 }
 
+bool view_target_has_partition(const struct view_target *t)
+{
+    const struct view_ops *ops = view_ops_of(t->id);
+    return t->topic != NULL && t->partition != ANY_PARTITION &&
+           (ops->source == SOURCE_RECORDS || ops->source == SOURCE_HISTORY ||
+            ops->object == OBJECT_PARTITION);
+}
+
 struct view *view_new(const struct view_target *to)
 {
     struct view *v = mem_zalloc(sizeof *v);
@@ -155,11 +163,7 @@ static void remove_graphs(struct table *t)
 
 void view_reload(struct view *v)
 {
-    if (v->is_on_screen) {
-        v->table.rank = v->ops->rank;
-    } else {
-        remove_graphs(&v->table);
-    }
+    v->table.rank = v->is_on_screen ? v->ops->rank : NULL;
     table_begin(&v->table);
     v->table.model = v->model;
     v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
@@ -174,6 +178,9 @@ void view_reload(struct view *v)
     if (v->ops->source == SOURCE_REGISTRY ? v->registry != NULL
                                           : v->model != NULL || v->ops->parts == 0) {
         v->ops->load(v);
+    }
+    if (!v->is_on_screen) {
+        remove_graphs(&v->table);
     }
     table_end(&v->table);
 }
@@ -249,18 +256,18 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if (v->scope.reason != MODEL_REASON_NONE) {
         text_add(out, "%s ", model_reason_name(v->scope.reason));
     }
-    text_add(out, "%s", v->scope.command != NULL ? TEXT_SAFE(v->scope.command) : v->ops->name);
+    const char *name =
+        object_selected(v, OBJECT_OF_VIEW).kind == OBJECT_TOPIC ? "topic" : v->ops->name;
+    text_add(out, "%s", v->scope.command != NULL ? TEXT_SAFE(v->scope.command) : name);
     if (v->scope.topic != NULL) {
         text_add(out, "%s %s", v->ops->object == OBJECT_PARTITION ? "" : " of",
                  TEXT_SAFE(v->scope.topic));
     }
-    if ((v->ops->source == SOURCE_RECORDS || v->ops->object == OBJECT_PARTITION ||
-         (v->ops->source == SOURCE_HISTORY && v->scope.topic != NULL)) &&
-        v->scope.partition != ANY_PARTITION) {
+    if (view_target_has_partition(&v->scope)) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     const struct view_target *s = &v->scope;
-    const char *const parts[][2] = {{v->ops->source == SOURCE_HISTORY ? "of group " : "", s->group},
+    const char *const parts[][2] = {{v->ops->object != OBJECT_GROUP ? "of group " : "", s->group},
                                     {"", s->change},
                                     {"", s->client},
                                     {"in ", s->directory},
@@ -274,7 +281,7 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
         }
     }
     if (v->scope.broker != MODEL_NO_BROKER) {
-        text_add(out, " on broker %d", (int)v->scope.broker);
+        text_add(out, " %s broker %d", s->is_leader_only ? "led by" : "on", (int)v->scope.broker);
     }
     if (s->has_pair) {
         text_add(out, " with leader %d%s", (int)s->pair.leader,

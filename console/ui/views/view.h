@@ -46,7 +46,6 @@
     X(VIEW_MESSAGES, view_messages) /* The records of a topic or partition that match a query. */ \
     X(VIEW_MESSAGE, view_message) /* One record in full. */ \
     X(VIEW_DRAFT, view_draft) /* The preview of a record to produce. */ \
-    X(VIEW_SCHEMA, view_schema) /* The schemas of one record's key and value. */ \
     X(VIEW_SUBJECTS, view_subjects) /* The subjects of the schema registry. */ \
     X(VIEW_SUBJECT, view_subject) /* The versions of one of them. */ \
     X(VIEW_SCHEMA_TEXT, view_schema_text) \
@@ -58,7 +57,7 @@
     X(VIEW_DAMAGE, view_damage) /* The damaged ranges of all replicas. */ \
     X(VIEW_CLIENT, view_client) /* One client's traffic by topic and partition. */ \
     X(VIEW_CLIENT_FAILURES, view_client_failures) \
-    X(VIEW_PARTITION, view_partition) /* One partition's writers, readers, keys and replicas. */ \
+    X(VIEW_PARTITION, view_partition) /* The writers and readers of a topic or partition. */ \
     X(VIEW_WHAT_IF, view_what_if) /* What the loss of a rack or of some nodes would affect. */ \
     X(VIEW_CHANGES, view_changes) /* The past changes in the journal. */ \
     X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
@@ -101,6 +100,7 @@ struct view_target {
     const char *nodes;
     const char *command; /* The list or explain command whose result is shown, or NULL. */
     int32_t broker;      /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
+    bool is_leader_only; /* Of its partitions, show only those that the broker leads. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
     enum model_reason_id reason;
     bool has_pair; /* Show only the partitions of `pair`. */
@@ -109,6 +109,7 @@ struct view_target {
     struct record_list *records;
     struct position from;
     const struct message *message;
+    bool shows_schemas; /* VIEW_MESSAGE starts with the schemas of the key and the value. */
     const char *subject;
     int64_t version;      /* Of the subject; 0 is the latest. */
     int64_t base_version; /* With `has_base`, a diff starts here, and not one version earlier. */
@@ -167,7 +168,7 @@ struct view {
     struct message *message; /* The record that a view of one record shows and owns. */
     /* The hash for the key of VIEW_DRAFT, or NULL. record_session.h sets it; the view owns it. */
     struct partitioner_choice *partitioner;
-    /* For VIEW_SCHEMA. schema_session.h appends the text of one part after the other. */
+    /* For scope.shows_schemas. schema_session.h appends the text of one part after the other. */
     struct {
         bool is_requested;
         enum message_part next_part;
@@ -184,13 +185,12 @@ struct view {
 /* Where the rows of a view come from. The application supplies each source. */
 enum view_source {
     SOURCE_SNAPSHOT,
-    SOURCE_HISTORY,       /* The snapshot's events, for the range in view_target.events. */
-    SOURCE_RECORDS,       /* view.records or view.message */
-    SOURCE_RECORD_SCHEMA, /* view.schema */
-    SOURCE_REGISTRY,      /* view.registry */
-    SOURCE_JOURNAL,       /* view.history */
-    SOURCE_CONTEXTS,      /* view.contexts */
-    SOURCE_GRAMMAR        /* view.grammar and the key table; the rows depend on the filter. */
+    SOURCE_HISTORY,  /* The snapshot's events, for the range in view_target.events. */
+    SOURCE_RECORDS,  /* view.records or view.message */
+    SOURCE_REGISTRY, /* view.registry */
+    SOURCE_JOURNAL,  /* view.history */
+    SOURCE_CONTEXTS, /* view.contexts */
+    SOURCE_GRAMMAR   /* view.grammar and the key table; the rows depend on the filter. */
 };
 
 /* What the pane below the table shows. */
@@ -303,6 +303,9 @@ const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
 enum view_id view_id_of(const struct view_ops *ops);
+
+/* Returns true if the target is limited to one partition of its topic. */
+bool view_target_has_partition(const struct view_target *t);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);

@@ -74,13 +74,13 @@ static void test_enter_opens_or_fills_in(UNUSED void **state)
         {":pause connector", "connector pause "},
         {":qui", "quit "},
         {":forget", "change forget "},
-        {":RDERS", "topic describe orders"},
-        {":orders topic", "topic describe orders"},
+        {":RDERS", "topic describe-flow orders"},
+        {":orders topic", "topic describe-flow orders"},
         {":work", "group describe workers"},
-        {":2", "broker list-partitions 2"},
-        {":broker 2", "broker list-partitions 2"},
-        {":alpha", "broker list-partitions 2"},
-        {":west", "broker list-partitions 3"},
+        {":2", "broker list-leaders 2"},
+        {":broker 2", "broker list-leaders 2"},
+        {":alpha", "broker list-leaders 2"},
+        {":west", "broker list-leaders 3"},
         {":members", "group list-members "},
         {"5:members", "group list-members"},
         {"3/orders\n:retention\n", "topic alter-config orders "},
@@ -122,9 +122,9 @@ static void test_arguments_start_from_the_selected_row(UNUSED void **state)
 static void test_selection_survives_a_snapshot(UNUSED void **state)
 {
     keys(":tokens\n:orders");
-    assert_false(shows("show its partitions"));
+    assert_false(shows("show who writes"));
     ui_show(&ui, model);
-    assert_true(shows("show its partitions"));
+    assert_true(shows("show who writes"));
     keys("\t");
     struct model *m = model_copy(model);
     model_find_topic(m, "orders")->name = "orders2";
@@ -139,7 +139,7 @@ static void test_selection_survives_a_snapshot(UNUSED void **state)
     press(KEY_CODE_UP);
     check("find-views");
     press(KEY_CODE_UP);
-    assert_string_equal(ui.prompt.text, "topic describe orders");
+    assert_string_equal(ui.prompt.text, "topic describe-flow orders");
     assert_int_equal(mismatches, 0);
 }
 
@@ -280,7 +280,6 @@ static void test_every_view_is_reached(UNUSED void **state)
         [VIEW_GROUP_TOPOLOGY].arguments = "workers\n",
         [VIEW_MESSAGES].select = "4",
         [VIEW_MESSAGE].select = ":messages orders\n",
-        [VIEW_SCHEMA].select = ":messages orders\n",
         [VIEW_DRAFT].arguments = "orders paid\n",
         [VIEW_SUBJECT].arguments = "s\n",
         [VIEW_SCHEMA_TEXT].select = ":schema describe s\n",

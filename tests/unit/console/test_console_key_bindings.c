@@ -241,7 +241,7 @@ static void test_keys_that_begin_a_command(void **state)
         const char *text;
     } cases[] = {{"3+", "topic create "},
                  {"5g=", "group alter-config workers "},
-                 {"9=", "cluster alter-config "},
+                 {":configs\n=", "cluster alter-config "},
                  {"4w", "write partitions.txt"},
                  {"3/orders\nd\n", "topic alter-config orders cleanup.policy=compact"}};
     ui_show(&ui, model);
@@ -351,7 +351,7 @@ static void test_open_by_name(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
     assert_string_equal(ui_view(&ui)->scope.group, "audit");
     keys("1:topic orders\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
+    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
     assert_string_equal(ui_view(&ui)->scope.topic, "orders");
     keys("1:broker 2\n");
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);

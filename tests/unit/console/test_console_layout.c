@@ -107,7 +107,6 @@ static void test_groups_have_a_lag_history_with_gaps_for_stale_lags(void **state
     assert_int_equal(g->lag_history->lags[1], MODEL_UNKNOWN);
     show_draft(draft);
     keys("5g");
-    assert_true(shows("Group workers"));
     assert_true(shows("Lag of workers"));
 }
 

@@ -97,7 +97,7 @@ static void test_golden(void **state)
     check("reassign-prompt");
     keys("\177\177\1771,3\n");
     check("reassign");
-    keys("n9");
+    keys("n:configs\n");
     check("configs");
     keys("3gd");
     check("configs-of-a-topic");
