@@ -27,7 +27,7 @@ module(console_prediction FOLDERS model/prediction USES console_health placement
 module(console_text FOLDERS model/text USES console_prediction LINKS PkgConfig::JANSSON)
 module(console_model FOLDERS model USES console_text)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
-module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
+module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW PkgConfig::LIBUV)
 module(console_config FOLDERS cluster/config USES console_model aws oauth_client sasl_client client net_layers net providers secrets
   LINKS PkgConfig::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire LINKS PkgConfig::JANSSON)

@@ -359,7 +359,7 @@ static const struct option_row rows[] = {
      "how long to wait for the cluster; a slow broker gets a quarter of it (default: 5)",
      .parse = parse_timeout, .is_general = true},
     {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = parse_interval},
-    {"theme", 0, "dark|light|colour-blind", "the colours of the console (default: dark)",
+    {"theme", 0, "auto|dark|light|colour-blind", "the colours of the console (default: auto)",
      .parse = parse_theme},
     {"no-mouse", 0, NULL, "leave the mouse to the terminal, so that it selects text",
      .parse = parse_no_mouse},

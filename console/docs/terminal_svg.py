@@ -9,7 +9,9 @@ from xml.sax.saxutils import escape
 
 WIDTH, HEIGHT, MARGIN = 9, 19, 12
 FOREGROUND, BACKGROUND = '#dcdfe4', '#181a20'
-ANSI = [BACKGROUND, '#f0696e', '#8ccd78', '#ebc364', '#3465a4', '#c882e1', '#5ac3cd', FOREGROUND]
+DIM = '#9a9fa9'
+LIGHT = {FOREGROUND: '#24292f', BACKGROUND: '#fafafa', DIM: '#666b73'}
+ANSI = ['#000000', '#f0696e', '#8ccd78', '#ebc364', '#3465a4', '#c882e1', '#5ac3cd', '#e5e5e5']
 BLOCKS = '▁▂▃▄▅▆▇█'
 # Each path starts at the centre of its cell.
 LINES = {'│': 'm0-9.5v19', '┤': 'h-4m4-9.5v19', '┴': 'v-9.5m-4.5 9.5h9', '╭': 'm0 9.5v-5q0-4.5 4.5-4.5', '╮': 'm0 9.5v-5q0-4.5-4.5-4.5',
@@ -44,7 +46,7 @@ def apply_sgr(style, parameters):
 def draw_run(x, y, text, style):
     """Yields the SVG elements for text that has a single style."""
     ink, paper = (style.background, style.foreground) if style.reverse else (style.foreground, style.background)
-    ink = '#858a94' if style.dim else ink
+    ink = DIM if style.dim else ink
     if paper != BACKGROUND:
         yield f'<rect x="{x}" y="{y}" width="{len(text) * WIDTH}" height="{HEIGHT}" fill="{paper}"/>'
     for shape, characters in itertools.groupby(text, lambda c: c if c in BLOCKS + '─ ' or c in LINES else None):
@@ -89,9 +91,10 @@ def document(columns, rows, body):
                       f'<rect width="{width}" height="{height}" rx="8" fill="{BACKGROUND}"/>', *body, '</svg>\n'])
 
 
-def render(capture, columns, rows):
-    """Returns the SVG document of one screen."""
-    return document(columns, rows, [''.join(elements_of(capture))])
+def render(capture, columns, rows, light=False):
+    """Returns the SVG document of one screen. For a `light` terminal, capture a console that has COLORFGBG='0;15'."""
+    picture = document(columns, rows, [''.join(elements_of(capture))])
+    return re.sub(r'(?<==")#\w{6}', lambda colour: LIGHT.get(colour[0], colour[0]), picture) if light else picture
 
 
 def animate(frames, columns, rows):

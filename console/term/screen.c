@@ -8,14 +8,20 @@
 #include "common/sasl/scram.h"
 
 #include <curses.h>
+#include <poll.h>
+#include <uv.h>
 #include <wchar.h>
 
+#include "console/term/background.h"
 #include "console/term/key_bindings.h"
 #include "console/model/text/meter.h"
 #include "console/term/tty.h"
 
-/* Curses key codes for the bracketed-paste delimiters that tty.c enables. */
-enum { PASTE_BEGINS = KEY_MAX + 1, PASTE_ENDS };
+/* Curses key codes for the bracketed-paste delimiters that tty.c enables, and for the replies to
+ * BACKGROUND_QUERY. */
+enum { PASTE_BEGINS = KEY_MAX + 1, PASTE_ENDS, BACKGROUND_BEGINS, QUERY_ENDS };
+
+enum { ESCAPE_DELAY_MS = 25, QUERY_TIMEOUT_MS = 1000 };
 
 /* Curses buffers at most 8 mouse events. */
 enum { MAX_MOUSE_EVENTS = 8 };
@@ -32,6 +38,9 @@ struct screen {
     FILE *null_device;
     enum theme_palette palette;
     enum theme_id theme;
+    struct background background;
+    int64_t query_deadline_ms; /* Monotonic; 0 once the terminal has replied. */
+    int escape_delay_ms;
     bool has_mouse;
     struct mouse_event mouse_events[MAX_MOUSE_EVENTS]; /* Not yet returned; the newest is first. */
     int mouse_event_count;
@@ -67,15 +76,15 @@ static void set_up_colors(struct screen *s)
 static void set_up(struct screen *s)
 {
     set_term(s->curses);
-    if (getenv("ESCDELAY") == NULL) {
-        set_escdelay(25);
-    }
+    s->escape_delay_ms = getenv("ESCDELAY") == NULL ? ESCAPE_DELAY_MS : get_escdelay();
     cbreak();
     noecho();
     nonl();
     keypad(stdscr, TRUE);
     define_key("\033[200~", PASTE_BEGINS);
     define_key("\033[201~", PASTE_ENDS);
+    define_key(BACKGROUND_REPLY_PREFIX, BACKGROUND_BEGINS);
+    define_key(BACKGROUND_STATUS_REPLY, QUERY_ENDS);
     nodelay(stdscr, TRUE);
     scrollok(stdscr, FALSE);
     intrflush(stdscr, FALSE);
@@ -137,6 +146,36 @@ static void start_tty(struct screen *s)
     tty_begin(s->tty, (const char *)off.data);
 }
 
+/* No frame waits for the reply, which arrives among the keys, however late. */
+static void query_background(struct screen *s)
+{
+    s->background = background_from_environment(getenv("COLORFGBG"));
+    if (s->palette != THEME_MONO && tty_has_xterm_extensions()) {
+        tty_put(s->tty, BACKGROUND_QUERY);
+        s->query_deadline_ms = (int64_t)(uv_hrtime() / 1000000) + QUERY_TIMEOUT_MS;
+    }
+}
+
+static int query_remaining_ms(const struct screen *s)
+{
+    int64_t remaining_ms = s->query_deadline_ms - (int64_t)(uv_hrtime() / 1000000);
+    return (int)MAX(remaining_ms, 0);
+}
+
+/* Reads an outstanding reply, which the shell or the editor would otherwise take for keys. */
+static void finish_query(struct screen *s)
+{
+    int key;
+    struct mouse_event mouse;
+    while (query_remaining_ms(s) > 0) {
+        struct pollfd input = {.fd = screen_fd(s), .events = POLLIN};
+        if (poll(&input, 1, query_remaining_ms(s)) <= 0 || input.revents != POLLIN) {
+            return;
+        }
+        screen_next_input(s, &key, &mouse);
+    }
+}
+
 enum err screen_open(enum theme_palette palette, struct screen **out, struct err_text *notice,
                      struct err_text *text)
 {
@@ -170,6 +209,7 @@ enum err screen_open(enum theme_palette palette, struct screen **out, struct err
     }
     set_up(s);
     start_tty(s);
+    query_background(s);
     screen_resized(s);
     *out = s;
     return ERR_NONE;
@@ -195,6 +235,7 @@ void screen_close(struct screen *s)
     }
     if (s->curses != NULL) {
         set_term(s->curses);
+        finish_query(s);
         curs_set(1);
         endwin();
     }
@@ -211,6 +252,7 @@ void screen_close(struct screen *s)
 
 void screen_suspend(struct screen *s)
 {
+    finish_query(s);
     curs_set(1);
     endwin();
     tty_pause(s->tty);
@@ -224,6 +266,7 @@ void screen_resume(struct screen *s)
 
 void screen_set_theme(struct screen *s, enum theme_id theme)
 {
+    theme = theme == THEME_AUTO && s->background.is_light ? THEME_AUTO_LIGHT : theme;
     if (theme != s->theme && s->palette != THEME_MONO) {
         s->theme = theme;
         load_theme(s);
@@ -290,6 +333,28 @@ static void read_mouse_events(struct screen *s)
     }
 }
 
+/* Handles a curses key code that is not a key press. Returns false for any other. */
+static bool handle_report(struct screen *s, wint_t code)
+{
+    switch (code) {
+    case KEY_MOUSE:
+        read_mouse_events(s);
+        return true;
+    case PASTE_BEGINS:
+    case PASTE_ENDS:
+        s->pasting = code == PASTE_BEGINS;
+        return true;
+    case BACKGROUND_BEGINS:
+        s->background.is_in_reply = true;
+        return true;
+    case QUERY_ENDS:
+        s->query_deadline_ms = 0;
+        return true;
+    default:
+        return code == KEY_RESIZE; /* The SIGWINCH handler deals with resizing. */
+    }
+}
+
 enum screen_input screen_next_input(struct screen *s, int *key, struct mouse_event *mouse)
 {
     ASSERT(s->curses != NULL);
@@ -299,21 +364,16 @@ enum screen_input screen_next_input(struct screen *s, int *key, struct mouse_eve
             return SCREEN_MOUSE;
         }
         wint_t code = 0;
+        /* A slow connection can split the reply, whose first byte is that of Esc. */
+        set_escdelay(MAX(s->escape_delay_ms, query_remaining_ms(s)));
         errno = 0;
         int got = wget_wch(stdscr, &code);
         if (got == ERR) {
             bool gone = errno == EIO || errno == EBADF || errno == EPIPE || errno == ENXIO;
             return gone ? SCREEN_GONE : SCREEN_EMPTY;
         }
-        if (got == KEY_CODE_YES && code == KEY_RESIZE) {
-            continue; /* The SIGWINCH handler deals with resizing. */
-        }
-        if (got == KEY_CODE_YES && code == KEY_MOUSE) {
-            read_mouse_events(s);
-            continue;
-        }
-        if (got == KEY_CODE_YES && (code == PASTE_BEGINS || code == PASTE_ENDS)) {
-            s->pasting = code == PASTE_BEGINS;
+        if (got == KEY_CODE_YES ? handle_report(s, code)
+                                : background_consume_key(&s->background, (int)code)) {
             continue;
         }
         *key = got == KEY_CODE_YES ? translate(code) : code == '\r' ? KEY_CODE_ENTER : (int)code;

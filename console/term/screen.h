@@ -37,7 +37,7 @@ int screen_fd(const struct screen *s);
 int screen_rows(const struct screen *s);
 int screen_columns(const struct screen *s);
 
-/* These do nothing if the setting is unchanged. A new screen has the dark theme and no mouse. */
+/* These do nothing if the setting is unchanged. A new screen has THEME_AUTO and no mouse. */
 void screen_set_theme(struct screen *s, enum theme_id theme);
 void screen_set_mouse(struct screen *s, bool on);
 

@@ -180,7 +180,10 @@ static void draw_row(const struct frame *f, int y, size_t index)
         table_get_cell(t, c, row, &cell);
         bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
         bool blank = cell.text[0] == '\0' && cell.meter_total == 0;
-        enum style style = blank ? STYLE_NORMAL : is_dim && healthy ? STYLE_DIM : cell.style;
+        enum style style = blank      ? STYLE_NORMAL
+                           : !healthy ? cell.style
+                           : is_dim   ? STYLE_DIM
+                                      : STYLE_NORMAL;
         screen_put(f->screen, y, x, selected ? style_selected(style) : style,
                    fit_cell(f, c, &cell, TEXT_BUFFER));
         if (cell.lists_keys && !selected) {

@@ -1,9 +1,8 @@
 /* Maps styles to colours and attributes, which screen.c converts for curses.
  *
- * Each style has one meaning, and a theme gives each meaning its own colour. Colour never carries
- * meaning on its own: the text, or bold, reverse or underline, conveys the same information under
- * NO_COLOR and on monochrome terminals. The dark theme keeps the terminal's background; the others
- * paint their own, so that they are legible in any terminal. */
+ * Colour means severity; all other styles are greys and weights. Colour never carries meaning on
+ * its own: the text, or bold, reverse or underline, conveys the same information under NO_COLOR and
+ * on monochrome terminals. Text has a contrast of at least 4.5 to 1 (WCAG 2, level AA). */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -14,8 +13,8 @@ enum style {
     STYLE_EMPHASIS, /* A value that differs from its neighbours, but is not a problem. */
     STYLE_TITLE,    /* The title of a panel or a section. */
     STYLE_HEADING,  /* Column titles. */
-    STYLE_GOOD,
-    STYLE_NOTICE, /* A problem that does not affect the cluster's health, such as a group's. */
+    STYLE_GOOD,     /* A verdict. A table draws its healthy cells as STYLE_NORMAL. */
+    STYLE_NOTICE,   /* A problem that does not affect the cluster's health, such as a group's. */
     STYLE_WARNING,
     STYLE_CRITICAL,
     STYLE_KEY,      /* The name of a key. */
@@ -34,8 +33,15 @@ enum style {
 /* Returns the style that replaces `style` under the cursor. A problem keeps its severity. */
 enum style style_selected(enum style style);
 
-enum theme_id { THEME_DARK, THEME_LIGHT, THEME_COLOR_BLIND, THEME_COUNT };
-#define THEME_NAMES "dark, light or colour-blind"
+enum theme_id {
+    THEME_AUTO,
+    THEME_AUTO_LIGHT, /* The screen uses it in place of THEME_AUTO on a light terminal. */
+    THEME_DARK,
+    THEME_LIGHT, /* This theme and the next paint their own background. */
+    THEME_COLOR_BLIND,
+    THEME_COUNT
+};
+#define THEME_NAMES "auto, dark, light or colour-blind"
 /* Returns false, and leaves *theme unchanged, if no theme has this name. */
 bool theme_by_name(const char *name, enum theme_id *theme);
 

@@ -341,7 +341,7 @@ static const struct hint *special_hints(const struct ui *ui)
 static int draw_hint(struct screen *s, int row, int at, struct hint h)
 {
     if (s != NULL) {
-        screen_put(s, row, screen_put(s, row, at, STYLE_KEY, h.key) + 1, STYLE_NORMAL, h.label);
+        screen_put(s, row, screen_put(s, row, at, STYLE_KEY, h.key) + 1, STYLE_DIM, h.label);
     }
     return at + text_cells(h.key) + 1 + text_cells(h.label) + 2;
 }

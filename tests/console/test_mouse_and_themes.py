@@ -6,6 +6,7 @@ console in the protocol that the console has asked for.
 import fcntl
 import os
 import pty
+import select
 import signal
 import struct
 import subprocess
@@ -151,11 +152,41 @@ class Settings(Case):
 
     def test_a_wrong_setting_is_named(self):
         for text, arguments, expected in (
-                ('', ['--theme', 'pink'], '--theme pink: expected dark, light or colour-blind'),
-                ('theme = pink\n', ['-b', '127.0.0.1:1'], 'console.ini:1: theme = pink: expected dark, light or colour-blind'),
+                ('', ['--theme', 'pink'], '--theme pink: expected auto, dark, light or colour-blind'),
+                ('theme = pink\n', ['-b', '127.0.0.1:1'], 'console.ini:1: theme = pink: expected auto, dark, light or colour-blind'),
                 ('\nmouse = maybe\n', [], 'console.ini:2: mouse = maybe: expected true or false'),
                 ('[prod]\ntheme = light\n', [], 'console.ini:2: theme must come before the first [name] section')):
             self.write_ini(text)
             done = subprocess.run(CONSOLE.split() + arguments, capture_output=True, text=True, timeout=60, start_new_session=True)
             self.assertEqual(done.returncode, 2)
             self.assertIn(expected, done.stderr)
+
+
+@pytest.mark.parametrize('colours, reply', [('15;0', b'\033]11;rgb:ffff/ffff/ffff\033\\\033[0n'), ('0;15', b'')])
+def test_a_light_terminal_is_detected_without_waiting_or_losing_keys(colours, reply):
+    """The test is the terminal. It types ahead, and replies only after the console has drawn those keys."""
+    master, slave = pty.openpty()
+    fcntl.ioctl(master, termios.TIOCSWINSZ, struct.pack('HHHH', ROWS, COLUMNS, 0, 0))
+    os.write(master, b':zebra')
+    console = subprocess.Popen(['setsid', '--ctty', *CONSOLE.split()], stdin=slave, stdout=slave,
+                               env=dict(os.environ, TERM='xterm-256color', NO_COLOR='', COLORFGBG=colours))
+
+    def read_until(text):
+        output = b''
+        while not output.endswith(text):
+            assert select.select([master], [], [], 60)[0] and len(output) < 100_000, output
+            output += os.read(master, 1)
+
+    try:
+        read_until(b'\033]11;?')
+        read_until(b'zebra')
+        os.write(master, reply + b'fish')
+        console.send_signal(signal.SIGWINCH)
+        read_until(b'48;5;253m')  # The title bar of the light theme.
+        os.write(master, b'\r')
+        read_until(b'"zebrafish"')
+    finally:
+        console.kill()
+        console.wait()
+        os.close(master)
+        os.close(slave)

@@ -131,7 +131,7 @@ static const struct security_entry *entry_of(const struct row *row)
 
 DEFINE_CELL(principal_value, struct security_entry, show_principal(c, it->principal))
 DEFINE_STYLE(style_permission, struct security_entry,
-             it->acl.permission_type == ACL_ALLOW ? STYLE_GOOD : STYLE_WARNING)
+             it->acl.permission_type == ACL_ALLOW ? STYLE_NORMAL : STYLE_EMPHASIS)
 
 static void host_value(const struct row *row, struct cell *c)
 {

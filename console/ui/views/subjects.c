@@ -218,7 +218,7 @@ static void add_head(const struct view *v, struct view_head *h)
 static void show_line(const struct row *row, struct cell *c)
 {
     const char *text = row->id.name;
-    cell_styled(c, *text == '+' ? STYLE_GOOD : *text == '-' ? STYLE_CRITICAL : STYLE_NORMAL, text);
+    cell_styled(c, *text == '+' ? STYLE_EMPHASIS : *text == '-' ? STYLE_DIM : STYLE_NORMAL, text);
 }
 
 static const struct column subject_columns[] = {

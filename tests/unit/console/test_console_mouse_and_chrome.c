@@ -239,7 +239,7 @@ static void test_display_commands(void **state)
     keys(":theme col\t\n");
     assert_int_equal(ui.display.theme, THEME_COLOR_BLIND);
     keys(":theme pink\n");
-    assert_true(shows("unknown theme \"pink\"; choose dark, light or colour-blind"));
+    assert_true(shows("unknown theme \"pink\"; choose auto, dark, light or colour-blind"));
     assert_int_equal(ui.display.theme, THEME_COLOR_BLIND);
     keys(":mouse off\n");
     assert_true(ui.display.no_mouse);

@@ -282,39 +282,6 @@ static void test_selected_row_keeps_its_severity(void **state)
     assert_true(draws(80, "#WWW#"));
 }
 
-static bool looks_alike(enum theme_id theme, enum theme_palette palette, enum style a, enum style b)
-{
-    struct theme_style x = theme_get_style(theme, palette, a);
-    struct theme_style y = theme_get_style(theme, palette, b);
-    return x.foreground == y.foreground && x.background == y.background &&
-           (palette == THEME_256_COLORS || x.attributes == y.attributes);
-}
-
-static void test_each_meaning_has_its_own_colour(void **state)
-{
-    (void)state;
-    static const enum style meanings[] = {STYLE_GOOD,     STYLE_NOTICE,  STYLE_WARNING,
-                                          STYLE_CRITICAL, STYLE_HEADING, STYLE_TITLE,
-                                          STYLE_KEY,      STYLE_SELECTED};
-    for (enum theme_id theme = THEME_DARK; theme < THEME_COUNT; theme++) {
-        for (size_t i = 0; i < COUNT(meanings); i++) {
-            for (size_t k = 0; k < i; k++) {
-                assert_false(looks_alike(theme, THEME_256_COLORS, meanings[i], meanings[k]));
-                assert_false(looks_alike(theme, THEME_COLOR, meanings[i], meanings[k]));
-            }
-        }
-        for (enum theme_palette palette = THEME_COLOR; palette <= THEME_256_COLORS; palette++) {
-            assert_false(looks_alike(theme, palette, STYLE_BANNER, STYLE_CRITICAL_BANNER));
-            for (enum style a = STYLE_GOOD; a <= STYLE_CRITICAL; a++) {
-                for (enum style b = STYLE_GOOD; b < a; b++) {
-                    assert_false(looks_alike(theme, palette, a, b));
-                    assert_false(looks_alike(theme, palette, style_selected(a), style_selected(b)));
-                }
-            }
-        }
-    }
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -325,7 +292,6 @@ TEST_MAIN()
         cmocka_unit_test(test_the_names_of_one_topic_keep_their_end),
         cmocka_unit_test(test_shortened_names_stay_distinguishable),
         cmocka_unit_test(test_numbers_have_separators),
-        cmocka_unit_test(test_each_meaning_has_its_own_colour),
         cmocka_unit_test_setup_teardown(test_names_get_space_before_meters, start, stop),
         cmocka_unit_test_setup_teardown(test_separators_are_only_on_screen, start, stop),
         cmocka_unit_test_setup_teardown(test_filter_names_one_partition, start, stop),
