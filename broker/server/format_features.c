@@ -4,13 +4,9 @@
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/feature_level_record.h"
+#include "common/wire/metadata_version.h"
 
-/* The names of the supported levels of metadata.version, starting with the lowest. */
-static const char *const RELEASES[] = {"3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0",
-                                       "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0",
-                                       "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0",
-                                       "4.4-IV1", "4.4-IV2"};
-enum { RELEASE_COUNT = ARRAY_LENGTH(RELEASES) };
+enum { RELEASE_COUNT = ARRAY_LENGTH(METADATA_VERSION_NAMES) };
 
 /* The release from which a level is the default. A feature's levels are in ascending order. */
 static const struct {
@@ -26,13 +22,15 @@ static const struct {
     {"transaction.version", 2, "4.0-IV2"},
 };
 
-/* Returns the index in RELEASES, or -1. "4.1" and "4.1.2" stand for the last level of 4.1. */
+/* Returns the index in METADATA_VERSION_NAMES, or -1. "4.1" and "4.1.2" stand for the last level
+ * of 4.1. */
 static int find_release(const char *name)
 {
     for (int i = RELEASE_COUNT; i-- > 0;) {
-        size_t size = strcspn(RELEASES[i], "-");
-        if (strcmp(name, RELEASES[i]) == 0 ||
-            (strncmp(name, RELEASES[i], size) == 0 && (name[size] == '\0' || name[size] == '.'))) {
+        size_t size = strcspn(METADATA_VERSION_NAMES[i], "-");
+        if (strcmp(name, METADATA_VERSION_NAMES[i]) == 0 ||
+            (strncmp(name, METADATA_VERSION_NAMES[i], size) == 0 &&
+             (name[size] == '\0' || name[size] == '.'))) {
             return i;
         }
     }
@@ -95,7 +93,7 @@ bool format_add_features(const struct broker_format_options *options, bool is_dy
     if (release < 0 || (options->release != NULL && levels[0] >= 0)) {
         err_set(text,
                 "--release-version must be from %s to %s, and excludes --feature metadata.version",
-                RELEASES[0], RELEASES[RELEASE_COUNT - 1]);
+                METADATA_VERSION_NAMES[0], METADATA_VERSION_NAMES[RELEASE_COUNT - 1]);
         return false;
     }
     levels[0] = (int16_t)(metadata->min + release);
@@ -115,7 +113,7 @@ bool format_add_features(const struct broker_format_options *options, bool is_dy
         }
         if (record.feature_level > 0 && levels[0] < features[i].min_metadata_version) {
             err_set(text, "%s=%d needs --release-version %s or later", name, record.feature_level,
-                    RELEASES[features[i].min_metadata_version - metadata->min]);
+                    METADATA_VERSION_NAMES[features[i].min_metadata_version - metadata->min]);
             return false;
         }
         if (record.feature_level > 0) {

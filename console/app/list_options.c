@@ -69,8 +69,9 @@ static void fit_columns(struct table *t, int terminal_cells)
     int count = t->column_count;
     for (int i = 0; i < count; i++) {
         t->columns[i].min_cells = 1;
-        t->widths[i] = table_printed_width(t, i);
+        t->widths[i] = layout_is_default_column(t, i) ? table_printed_width(t, i) : 0;
     }
+    int wanted = ARRAY_SUM(int, width, t->widths, count, *width > 0);
     if (t->columns[count - 1].rank == 0) {
         t->widths[count - 1] = MIN(t->widths[count - 1], MAX_SENTENCE_CELLS);
     }
@@ -81,8 +82,8 @@ static void fit_columns(struct table *t, int terminal_cells)
             t->columns[t->column_count++] = t->columns[i];
         }
     }
-    if (t->column_count < count) {
-        PRINT_ERROR("%d of %d columns fit the terminal; see --columns", t->column_count, count);
+    if (t->column_count < wanted) {
+        PRINT_ERROR("%d of %d columns fit the terminal; see --columns", t->column_count, wanted);
     }
 }
 

@@ -111,6 +111,15 @@ static void measure_metadata_lag(struct probe *probe, struct model_broker *b,
     probe->expected_ms = is_behind ? probe->expected_ms : 0;
 }
 
+static int32_t find_kafka_metadata_version(const struct api_versions_response *r)
+{
+    int at = FIND_INDEX(i, r->finalized_features.count,
+                        wire_str_is(r->finalized_features.items[i].name, "metadata.version"));
+    bool is_barnabas = FIND_INDEX(i, r->api_keys.count,
+                                  r->api_keys.items[i].api_key == WIRE_DESCRIBE_STATISTICS) >= 0;
+    return at < 0 || is_barnabas ? 0 : MAX(r->finalized_features.items[at].max_version_level, 0);
+}
+
 static void measure_pause(struct probe *probe, struct model_broker *b, int64_t elapsed_us)
 {
     struct broker_status *s = broker_status_set(probe->poll->draft, b);
@@ -149,6 +158,8 @@ static void on_versions(void *ctx, const struct client_result *result)
         return;
     }
     if (has_responded && probe->kind == PROBE_OF_POLL) {
+        broker_status_set(p->draft, b)->metadata_version =
+            find_kafka_metadata_version(result->response);
         broker_add_response_time(p->draft, b, elapsed_us, clock_ms());
     }
     if (broker_pauses_of(b)->is_self_reported) {

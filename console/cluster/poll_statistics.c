@@ -14,6 +14,7 @@
 #include "console/cluster/responses/groups.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/base/clock.h"
+#include "console/model/snapshot/broker_status.h"
 
 enum {
     REFUSED_RETRY_MS = 60000, /* For a broker that lacks the API or rejects the request. */
@@ -88,6 +89,10 @@ static void on_failure(struct call *c, enum err error)
     struct statistics_source *s = find_source(c->poll, c->broker);
     if (s == NULL) {
         return;
+    }
+    struct model_broker *b = model_find_broker(c->poll->draft, c->broker);
+    if (b != NULL && error == ERR_UNSUPPORTED) {
+        broker_status_set(c->poll->draft, b)->has_only_kafka_apis = true;
     }
     forget_source(c->poll, s);
     s->is_refused = error == ERR_UNSUPPORTED || error == ERR_ACCESS || error == ERR_CORRUPT ||
@@ -220,6 +225,7 @@ static void on_statistics(struct call *c, const void *response)
         return;
     }
     b->reports_statistics = true;
+    broker_status_set(p->draft, b)->has_only_kafka_apis = false;
     s->is_refused = false;
     note_versions(p, s, r);
     forget_statistics(p->draft, b->id, r->reset_sections);
@@ -295,6 +301,9 @@ void poll_request_statistics(struct poll *p)
 {
     struct statistics_poll *all = &p->statistics;
     drop_unused_sources(p);
+    FOR_EACH_MUTABLE(b, p->draft->brokers, p->scope.standard_apis ? p->draft->broker_count : 0) {
+        broker_status_set(p->draft, b)->has_only_kafka_apis = true;
+    }
     int32_t sections = p->scope.standard_apis ? 0 : wanted_sections(p);
     for (int i = 0; sections != 0 && i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];

@@ -253,6 +253,18 @@ static void update_copy_rates(struct trends *h, struct model_partition *p)
     }
 }
 
+/* Returns the high watermark at `at_ms`, on the line through the two nearest samples. */
+static int64_t estimate_watermark(const struct time_series *t, int64_t at_ms)
+{
+    ASSERT(t->count >= 2);
+    const struct time_series_point *to = time_series_last(t);
+    while (to - 1 > t->points && to[-1].at_ms >= at_ms) {
+        to--;
+    }
+    double per_ms = (double)(to->value - to[-1].value) / (double)(to->at_ms - to[-1].at_ms);
+    return model_from_double(MAX((double)to->value + per_ms * (double)(at_ms - to->at_ms), 0.0));
+}
+
 /* Estimates the stored bytes per offset. The growth between two size readings is preferred, because
  * the average over the whole log is too low after compaction. `history` may be NULL. */
 static void update_record_size(const struct trends *h, const struct model *m,
@@ -268,19 +280,21 @@ static void update_record_size(const struct trends *h, const struct model *m,
     if (model_known(tiering_local_start(p)) && p->record_bytes == 0) {
         offsets = p->high_watermark - tiering_local_start(p);
     }
-    if (history != NULL && h->last != NULL && b->dirs_read_ms > h->last->taken_ms) {
-        /* Sizes and offsets are read at different moments, which distorts a short interval. */
+    if (history != NULL && history->series.count >= 2 && h->last != NULL &&
+        b->dirs_read_ms > h->last->taken_ms) {
+        /* Sizes and offsets are read at different moments, seconds apart on a slow broker. */
+        int64_t watermark = estimate_watermark(&history->series, b->dirs_read_ms);
         bool has_grown = history->size_bytes > 0 && bytes > history->size_bytes;
         bool ends_window = b->dirs_read_ms - history->size_ms >= MODEL_RATE_WINDOW_MS;
         bool restarts = ends_window || bytes < history->size_bytes || history->size_bytes == 0;
         if (has_grown && (ends_window || !history->has_sized_window)) {
             history->has_sized_window = ends_window;
             bytes -= history->size_bytes;
-            offsets = p->high_watermark - history->size_offset;
+            offsets = watermark - history->size_offset;
         }
         if (restarts) {
             history->size_bytes = leader->size_bytes;
-            history->size_offset = p->high_watermark;
+            history->size_offset = watermark;
             history->size_ms = b->dirs_read_ms;
         }
     }

@@ -39,6 +39,13 @@ struct cell {
     enum style style;
 };
 
+/* When a terminal shows a column. Filters, exports and pipes have all columns. */
+enum column_use {
+    COLUMN_ALWAYS,
+    COLUMN_BARNABAS,  /* Unless the cluster has only Kafka's APIs, which cannot supply it. */
+    COLUMN_ON_REQUEST /* As the sort column, or among the columns that do not fit. */
+};
+
 struct column {
     const char *title;
     int min_cells;
@@ -57,6 +64,7 @@ struct column {
     const struct field *outer; /* column_bind() sets these two from the parts of the key. */
     const struct field *field;
     bool is_graph; /* Only the screen has the column, and only while a visible row fills it. */
+    enum column_use use;
 };
 
 /* These start a column that shows a field, as in {FIELD(dir, "size_bytes"), 9, 0, TEXT_RIGHT}. */

@@ -2,6 +2,7 @@
  * remains after the last necessary step goes back in the opposite order. */
 #include "console/term/column_layout.h"
 
+#include "console/model/snapshot/broker_status.h"
 #include "console/term/table.h"
 
 enum { WIDE_WINDOW_CELLS = 160 };
@@ -16,6 +17,16 @@ static int total_cells(const struct table *t)
 static bool is_name(const struct table *t, int c)
 {
     return t->columns[c].align == TEXT_NAME;
+}
+
+static bool is_supplied(const struct table *t, int c)
+{
+    return t->columns[c].use != COLUMN_BARNABAS || !model_has_only_kafka_apis(t->model);
+}
+
+bool layout_is_default_column(const struct table *t, int c)
+{
+    return is_supplied(t, c) && (t->columns[c].use != COLUMN_ON_REQUEST || c == t->sort_column);
 }
 
 /* The following functions return one of the widths that a column can have. */
@@ -163,7 +174,7 @@ static void restore_columns(struct table *t, int columns)
         int spare = columns - total_cells(t) - LAYOUT_GAP_CELLS;
         for (int c = 0; c < t->column_count; c++) {
             if (t->widths[c] == 0 && compact_width(t, c) > 0 && compact_width(t, c) <= spare &&
-                (best < 0 || rank_of(t, c) < rank_of(t, best))) {
+                layout_is_default_column(t, c) && (best < 0 || rank_of(t, c) < rank_of(t, best))) {
                 best = c;
             }
         }
@@ -195,7 +206,7 @@ static int capped_unless_name(const struct table *t, int c)
 static void swap_columns(struct table *t, int columns)
 {
     for (int c = 2; c < t->column_count; c++) {
-        t->widths[c] = t->widths[c] == 0 ? compact_width(t, c) : 0;
+        t->widths[c] = t->widths[c] == 0 && is_supplied(t, c) ? compact_width(t, c) : 0;
     }
     shrink_columns(t, columns, least_width);
     layout_hide_columns(t, columns, 1);
@@ -213,7 +224,7 @@ void layout_columns(struct table *t, int columns)
 {
     t->gap_cells = LAYOUT_GAP_CELLS;
     for (int c = 0; c < t->column_count; c++) {
-        t->widths[c] = capped_width(t, c);
+        t->widths[c] = layout_is_default_column(t, c) ? capped_width(t, c) : 0;
     }
     narrow_table(t, columns);
     for (int c = 0; c < t->column_count; c++) {

@@ -20,3 +20,5 @@ void layout_hide_columns(struct table *t, int columns, int min_rank);
 /* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
  * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
 void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);
+/* Returns true if column `c` is shown whenever there is room; see enum column_use. */
+bool layout_is_default_column(const struct table *t, int c);

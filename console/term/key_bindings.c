@@ -38,7 +38,11 @@ static const struct key_binding table[] = {
     {INPUT_DESCRIBE, "describe", "show the object's settings, or else its details", {'d'}, 7},
     {INPUT_EVENTS, "events", "list the events of the broker, topic, partition or group", {'E'}, 8},
     {INPUT_UNDO, "undo", "preview the undo of the selected change, or of the last one", {'u'}, 10},
-    {INPUT_PICK_LEADER, "leader", "choose a new leader for the partition", {'L'}, 3},
+    {INPUT_PICK_LEADER,
+     "leader",
+     "choose the partition's leader, or evacuate the broker",
+     {'L'},
+     3},
     {INPUT_ELECT, "elect", "elect preferred leaders for the selected or marked rows", {'e'}, 3},
     {INPUT_MOVE, "move", "move replicas, or the leaders of a cell of the leader map", {'m'}, 3},
     {INPUT_OFFSET,
@@ -100,11 +104,7 @@ static const struct key_binding table[] = {
      15},
     {INPUT_PREVIOUS_TAB, "previous tab", "go to the previous tab", {KEY_CODE_BACKTAB}, 0},
     {INPUT_REPAINT, "repaint", "redraw the screen", {KEY_CTRL('l')}, 0},
-    {INPUT_SWAP_COLUMNS,
-     "columns",
-     "show the columns that do not fit on the screen",
-     {KEY_CTRL('w')},
-     0},
+    {INPUT_SWAP_COLUMNS, "columns", "show the hidden columns", {KEY_CTRL('w')}, 0},
 };
 
 /* Each section extends from the binding of its input to the start of the next section. */

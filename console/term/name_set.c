@@ -6,6 +6,8 @@ enum {
     MIN_PREFIX_BYTES = 3 /* Replacing a shorter prefix with an ellipsis gains too little. */
 };
 
+#define ALL_SEPARATORS "./:-_ "
+
 /* Dots and slashes rank above dashes, so that a word such as "eu-west-1" stays whole. */
 static const char *separators_of(const char *name)
 {
@@ -15,7 +17,7 @@ static const char *separators_of(const char *name)
         outer += strchr("./:", *name) != NULL;
         inner += strchr("-_ ", *name) != NULL;
     }
-    return outer >= 2 || inner == 0 ? "./:" : "./:-_ ";
+    return outer >= 2 || inner == 0 ? "./:" : ALL_SEPARATORS;
 }
 
 /* Returns the length of the common prefix, in whole UTF-8 characters. */
@@ -88,10 +90,9 @@ struct words {
     int count;
 };
 
-static void split_words(const char *name, struct words *w)
+static void split_words(const char *name, const char *separators, struct words *w)
 {
-    const char *separators = separators_of(text_sanitize(name, w->name));
-    size_t size = strlen(w->name);
+    size_t size = strlen(text_sanitize(name, w->name));
     w->count = 0;
     for (size_t at = 0; at < size && w->count < MAX_WORDS; w->count++) {
         w->starts[w->count] = at;
@@ -166,7 +167,7 @@ static size_t outer_bytes(const struct words *w)
 /* A name that has only the start of the common prefix loses that start. */
 static void drop_common_prefix(const struct name_set *set, const char *name, struct words *w)
 {
-    split_words(name, w);
+    split_words(name, separators_of(name), w);
     size_t bytes = set->prefix_bytes == 0 ? 0 : common_bytes(w->name, set->prefix);
     bytes = set->count == 1 ? outer_bytes(w) : MIN(bytes, set->prefix_bytes);
     size_t size = strlen(w->name);
@@ -240,6 +241,25 @@ static char *cut_words(const struct words *w, size_t shared, int cells, char out
     return text_fit(text, cells, TEXT_LEFT, out);
 }
 
+/* Drops further levels of a hierarchical name, and then parts of levels, if that makes it fit. */
+static void drop_inner_words(const struct name_set *set, struct words *w, int cells)
+{
+    struct words levels = *w;
+    struct words parts;
+    size_t size = strlen(w->name);
+    size_t end = size - MIN(size, (size_t)MAX(MIN_REST_BYTES, cells / 3));
+    drop_words(set, &levels, 0, end, cells);
+    split_words(w->name, ALL_SEPARATORS, &parts);
+    for (int i = 0, level = 0; i + 1 < parts.count; i++) {
+        level += parts.starts[i] >= levels.starts[level + 1];
+        parts.dropped[i] = levels.dropped[level];
+    }
+    drop_words(set, &parts, 0, end, cells);
+    if (text_cells(join_words(&parts, parts.count, TEXT_BUFFER)) <= cells) {
+        *w = parts;
+    }
+}
+
 char *name_set_fit(const struct name_set *set, const char *name, int cells, char out[TEXT_MAX])
 {
     struct words w;
@@ -252,6 +272,9 @@ char *name_set_fit(const struct name_set *set, const char *name, int cells, char
     drop_words(set, &w, 0, shared, cells);
     drop_words(set, &w, 0, outer_bytes(&w), cells);
     drop_words(set, &w, size - suffix_bytes, size, cells);
+    if (outer_bytes(&w) > 0 && text_cells(join_words(&w, w.count, text)) > cells) {
+        drop_inner_words(set, &w, cells);
+    }
     if (text_cells(join_words(&w, w.count, text)) > cells) {
         return cut_words(&w, shared, cells, out);
     }

@@ -257,7 +257,7 @@ void table_sort_step(struct table *t, int step)
 {
     int to = t->sort_column;
     /* Column widths are all 0 until the table is first drawn. After that, width 0 means hidden. */
-    bool drawn = t->widths[0] > 0;
+    bool drawn = ARRAY_ANY(width, t->widths, t->column_count, *width > 0);
     do {
         to += step;
         to = to >= t->column_count ? -1 : to < -1 ? t->column_count - 1 : to;

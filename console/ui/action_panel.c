@@ -5,7 +5,6 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/journal_entry.h"
-#include "console/actions/engine/kafka_command.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 
@@ -70,12 +69,6 @@ static void add_preview(struct lines *l, const struct action *a)
                  a->plan.possible ? " Press y to see the updated plan."
                                   : " Close it and try again.");
     }
-    if (a->plan.possible) {
-        snprintf(add_line(l, "Kafka CLI", STYLE_DIM), ACTION_LINE_BYTES, "%s",
-                 p->kafka_command[0] != '\0' ? p->kafka_command
-                                             : "(too long to display; press c to copy it)");
-        l->at[l->count - 1].optional = true;
-    }
     if (p->note != NULL) {
         text_add(add_line(l, "", STYLE_NORMAL), "%s", p->note);
     }
@@ -96,7 +89,7 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(last, "Press y, then type the name to confirm. Esc cancels.");
     } else {
         const char *hint = a->spec.ops->confirm_hint;
-        text_add(last, "%s   Any other key: cancel", text_or(hint, "y: apply"));
+        text_add(last, "%s   c: copy command   Any other key: cancel", text_or(hint, "y: apply"));
     }
 }
 
@@ -284,11 +277,6 @@ bool action_panel_update(struct action_panel *p, struct action *a)
     if (p->preview_id != a->preview_id && a->state != ACTION_CLOSED) {
         explicit_bzero(p, sizeof *p);
         p->preview_id = a->preview_id;
-        char *command = a->plan.possible ? action_kafka_command(a) : NULL;
-        if (command != NULL && strlen(command) < sizeof p->kafka_command) {
-            memcpy(p->kafka_command, command, strlen(command));
-        }
-        mem_free(command);
     }
     return p->hidden && a->state == ACTION_OUTCOME && !close_action(p, a);
 }

@@ -7,28 +7,20 @@
 #include "console/actions/engine/action.h"
 #include "console/term/theme.h"
 
-enum {
-    ACTION_MAX_LINES = ACTION_MAX_CONSEQUENCES + ACTION_MAX_DETAILS + 8,
-    /* Enough for the Kafka command of one partition, whatever the length of its topic's name. */
-    ACTION_LINE_BYTES = 3 * TEXT_MAX
-};
+enum { ACTION_MAX_LINES = ACTION_MAX_CONSEQUENCES + ACTION_MAX_DETAILS + 8 };
 
 struct action_line {
     const char *label; /* Empty if the line has no label. */
-    char text[ACTION_LINE_BYTES];
+    char text[TEXT_MAX];
     enum style style;
-    bool optional; /* The line is shortened or omitted in a small window. */
     bool one_line; /* The line is truncated instead of wrapped in a small window. */
 };
 
 /* What the operator has seen and typed. A zeroed struct is valid. */
 struct action_panel {
     unsigned preview_id; /* The preview that the other fields refer to. */
-    /* The equivalent Kafka command, or empty if it is too long to display. It is kept because a
-     * frame lays out the panel several times, and the command can list every partition. */
-    char kafka_command[ACTION_LINE_BYTES];
-    const char *note; /* The response to a key, in static memory, or NULL. */
-    bool hidden;      /* The action is running in the background. */
+    const char *note;    /* The response to a key, in static memory, or NULL. */
+    bool hidden;         /* The action is running in the background. */
     bool drawn; /* The preview fits on screen and has been drawn, so the operator may confirm it. */
     int row_top;          /* The index of the first planned change on screen. */
     int page;             /* The number of planned changes that fit on screen at once. */

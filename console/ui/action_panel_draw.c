@@ -15,11 +15,10 @@ struct panel {
     const struct action_panel *state;
     int row;
     int columns;
-    bool brief; /* Omit optional lines and truncate long ones. */
+    bool brief; /* Truncate long lines. */
     /* Wrap the description of each planned change instead of truncating it to one line. */
     bool wrap;
-    int command_rows; /* The most lines that the Kafka command may take. */
-    int bars;         /* The most brokers, or partitions being copied, to draw bars for. */
+    int bars; /* The most brokers, or partitions being copied, to draw bars for. */
 };
 
 static void panel_row(struct panel *p, int indent, const char *text, enum style style)
@@ -39,21 +38,6 @@ static void panel_text(struct panel *p, const char *label, const char *text, enu
     for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
         panel_row(p, indent, TEXT_FORMAT("%.*s", (int)size, text), style);
     }
-}
-
-static void panel_command(struct panel *p, struct action_line *line)
-{
-    static const char hint[] = "... (c copies it)";
-    int cells = p->columns - LABEL_CELLS;
-    char *last = line->text;
-    for (int i = 1; i < p->command_rows; i++) {
-        last += text_line(last, cells);
-    }
-    if (last[text_line(last, cells)] != '\0') {
-        last += text_line(last, MAX(cells - (int)sizeof hint, 1));
-        snprintf(last, sizeof line->text - (size_t)(last - line->text), "%s", hint);
-    }
-    panel_text(p, line->label, line->text, line->style);
 }
 
 /* The visible preview lines, each a name and a description, such as "orders-3  leader 1 -> 2". */
@@ -256,10 +240,8 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
         if (lines[i].one_line && (p->brief || strchr(lines[i].text, ',') != NULL)) {
             text_fit(lines[i].text, p->columns - LABEL_CELLS, TEXT_LEFT, fitted);
             panel_text(p, lines[i].label, fitted, lines[i].style);
-        } else if (!lines[i].optional) {
+        } else {
             panel_text(p, lines[i].label, lines[i].text, lines[i].style);
-        } else if (!p->brief) {
-            panel_command(p, &lines[i]);
         }
     }
 }
@@ -287,7 +269,6 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top)
                       .state = &ui->panel,
                       .columns = screen_columns(s),
                       .wrap = count < rows,
-                      .command_rows = MAX(rows / 4 - 4, 2),
                       .bars = rows};
     int height = panel_height(a, p, available);
     /* A list that has to scroll anyway gives up rows before the other lines are shortened. */

@@ -3,6 +3,7 @@
 #include "console/ui/menu.h"
 
 #include "console/actions/engine/marked.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/text/security_syntax.h"
 #include "console/term/panel.h"
 #include "console/ui/commands.h"
@@ -29,7 +30,8 @@ static void list_entries(const struct view *v, struct entries *out)
         struct object o = object_selected(v, role);
         for (const struct row_action *a = row_actions; a->label != NULL; a++) {
             int at = FIND_INDEX(i, out->count, out->items[i].action == a);
-            if ((a->kinds & o.kind) != 0 && at < 0) {
+            if ((a->kinds & o.kind) != 0 && at < 0 &&
+                !(a->needs_barnabas && model_has_only_kafka_apis(v->model))) {
                 ASSERT(out->count < MAX_ENTRIES);
                 out->items[out->count++] =
                     (struct entry){a, o, is_taken[a->input] ? INPUT_NONE : a->input};

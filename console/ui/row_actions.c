@@ -11,9 +11,10 @@
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
 
-static const char *require_barnabas(const struct object *o)
+static const char *require_stopped(const struct object *o)
 {
-    return o->view->model->parts[MODEL_HEALING].is_unsupported ? "not in Apache Kafka" : NULL;
+    return model_broker_is_alive(o->view->model, (int32_t)o->number) ? "the broker is running"
+                                                                     : NULL;
 }
 
 static const struct model_partition *find_partition(const struct object *o)
@@ -312,7 +313,7 @@ enum {
     WITH_EVENTS = WITH_SETTINGS | OBJECT_QUORUM_NODE | OBJECT_DIRECTORY | OBJECT_RECORD_LIST
 };
 
-#define ONLY_BARNABAS .find_obstacle = require_barnabas
+#define ONLY_BARNABAS .needs_barnabas = true
 
 const struct row_action row_actions[] = {
     {OBJECT_PARTITION, "move the leader", "partition lead {id}", INPUT_PICK_LEADER,
@@ -321,9 +322,8 @@ const struct row_action row_actions[] = {
      .format = format_reassign},
     {OBJECT_PARTITION, "cancel the reassignment", "partition reassign {id} cancel", INPUT_CANCEL,
      .find_obstacle = require_reassignment},
-    {OBJECT_BROKER, "drain: move all replicas off it", .line = "broker drain {id}"},
-    {OBJECT_BROKER, "fill: move replicas to it", .line = "broker fill {id}"},
-    {OBJECT_BROKER, "evacuate: move its leaders off it", .line = "broker evacuate {id}"},
+    {OBJECT_BROKER, "evacuate: move its leaders off it", "broker evacuate {id}", INPUT_PICK_LEADER,
+     .hint = "evacuate"},
     {OBJECT_BROKER, "return its leaders", .line = "broker return-leaders {id}"},
     {OBJECT_BROKER, "show what would happen if it failed", "cluster what-if", .takes_marks = true},
     {IN_TOPIC | BROKERS, "elect preferred leaders", "partition elect", INPUT_ELECT,
@@ -400,15 +400,14 @@ const struct row_action row_actions[] = {
     {OBJECT_GROUP, "mute its problems", .line = "group mute {id}"},
     {OBJECT_GROUP, "unmute its problems", .line = "group unmute {id}"},
     {OBJECT_GROUP, "edit a setting", "group alter-config {id} ", .input = INPUT_EDIT},
-    {OBJECT_GROUP, "create a share group", "group create-share ", .input = INPUT_CREATE,
-     .hint = "share group"},
+    {OBJECT_GROUP, "create a share group", .line = "group create-share "},
     {OBJECT_GROUP, "delete the group", "group delete {id}", .input = INPUT_DELETE,
      .takes_marks = true},
     {OBJECT_TRANSACTION, "abort the transaction", "transaction abort {id}", .input = INPUT_CANCEL,
      .hint = "abort"},
     {OBJECT_CLIENT, "set a quota", "quota set {id} ", INPUT_EDIT, .format = format_client_quota,
      .find_obstacle = require_quota_entity, .hint = "quota"},
-    {OBJECT_CLIENT, "list the failures of clients", .line = "client list-failures"},
+    {OBJECT_CLIENT, "list the failures of clients", "client list-failures", ONLY_BARNABAS},
     {OBJECT_CLIENT, "subscribe to client metrics", .line = "subscription alter-config "},
 
     {OBJECT_REPLICA, "move to another directory", "partition move-dir {id} ", INPUT_MOVE,
@@ -420,7 +419,8 @@ const struct row_action row_actions[] = {
     {OBJECT_DIRECTORY, "cordon: place no new replicas here",
      .line = "broker cordon {number} {name}"},
     {OBJECT_DIRECTORY, "uncordon", .line = "broker uncordon {number} {name}"},
-    {OBJECT_DIRECTORY | OBJECT_CLUSTER, "list damaged ranges", .line = "partition list-damage"},
+    {OBJECT_DIRECTORY | OBJECT_CLUSTER, "list damaged ranges", "partition list-damage",
+     ONLY_BARNABAS},
     {OBJECT_DIRECTORY | OBJECT_TOPIC, "list deleted and set-aside data", "set-aside list",
      ONLY_BARNABAS},
     {OBJECT_DAMAGE, "skip the damaged range", "partition skip-damage {id}", INPUT_DELETE,
@@ -446,8 +446,10 @@ const struct row_action row_actions[] = {
     {OBJECT_BROKER, "list the log levels", .line = "broker list-loggers {id}"},
     {OBJECT_BROKER, "begin maintenance", "broker begin-maintenance {id}", ONLY_BARNABAS},
     {OBJECT_BROKER, "end maintenance", "broker end-maintenance {id}", ONLY_BARNABAS},
+    {OBJECT_BROKER, "drain: move all replicas off it", .line = "broker drain {id}"},
+    {OBJECT_BROKER, "fill: move replicas to it", .line = "broker fill {id}"},
     {OBJECT_BROKER, "unregister", "broker unregister {id}", .input = INPUT_DELETE,
-     .hint = "unregister"},
+     .find_obstacle = require_stopped, .hint = "unregister"},
     {OBJECT_QUORUM_NODE, "add it as a voter", "quorum add-voter {id} ", .input = INPUT_CREATE,
      .hint = "add voter"},
     {OBJECT_QUORUM_NODE, "remove the voter", "quorum remove-voter {id}", .input = INPUT_DELETE,
@@ -461,8 +463,9 @@ const struct row_action row_actions[] = {
     {BROKERS, "balance the cluster's leaders", .line = "cluster balance-leaders"},
     {BROKERS, "balance the leaders by traffic", .line = "cluster balance-leaders traffic"},
     {BROKERS | OBJECT_GOAL, "rebalance the cluster's disk usage", .line = "cluster rebalance"},
-    {BROKERS | OBJECT_GOAL | OBJECT_PARTITION, "throttle replication", .line = "cluster throttle "},
-    {BROKERS, "list the links between nodes", .line = "cluster list-links"},
+    {OBJECT_CLUSTER | OBJECT_GOAL | OBJECT_PARTITION, "throttle replication",
+     .line = "cluster throttle "},
+    {OBJECT_CLUSTER, "list the links between nodes", "cluster list-links", ONLY_BARNABAS},
     {OBJECT_CLUSTER, "edit a default setting", "cluster alter-config ", .input = INPUT_EDIT},
     {OBJECT_CLUSTER, "list the feature levels", .line = "cluster list-features"},
     {OBJECT_CLUSTER, "list all schemas", .line = "schema list"},

@@ -20,7 +20,8 @@ struct row_action {
     /* Returns the line for this object, of which `line` is then only an example. May be NULL. */
     const char *(*format)(struct arena *arena, const struct object *o);
     void (*run)(struct ui *ui, const struct object *o); /* Replaces running `line`. May be NULL. */
-    const char *hint; /* Replaces the key's label in the bottom line. May be NULL. */
+    const char *hint;    /* Replaces the key's label in the bottom line. May be NULL. */
+    bool needs_barnabas; /* It is absent from a cluster that has only Kafka's APIs. */
 };
 
 /* The menu lists the actions in this order. The last row has no label. */

@@ -4,6 +4,7 @@
 
 #include "console/cluster/registry_api.h"
 #include "console/model/health/health.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
@@ -49,6 +50,13 @@ static void draw_title(const struct ui *ui, struct screen *s)
         "  %s", text_fit(name, MIN(text_cells(name), columns / 3), TEXT_NAME, TEXT_BUFFER));
     if (ui->read_only) {
         text_add(right, " %s read-only", glyph(GLYPH_DOT));
+    }
+    const struct model *m = ui_displayed_model(ui);
+    const char *product = m == NULL ? "" : model_product_text(m, TEXT_BUFFER);
+    char *longer = TEXT_FORMAT("  %s %s%s", product, glyph(GLYPH_DOT), right + 1);
+    if (product[0] != '\0' && name[0] != '\0' &&
+        text_cells(title) + text_cells(alarm) + text_cells(longer) <= columns) {
+        right = longer;
     }
     int end = columns - text_cells(right);
     int cells = MIN(text_cells(title), MAX(end - text_cells(alarm), 0));

@@ -162,7 +162,7 @@ class Settings(Case):
             self.assertIn(expected, done.stderr)
 
 
-@pytest.mark.parametrize('colours, reply', [('15;0', b'\033]11;rgb:ffff/ffff/ffff\033\\\033[0n'), ('0;15', b'')])
+@pytest.mark.parametrize('colours, reply', [('15;0', b'\033]11;rgb:ffff/ffff/ffff\033\\\033[0n'), ('0;15', b'')], ids=['late', 'silent'])
 def test_a_light_terminal_is_detected_without_waiting_or_losing_keys(colours, reply):
     """The test is the terminal. It types ahead, and replies only after the console has drawn those keys."""
     master, slave = pty.openpty()
@@ -172,19 +172,19 @@ def test_a_light_terminal_is_detected_without_waiting_or_losing_keys(colours, re
                                env=dict(os.environ, TERM='xterm-256color', NO_COLOR='', COLORFGBG=colours))
 
     def read_until(text):
-        output = b''
+        output, deadline = b'', time.monotonic() + 30
         while not output.endswith(text):
-            assert select.select([master], [], [], 60)[0] and len(output) < 100_000, output
+            assert select.select([master], [], [], 30)[0] and time.monotonic() < deadline, output.decode(errors='replace')
             output += os.read(master, 1)
 
     try:
         read_until(b'\033]11;?')
         read_until(b'zebra')
         os.write(master, reply + b'fish')
+        read_until(b'fish')
         console.send_signal(signal.SIGWINCH)
         read_until(b'48;5;253m')  # The title bar of the light theme.
-        os.write(master, b'\r')
-        read_until(b'"zebrafish"')
+        read_until(b'zebrafish')
     finally:
         console.kill()
         console.wait()

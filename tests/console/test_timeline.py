@@ -175,7 +175,7 @@ def test_a_blocked_port_names_both_nodes():
     cluster.network.drop_outgoing(2, 'dport', cluster.broker(3).address.rpartition(':')[2])
     failure = wait_event(cluster, 'link_failed', cluster.broker(3).address)[0]
     assert failure['description'].endswith('(reported by node 2)')
-    assert failure['incident_object'] == 'broker 3' and re.match('unreachable;.* no recovery recorded', failure['incident'])
+    assert failure['incident_object'] == 'broker 3' and re.match('unreachable;.* not recovered yet', failure['incident'])
 
 
 @pytest.mark.slow

@@ -37,7 +37,7 @@ static void describe_resumption(const struct catalog *c, int64_t newest_ms, char
 {
     const struct describe_backup_response_checkpoint *checkpoint = &c->checkpoint;
     if (checkpoint->checkpoint_id == 0) {
-        text_add(out, "resume at their last saved offsets. Release 0.10.0 does not match those "
+        text_add(out, "resume at their last saved offsets. This older backup does not match those "
                       "with the records, so applications may skip input whose output was lost");
         return;
     }

@@ -7,6 +7,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/admin_client.h"
 #include "console/base/advice.h"
+#include "console/model/snapshot/client_groups.h"
 #include "console/model/snapshot/group_type.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
@@ -21,8 +22,8 @@ static void add_members(struct action_plan *plan, const struct model_group *g, c
     FOR_EACH(member, g->members, g->member_count) {
         if (name == NULL || strcmp(member->member_id, name) == 0 ||
             str_equal(member->instance_id, name)) {
-            const char *client =
-                arena_printf(&plan->arena, "client %s on %s", member->client_id, member->host);
+            const char *client = arena_printf(&plan->arena, "client %s on %s", member->client_id,
+                                              client_host_text(member->host));
             action_resource_row(plan, member->member_id, client, NULL)->detail =
                 arena_strdup_or_null(&plan->arena, member->instance_id);
         }

@@ -69,7 +69,7 @@ bool restore_cluster_check(const struct catalog *c, struct err_text *text)
     if (!catalog_has_settings(c) && (c->options.with_defaults || c->options.with_policies)) {
         return ERR_FAIL(
             text, false,
-            "the description of the backup's cluster is damaged, or release 0.10.0 wrote "
+            "the description of the backup's cluster is damaged, or an older release wrote "
             "it; set the defaults and policies yourself, and omit --defaults and "
             "--policies");
     }

@@ -132,7 +132,7 @@ void restore_effects_review(const struct restore_effects *effects, struct action
                     TEXT_SIZE(effects->expired_bytes));
     }
     if (!catalog_has_settings(c) && c->source->time_ms >= 0) {
-        PLAN_NOTE(plan, "The backup was written by release 0.10.0, so inherited settings and "
+        PLAN_NOTE(plan, "The backup was written by an older release, so inherited settings and "
                         "blocks are missing.");
     }
     if (effects->widened_topic_count > 0) {

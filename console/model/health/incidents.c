@@ -372,7 +372,7 @@ static void add_ending(char text[TEXT_MAX], const struct incident *incident)
     /* A broker whose replicas were rebuilt elsewhere need not return. */
     bool is_replaced = end != NULL && end->kind == HISTORY_REPLICAS_REPLACED;
     if (incident->open_faults > 0 && !is_replaced) {
-        text_add(text, "; no recovery recorded");
+        text_add(text, "; not recovered yet");
     } else if (end != NULL) {
         const char *when = time_format_near(end->at_ms, incident->summary->at_ms, TEXT_BUFFER);
         text_add(text, "; %s at %.*s",

@@ -1,5 +1,6 @@
 #include "console/model/snapshot/broker_status.h"
 
+#include "common/wire/metadata_version.h"
 #include "console/model/snapshot/dir_contents.h"
 
 enum { OLD_METADATA_MS = 10000, FULL_DIVISOR = 50, FULL_BYTES = 256 << 20 };
@@ -16,6 +17,37 @@ struct broker_status *broker_status_set(struct model *draft, struct model_broker
         b->status = fields_new(&draft->arena, &broker_status_fields, 1);
     }
     return b->status;
+}
+
+bool model_has_only_kafka_apis(const struct model *m)
+{
+    return m != NULL && !ARRAY_ANY(b, m->brokers, m->broker_count, b->reports_statistics) &&
+           ARRAY_ANY(b, m->brokers, m->broker_count, broker_status_of(b)->has_only_kafka_apis);
+}
+
+char *model_product_text(const struct model *m, char out[TEXT_MAX])
+{
+    int32_t level = 0;
+    out[0] = '\0';
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct broker_status *s = broker_status_of(b);
+        level = MAX(level, b->alive ? s->metadata_version : 0);
+        if (b->reports_statistics && s->version != NULL) {
+            char *own = TEXT_FORMAT("Barnabas %.*s", (int)strcspn(s->version, "+"), s->version);
+            text_sanitize(out[0] == '\0' || str_equal(out, own) ? own : "Barnabas, mixed versions",
+                          out);
+        }
+    }
+    size_t index = (size_t)(level - METADATA_VERSION_FIRST_NAMED);
+    if (level == 0) {
+        return model_has_only_kafka_apis(m) ? text_format(out, "Kafka API") : out;
+    }
+    if (out[0] != '\0') {
+        return text_format(out, "Barnabas and Apache Kafka");
+    }
+    return index < ARRAY_LENGTH(METADATA_VERSION_NAMES)
+               ? text_format(out, "Apache Kafka %s", METADATA_VERSION_NAMES[index])
+               : text_format(out, "Apache Kafka, metadata.version %d", (int)level);
 }
 
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind)

@@ -66,12 +66,14 @@ struct broker_counters;
 enum { BROKER_MAX_CLOCKS = 8 };
 
 struct broker_status {
-    int64_t response_us; /* The round trip of the latest ApiVersions request. */
-    int64_t fastest_us;  /* The fastest such round trip, which approximates the network's. */
-    int64_t waiting_ms;  /* The age of the oldest unanswered request, or 0. */
-    int64_t read_ms;     /* When the broker last sent statistics, or 0. */
-    const char *version; /* NULL if unknown. */
-    int64_t started_ms;  /* Unix time, or 0 if unknown. */
+    int64_t response_us;      /* The round trip of the latest ApiVersions request. */
+    int64_t fastest_us;       /* The fastest such round trip, which approximates the network's. */
+    int64_t waiting_ms;       /* The age of the oldest unanswered request, or 0. */
+    int64_t read_ms;          /* When the broker last sent statistics, or 0. */
+    const char *version;      /* NULL if unknown. */
+    bool has_only_kafka_apis; /* It lacks DescribeStatistics, or --standard-apis is set. */
+    int32_t metadata_version; /* As Apache Kafka reports it; otherwise 0. */
+    int64_t started_ms;       /* Unix time, or 0 if unknown. */
     /* The settings that take effect at the next restart, separated by ", ". NULL if unknown. */
     const char *restart_settings;
     int64_t restart_count;
@@ -150,6 +152,12 @@ struct broker_counters {
 const struct broker_status *broker_status_of(const struct model_broker *b);
 /* Returns the broker's writable status, allocating it on first use. */
 struct broker_status *broker_status_set(struct model *draft, struct model_broker *b);
+
+/* Returns true if no broker offers more than Kafka's APIs. The console then hides the columns and
+ * actions that need Barnabas. `m` may be NULL. */
+bool model_has_only_kafka_apis(const struct model *m);
+/* Names the brokers' software, such as "Barnabas 1.2.0", or writes "" if it is unknown. */
+char *model_product_text(const struct model *m, char out[TEXT_MAX]);
 
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind);
 bool broker_is_fenced_but_running(const struct model_broker *b);

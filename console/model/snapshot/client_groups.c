@@ -2,17 +2,16 @@
 
 #include "console/model/snapshot/clients.h"
 
-/* Kafka reports a member's host as Java formats an address: "/10.0.0.7". */
-static const char *host_of(const struct model_member *member)
+const char *client_host_text(const char *host)
 {
-    return member->host + (member->host[0] == '/');
+    return host != NULL && host[0] == '/' ? host + 1 : host;
 }
 
 struct model_client client_of_member(struct arena *arena, const struct model_group *g,
                                      const struct model_member *member)
 {
     struct model_client c = {.key = arena_printf(arena, "%s in %s", member->member_id, g->group),
-                             .host = host_of(member),
+                             .host = client_host_text(member->host),
                              .client_id = member->client_id,
                              .group = g->group,
                              .connections = MODEL_UNKNOWN,
@@ -26,7 +25,7 @@ struct model_client client_of_member(struct arena *arena, const struct model_gro
 bool client_is_member(const struct model_client *client, const struct model_member *member)
 {
     return client->client_id != NULL && strcmp(client->client_id, member->client_id) == 0 &&
-           strcmp(client->host, host_of(member)) == 0;
+           strcmp(client->host, client_host_text(member->host)) == 0;
 }
 
 static void add_partitions(struct arena *arena, const struct model_group *g,

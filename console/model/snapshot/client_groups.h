@@ -13,3 +13,5 @@ bool client_is_member(const struct model_client *client, const struct model_memb
 /* Returns the clients that the brokers report or, if none does, those of all group members with the
  * rates at which they commit. The result points into `arena` and into the snapshot. */
 const struct model_clients *clients_or_members(struct arena *arena, const struct model *m);
+/* Kafka reports a member's host as Java formats it: "/10.0.0.7". Skips the slash; accepts NULL. */
+const char *client_host_text(const char *host);

@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/base/advice.h"
+#include "console/model/snapshot/client_groups.h"
 #include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_obstacle.h"
 #include "console/model/snapshot/group_type.h"
@@ -89,7 +90,7 @@ int64_t group_diagnosis_urgency(const struct model_group *g)
 
 static void add_client(const char *client_id, const char *host, char out[TEXT_MAX])
 {
-    text_add(out, "%.100s@%.60s", client_id, host + (host[0] == '/'));
+    text_add(out, "%.100s@%.60s", client_id, client_host_text(host));
 }
 
 static void add_member(const struct subject *s, const char *before, char out[TEXT_MAX])

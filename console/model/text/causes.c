@@ -308,6 +308,13 @@ static bool explain_other_history(const struct model *m, struct model_cause *c)
     return true;
 }
 
+static bool has_healthy_successor(const struct model *m, const struct model_broker *b)
+{
+    return ARRAY_ANY(other, m->brokers, m->broker_count,
+                     other != b && (fault_of(other) == NO_FAULT || fault_of(other) == EVACUATED) &&
+                         !model_is_in_maintenance(m, other->id));
+}
+
 /* Completes the remedy with the command for `b`, which has the fault. */
 static void add_command(const struct model *m, const struct model_broker *b, enum fault fault,
                         struct model_cause *c)
@@ -328,7 +335,7 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
                     (int)b->id);
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
-    } else if (c->reason == MODEL_REASON_SLOW_BROKER) {
+    } else if (c->reason == MODEL_REASON_SLOW_BROKER && has_healthy_successor(m, b)) {
         text_add(c->remedy, ", or move its leaders away with: barnabas broker evacuate %d",
                  (int)b->id);
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {

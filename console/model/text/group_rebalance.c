@@ -1,5 +1,6 @@
 #include "console/model/text/group_rebalance.h"
 
+#include "console/model/snapshot/client_groups.h"
 #include "console/model/snapshot/group_type.h"
 
 enum { STATIC_MEMBER_LEFT_EPOCH = -2 };
@@ -11,7 +12,7 @@ const struct model_member *group_name_awaited(const struct model_group *g, char 
     for (int i = 0; i < g->member_count; i++) {
         if (group_waits_for(g, &g->members[i]) && ++count == 1) {
             first = &g->members[i];
-            text_add(out, "%s@%s", first->client_id, first->host + (first->host[0] == '/'));
+            text_add(out, "%s@%s", first->client_id, client_host_text(first->host));
         }
     }
     if (count > 1) {

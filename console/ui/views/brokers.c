@@ -125,14 +125,15 @@ static const struct column columns[] = {
     {"restart?", 16, 0, TEXT_LEFT, 0, .value = restart_value},
     {FIELD(broker, "bytes_in_per_second"), 8, 0, TEXT_RIGHT, 5},
     TREND_COLUMN(5, trend_value),
-    {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 5},
+    {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 5, .use = COLUMN_BARNABAS},
     {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, RESPONSE_RANK, style_response},
     {FIELD(broker, "size_bytes"), 9, 0, TEXT_RIGHT, 9},
     {FIELD(broker, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 7, add_age},
     {"disks used", 10, 40, TEXT_LEFT, 5, .value = dirs_value},
-    {FIELD(broker, "version"), 7, 24, TEXT_LEFT, 7},
-    {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 7},
-    {FIELD(broker, "restart_count"), 7, 0, TEXT_RIGHT, 6, view_warn_if_positive},
+    {FIELD(broker, "version"), 7, 24, TEXT_LEFT, 7, .use = COLUMN_BARNABAS},
+    {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 7, .use = COLUMN_BARNABAS},
+    {FIELD(broker, "restart_count"), 7, 0, TEXT_RIGHT, 6, view_warn_if_positive,
+     .use = COLUMN_BARNABAS},
 };
 
 static void load(struct view *v)

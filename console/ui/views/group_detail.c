@@ -3,6 +3,7 @@
 #include "console/ui/views/group_detail.h"
 
 #include "console/base/advice.h"
+#include "console/model/snapshot/client_groups.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/group_obstacle.h"
@@ -86,7 +87,8 @@ static void client_value(const struct row *row, struct cell *c)
 
 DEFINE_CELL(member_count_value, struct line,
             cell_number(c, it->offset == NULL ? MODEL_NONE : it->member_count))
-DEFINE_CELL(host_value, struct line, cell_text(c, it->member == NULL ? "" : it->member->host))
+DEFINE_CELL(host_value, struct line,
+            cell_text(c, it->member == NULL ? "" : client_host_text(it->member->host)))
 DEFINE_CELL(member_value, struct line,
             cell_text(c, it->member == NULL ? "" : it->member->member_id))
 

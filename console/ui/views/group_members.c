@@ -1,6 +1,7 @@
 /* The members of one group, with their partitions or tasks. */
 
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/client_groups.h"
 #include "console/model/snapshot/group_activity.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/topology.h"
@@ -53,7 +54,7 @@ static void assignment_value(const struct row *row, struct cell *c)
 
 static const struct column columns[] = {
     {"client", 12, 48, TEXT_NAME, 0, .value = client_value},
-    {FIELD(member, "host"), 10, 32, TEXT_LEFT, 1, .item = member_of},
+    {FIELD(member, "address"), 10, 32, TEXT_LEFT, 1, .item = member_of},
     {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
     {FIELD(member, "partitions"), 5, 0, TEXT_RIGHT, 0, .item = member_of},
     {"lag", 6, 0, TEXT_RIGHT, 0, .value = lag_value},
@@ -64,7 +65,7 @@ static const struct column columns[] = {
 
 static const struct column streams_columns[] = {
     {"client", 12, 48, TEXT_NAME, 0, .value = client_value},
-    {FIELD(member, "host"), 10, 32, TEXT_LEFT, 2, .item = member_of},
+    {FIELD(member, "address"), 10, 32, TEXT_LEFT, 2, .item = member_of},
     {FIELD(member, "process_id"), 9, 36, TEXT_NAME, 1, .item = member_of},
     {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
     {"active", 6, 0, TEXT_RIGHT, 0, SHOW(line, active_tasks, COUNT)},
@@ -121,7 +122,7 @@ static void describe_trigger(const struct model *m, const struct rebalance_trigg
 {
     text_add(out, "%s ago: %s", TEXT_AGE(model_age_ms(m, t->at_ms)), trigger_kind_name(t->kind));
     if (t->member_id[0] != '\0') {
-        text_add(out, ", %s@%s", t->client_id, t->host + (t->host[0] == '/'));
+        text_add(out, ", %s@%s", t->client_id, client_host_text(t->host));
     }
     if (t->returned_ms != 0) {
         text_add(out, ", which returned without a restart");

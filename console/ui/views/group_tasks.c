@@ -30,7 +30,7 @@ static const struct column columns[] = {
     {FIELD(task, "lag"), 6, 0, TEXT_RIGHT, 0},
     {FIELD(task, "state_lag"), 9, 0, TEXT_RIGHT, 1},
     {"client", 12, 48, TEXT_NAME, 0, .value = client_value},
-    {FIELD(member, "host"), 10, 32, TEXT_LEFT, 2, .item = member_of},
+    {FIELD(member, "address"), 10, 32, TEXT_LEFT, 2, .item = member_of},
     {FIELD(member, "process_id"), 9, 36, TEXT_NAME, 7, .item = member_of},
     {"input", 12, 60, TEXT_NAME, 3, .value = input_value},
 };

@@ -44,7 +44,7 @@ static const struct column columns[] = {
     {FIELD(group, "state"), 8, 0, TEXT_LEFT, 0},
     {FIELD(group, "type"), 7, 0, TEXT_LEFT, 7},
     {FIELD(group, "protocol"), 8, 24, TEXT_LEFT, 8, protocol_value},
-    {FIELD(group, "coordinator"), 11, 0, TEXT_RIGHT, 6},
+    {FIELD(group, "coordinator"), 11, 0, TEXT_RIGHT, 6, .use = COLUMN_ON_REQUEST},
     {FIELD(group, "members"), 7, 0, TEXT_RIGHT, 0},
     {FIELD(group, "lag"), 8, 0, TEXT_RIGHT, 0, lag_value},
     TREND_COLUMN(4, trend_value),
@@ -55,7 +55,8 @@ static const struct column columns[] = {
 };
 enum { TYPE_COLUMN = 2 };
 
-static const struct column unread_column = {FIELD(group, "unread_records"), 6, 0, TEXT_RIGHT, 4};
+static const struct column unread_column = {FIELD(group, "unread_records"), 6, 0, TEXT_RIGHT, 4,
+                                            .use = COLUMN_ON_REQUEST};
 
 static void load(struct view *v)
 {

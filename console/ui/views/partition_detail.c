@@ -67,13 +67,14 @@ DEFINE_ROW_ITEM(client_of, struct participant, it->client)
 static const struct column columns[] = {
     {"role", 6, 0, TEXT_LEFT, 0, .value = role_value},
     {"client id", 14, 48, TEXT_NAME, 0, .value = name_value},
-    {FIELD(client, "user"), 6, 24, TEXT_NAME, 3, .item = client_of},
+    {FIELD(client, "user"), 6, 24, TEXT_NAME, 3, .item = client_of, .use = COLUMN_BARNABAS},
     {FIELD(client, "host"), 9, 39, TEXT_LEFT, 4, .item = client_of},
-    {"bytes", 10, 0, TEXT_RIGHT, 1, SHOW(participant, bytes_milli, MILLI_BYTE_RATE)},
+    {"bytes", 10, 0, TEXT_RIGHT, 1, SHOW(participant, bytes_milli, MILLI_BYTE_RATE),
+     .use = COLUMN_BARNABAS},
     {"rec/s", 5, 0, TEXT_RIGHT, 0, view_dim_zero, SHOW(participant, records_milli, MILLI)},
     {"group", 8, 0, TEXT_NAME, 7, .value = group_value},
     {"lag", 3, 0, TEXT_RIGHT, 8, .value = lag_value},
-    {FIELD(client, "library"), 7, 32, TEXT_LEFT, 9, .item = client_of},
+    {FIELD(client, "library"), 7, 32, TEXT_LEFT, 9, .item = client_of, .use = COLUMN_BARNABAS},
 };
 
 /* Joins the writers to the readers with a line, in the order in which the rows are shown. */

@@ -83,20 +83,21 @@ static const struct column columns[] = {
     {FIELD(partition, "topic"), 12, 0, TEXT_NAME, 0, style_topic},
     {FIELD(partition, "partition"), 4, 0, TEXT_RIGHT, 0},
     {FIELD(partition, "leader"), 6, 0, TEXT_LEFT, 0, mark_leader},
-    {FIELD(partition, "leader_epoch"), 5, 0, TEXT_RIGHT, 9},
+    {FIELD(partition, "leader_epoch"), 5, 0, TEXT_RIGHT, 9, .use = COLUMN_ON_REQUEST},
     {"replicas", 8, 24, TEXT_LEFT, 5, .value = replicas_value},
     {"ISR", 5, 24, TEXT_LEFT, 1, .value = isr_value},
     {"follower lag", 12, 48, TEXT_LEFT, 0, .value = lag_value},
     {FIELD(partition, "lag_bytes"), 9, 0, TEXT_RIGHT, 10},
     {FIELD(partition, "log_start_offset"), 9, 0, TEXT_RIGHT, 9},
-    {FIELD(partition, "last_stable_offset"), 9, 0, TEXT_RIGHT, 11, style_stable},
+    {FIELD(partition, "last_stable_offset"), 9, 0, TEXT_RIGHT, 11, style_stable,
+     .use = COLUMN_ON_REQUEST},
     {FIELD(partition, "high_watermark"), 6, 0, TEXT_RIGHT, 4},
     {FIELD(partition, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
     TREND_COLUMN(5, trend_value),
     {FIELD(partition, "traffic_in"), 8, 0, TEXT_RIGHT, 6},
-    {FIELD(partition, "traffic_out"), 9, 0, TEXT_RIGHT, 8},
+    {FIELD(partition, "traffic_out"), 9, 0, TEXT_RIGHT, 8, .use = COLUMN_BARNABAS},
     {"size", 9, 0, TEXT_RIGHT, 6, .value = size_value},
-    {FIELD(partition, "age_ms"), 3, 0, TEXT_RIGHT, 10},
+    {FIELD(partition, "age_ms"), 3, 0, TEXT_RIGHT, 10, .use = COLUMN_ON_REQUEST},
     {"state", 16, 16, TEXT_LEFT, 3, .value = state_value},
 };
 
@@ -120,6 +121,8 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
 static void load(struct view *v)
 {
     bool has_tiered_rows = false;
+    /* The title already names a single topic. */
+    v->table.columns[0].use = v->scope.topic != NULL ? COLUMN_ON_REQUEST : COLUMN_ALWAYS;
     FOR_EACH(t, v->model->topics, v->model->topic_count) {
         bool hidden = t->internal && v->hide_internal;
         bool other = v->scope.topic != NULL && strcmp(v->scope.topic, t->name) != 0;

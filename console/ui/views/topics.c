@@ -81,7 +81,7 @@ static const struct column columns[] = {
     {FIELD(topic, "rate_milli"), 5, 0, TEXT_RIGHT, 2},
     TREND_COLUMN(3, trend_value),
     {FIELD(topic, "traffic_in"), 12, 0, TEXT_RIGHT, 9},
-    {FIELD(topic, "traffic_out"), 9, 0, TEXT_RIGHT, 10},
+    {FIELD(topic, "traffic_out"), 9, 0, TEXT_RIGHT, 10, .use = COLUMN_BARNABAS},
     {FIELD(topic, "worst_lag"), 12, 0, TEXT_RIGHT, 6},
     {FIELD(topic, "consumer_lag"), 12, 0, TEXT_RIGHT, 1},
     {"slowest group", 13, 32, TEXT_NAME, 7, .value = groups_value},

@@ -252,13 +252,13 @@ static void test_kafka_command_is_never_shortened(void **state)
     action_free(&action);
     open_spec(spec_of(&action_set_leader, "orders-0 2"));
     action.plan.rows[0].topic = topic;
-    assert_true(panel_contains(&action, "ttt\",\"partition\":0,\"replicas\":[2,1,3]}]}') && "));
-    assert_true(panel_contains(&action, "ttt --partition 0"));
+    AUTO_FREE char *whole = action_kafka_command(&action);
+    assert_non_null(strstr(whole, "ttt\",\"partition\":0,\"replicas\":[2,1,3]}]}') && "));
+    assert_non_null(strstr(whole, "ttt --partition 0"));
 
     action_free(&action);
     bulk_init(&cluster, BULK_MAX_PARTITIONS);
     open_spec(spec_of(&action_evacuate, "1"));
-    assert_true(panel_contains(&action, "press c to copy it"));
     char *command = action_kafka_command(&action);
     int listed = 0;
     for (const char *c = command; (c = strstr(c, "\"partition\":")) != NULL; c++) {

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/actions/engine/kafka_command.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
@@ -280,7 +281,7 @@ static void test_changed_plan_needs_confirmation(void **state)
     assert_int_equal(open_command(defaults, "topic alter-config orders retention.ms=5000"),
                      ERR_NONE);
     action_mark_drawn(&action, true, 1);
-    assert_true(panel_contains(&action, "y: apply   Any"));
+    assert_true(panel_contains(&action, "y: apply   c: copy"));
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     struct cluster_state s = defaults;
     /* Only the metadata is refreshed, so the action must keep waiting for fresh configs. */
@@ -296,6 +297,12 @@ static void test_changed_plan_needs_confirmation(void **state)
     model_unref(m);
     assert_int_equal(action.state, ACTION_PREVIEW);
     assert_true(panel_contains(&action, "retention.ms  7 -> 5000 = 5s"));
+}
+
+static bool command_contains(const char *text)
+{
+    AUTO_FREE char *command = action_kafka_command(&action);
+    return strstr(command, text) != NULL;
 }
 
 static void test_kafka_cli_equivalents(void **state)
@@ -321,15 +328,15 @@ static void test_kafka_cli_equivalents(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         assert_int_equal(open_command(defaults, cases[i].typed), ERR_NONE);
-        assert_true(panel_contains(&action, cases[i].words));
+        assert_true(command_contains(cases[i].words));
     }
     assert_int_equal(open_command(defaults, "broker unregister 4"), ERR_NONE);
     action.command_config = "/etc/kafka/client.properties";
-    assert_true(panel_contains(&action, "--bootstrap-server 127.0.0.1:9092 --command-config "
-                                        "/etc/kafka/client.properties --id 4"));
+    assert_true(command_contains("--bootstrap-server 127.0.0.1:9092 --command-config "
+                                 "/etc/kafka/client.properties --id 4"));
     assert_int_equal(open_command(defaults, "topic add-partitions orders 2"), ERR_NONE);
-    /* The dialog shows no equivalent Kafka CLI command for a change that it rejects. */
-    assert_false(panel_contains(&action, "kafka-topics.sh"));
+    /* The dialog offers no equivalent Kafka CLI command for a change that it rejects. */
+    assert_false(panel_contains(&action, "c: copy"));
 }
 
 static struct admin_request request;

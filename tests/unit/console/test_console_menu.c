@@ -8,6 +8,7 @@
 #include "console/app/command_table.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/snapshot/draft.h"
@@ -25,6 +26,7 @@ enum { MAX_ROWS = 512 };
 #define CHANGE_ID "20260101-000000-1"
 
 static struct journal *journal;
+static bool has_stopped_broker;
 
 static void press(int key)
 {
@@ -89,6 +91,7 @@ static void show_busy_cluster(void)
     struct model *m = model_copy(model);
     struct model_group *g = model_find_group(m, "workers");
     model_find_partition(m, "orders", 0)->replicas[1].adding = true;
+    m->brokers[0].alive = !has_stopped_broker;
     model_freeze(m);
     m->transactions = (struct model_transactions){&transaction, .count = 1};
     m->restores = &restore;
@@ -226,6 +229,7 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
     bool is_reached[MAX_ROWS] = {false};
     int missing = 0;
     for (const struct row_action *a = row_actions; a->label != NULL; a++) {
+        has_stopped_broker = str_equal(a->label, "unregister");
         missing += !reach(a);
         if (a->line != NULL) {
             is_reached[resolve(a->line) - command_table.commands] = true;
@@ -263,17 +267,15 @@ static void test_every_entry_works_in_every_state_of_a_list(UNUSED void **state)
 
 static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
 {
-    struct model *kafka = model_copy(model);
-    kafka->parts[MODEL_HEALING].is_unsupported = true;
-    show(kafka);
+    ui_show(&ui, model);
     keys("4a");
     assert_true(shows("(no reassignment in progress)"));
-    keys("\0333aundel");
-    assert_true(shows("(not in Apache Kafka)"));
+    keys("\0332aunreg");
+    assert_true(shows("(the broker is running)"));
     keys("\0332  a");
     assert_true(shows("Actions for 2 marked rows") && shows("(several rows"));
     keys("\n");
-    assert_string_equal(ui.message, "cannot drain: several rows are marked; U unmarks them");
+    assert_string_equal(ui.message, "cannot evacuate: several rows are marked; U unmarks them");
     ui_show_recorded(&ui, model, 1, 2);
     keys("Ua");
     assert_true(shows("(in playback"));
@@ -281,6 +283,46 @@ static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
     assert_true(shows("(this console is"));
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
+}
+
+static void test_apache_kafka_is_named_and_offers_only_what_it_has(UNUSED void **state)
+{
+    screen_resize_headless(screen, 50, 250);
+    for (int kafka_count = 0; kafka_count <= model->broker_count; kafka_count++) {
+        struct model *m = model_copy(model);
+        bool has_barnabas = kafka_count < m->broker_count;
+        FOR_EACH_MUTABLE(b, m->brokers, m->broker_count) {
+            struct broker_status *s = broker_status_set(m, b);
+            b->reports_statistics = b - m->brokers >= kafka_count;
+            s->has_only_kafka_apis = !b->reports_statistics;
+            s->metadata_version = b->reports_statistics ? 0 : 33;
+            s->version = "1.2.3+abc";
+        }
+        show(m);
+        keys("2a");
+        assert_true(shows(kafka_count == 0 ? "Barnabas 1.2.3 "
+                          : has_barnabas   ? "Barnabas and Apache Kafka"
+                                           : "Apache Kafka 4.4-IV2"));
+        assert_int_equal(shows("begin maintenance"), has_barnabas);
+        assert_int_equal(shows("  uptime"), has_barnabas);
+        keys("\033");
+    }
+    keys("\027");
+    assert_false(shows("  uptime"));
+    keys("4");
+    assert_false(shows("LSO"));
+    keys("\027");
+    assert_true(shows("LSO"));
+    screen_resize_headless(screen, 24, 80);
+}
+
+static void test_the_leader_key_evacuates_a_broker(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("2");
+    assert_true(shows("L evacuate"));
+    keys("L");
+    assert_true(starts_with(ui.action.plan.title, "Evacuate the leaders of broker"));
 }
 
 static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **state)
@@ -354,6 +396,8 @@ TEST_MAIN()
         TEST(test_the_menu_never_passes_to_another_row),
         TEST(test_the_menu_never_passes_from_a_mark_to_the_cursor),
         TEST(test_the_menu_unmarks_and_opens_from_a_dialog),
+        TEST(test_apache_kafka_is_named_and_offers_only_what_it_has),
+        TEST(test_the_leader_key_evacuates_a_broker),
         TEST(test_a_name_is_never_an_option),
     };
     const struct CMUnitTest screens[] = {

@@ -87,7 +87,7 @@ static void test_preview_rows(void **state)
         assert_true(panel_contains(&a, cases[i].row));
         assert_int_equal(action_row_count(&a), cases[i].rows);
         action_mark_drawn(&a, true, cases[i].rows);
-        assert_true(panel_contains(&a, "y: reset   Any other key: cancel"));
+        assert_true(panel_contains(&a, "y: reset   c: copy command   Any other key: cancel"));
         action_free(&a);
     }
 }

@@ -84,6 +84,17 @@ static void test_the_names_of_one_topic_keep_their_end(void **state)
                  20, (const char *[]){"~cart-viewed.v2-0", "~cart-viewed.v2-1"});
 }
 
+static void test_a_hierarchy_is_cut_at_its_separators(UNUSED void **state)
+{
+    expect_names((const char *[]){"prod.card.authorization-requested.v1",
+                                  "prod.card.authorization-completed.v1"},
+                 2, 24, (const char *[]){"~requested.v1", "~completed.v1"});
+    expect_names((const char *[]){"prod.fulfilment.order-processor", "prod.ledger.writer"}, 2, 25,
+                 (const char *[]){"~order-processor", "~ledger.writer"});
+    expect_names((const char *[]){"prod.fulfilment.order-processor", "prod.tax.order-processor"}, 2,
+                 25, (const char *[]){"~fulfilment~processor", "~tax.order-processor"});
+}
+
 static void assert_distinguishable(char names[][TEXT_MAX], size_t count, int least_cells)
 {
     struct name_set set = {0};
@@ -291,6 +302,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_name_with_a_distinct_start_is_cut_at_its_end),
         cmocka_unit_test(test_the_names_of_one_topic_keep_their_end),
         cmocka_unit_test(test_shortened_names_stay_distinguishable),
+        cmocka_unit_test(test_a_hierarchy_is_cut_at_its_separators),
         cmocka_unit_test(test_numbers_have_separators),
         cmocka_unit_test_setup_teardown(test_names_get_space_before_meters, start, stop),
         cmocka_unit_test_setup_teardown(test_separators_are_only_on_screen, start, stop),

@@ -68,7 +68,7 @@ static void test_a_late_recovery_joins_its_incident(UNUSED void **state)
 
 static void test_a_problem_after_a_recovery_is_another_incident(UNUSED void **state)
 {
-    CHECK("[cluster quorum lost; recovered at 03:12][nodes 1,3 fenced; no recovery recorded]",
+    CHECK("[cluster quorum lost; recovered at 03:12][nodes 1,3 fenced; not recovered yet]",
           event(0, HISTORY_QUORUM_LOST, 1, 1), event(1, HISTORY_QUORUM_LOST, 2, 1),
           event(20, HISTORY_QUORUM_LEADER, 3, 1), event(21, HISTORY_BROKER_FENCED, 1, 1),
           event(22, HISTORY_BROKER_FENCED, 3, 1), event(23, HISTORY_BROKER_UNFENCED, 3, 1));

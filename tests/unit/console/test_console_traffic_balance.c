@@ -148,6 +148,32 @@ static void test_estimates_cover_a_whole_window(UNUSED void **state)
     trends_free(trends);
 }
 
+/* Records have 1,000 bytes, and a slow broker reports offsets up to 8 s after or before the sizes.
+ */
+static void test_estimates_pair_readings_of_one_time(UNUSED void **state)
+{
+    static const int64_t delays_ms[] = {0, 0, 8000, 0, -8000, 3000};
+    struct trends *trends = trends_new();
+    int64_t start_ms = m->taken_ms;
+    FOR_EACH(delay_ms, delays_ms, ARRAY_LENGTH(delays_ms)) {
+        struct model_partition *p = m->topics[0].partitions;
+        m->taken_ms += 12000;
+        m->brokers[0].dirs_read_ms = m->taken_ms - MAX(*delay_ms, 0);
+        p->sampled_ms = m->brokers[0].dirs_read_ms + *delay_ms;
+        p->high_watermark = p->sampled_ms - start_ms;
+        p->replicas[0].size_bytes = 1000 * (m->brokers[0].dirs_read_ms - start_ms);
+        model_derive(m);
+        trends_update(trends, m);
+        model_freeze(m);
+        trends_keep_snapshot(trends, m);
+        assert_true(delay_ms - delays_ms < 2 || p->record_bytes == 1000);
+        struct model *next = model_copy(m);
+        model_unref(m);
+        m = next;
+    }
+    trends_free(trends);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +182,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_a_temporary_balance_becomes_permanent, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_estimates_cover_a_whole_window, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_estimates_pair_readings_of_one_time, setup, teardown),
         cmocka_unit_test_setup_teardown(test_notice, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,6 +23,8 @@ struct field_table broker_status_fields = TABLE(
     {2, AT(waiting_ms), FIELD_QUANTITY},
     {3, AT(read_ms), FIELD_TIME},
     {4, AT(version), FIELD_TEXT, PUBLIC},
+    {43, AT(has_only_kafka_apis), FIELD_FLAG},
+    {44, AT(metadata_version), FIELD_BOUNDED, .max = INT16_MAX},
     {5, AT(started_ms), FIELD_TIME},
     {6, AT(restart_settings), FIELD_TEXT, PUBLIC},
     {7, AT(restart_count), FIELD_QUANTITY, MODEL_UNKNOWN},

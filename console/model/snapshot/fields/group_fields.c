@@ -1,6 +1,7 @@
 /* The fields of groups, with their members, offsets and topologies. See rows.h for the notation. */
 #include "common/wire/kafka_error.h"
 #include "console/model/snapshot/commit_history.h"
+#include "console/model/snapshot/client_groups.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/group_diagnosis.h"
@@ -79,6 +80,7 @@ static struct field_table assigned_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct model_member /* Its parent is a model_group. */
+GETTER(get_member_address, client_host_text(it->host))
 GETTER(get_member_epoch, if_epochs(at->parent, it->epoch))
 GETTER(get_member_awaited, group_activity_of(at->parent)->is_reported
        ? it->is_awaited : if_epochs(at->parent, group_waits_for(at->parent, it)))
@@ -88,7 +90,8 @@ struct field_table member_fields = TABLE(
     {0, AT(instance_id), FIELD_TEXT,
         OUTPUT("instance_id", TEXT_OR_NONE, "instance", "`null` unless the member is static")},
     {2, AT(client_id), FIELD_NAME, HASHED("client"), JSON("client_id", TEXT, "Its client id")},
-    {3, AT(host), FIELD_NAME, HASHED("host"), OUTPUT("host", TEXT, "host", "Its host")},
+    {3, AT(host), FIELD_NAME, HASHED("host"), JSON("host", TEXT, "Its host")},
+    {DERIVED(get_member_address), COLUMN("address", TEXT, "host")},
     {5, AT(epoch), FIELD_NUMBER, .get = get_member_epoch,
         OUTPUT("epoch", ID, "epoch", "The member epoch; `null` in classic groups")},
     {DERIVED(get_member_awaited), JSON("awaited", FLAG,
@@ -369,7 +372,7 @@ struct field_table group_fields = TABLE(
         "[Why the group is behind](consumer-lag.md), or `null`")},
     {DERIVED(get_lag), OUTPUT("lag", COUNT, "lag",
         "The sum of `consumable_lag`; a lower bound if a partition has records but no commit")},
-    {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "unread",
+    {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "no commit",
         "The sum over all partitions of its topics, including those that `offsets` lacks")},
     {21, AT(commit_interval_ms), FIELD_QUANTITY, .get = get_commit_interval,
         JSON("commit_interval_ms", DURATION,

@@ -146,7 +146,7 @@ struct field_table partition_fields = TABLE(
     {DERIVED(get_partition_lag), COLUMN("lag", COUNT, "lag")},
     {DERIVED(get_partition_lag_bytes), COLUMN("lag_bytes", BYTES, "lag bytes")},
     {DERIVED(get_partition_local_start), COLUMN("local_start", COUNT, "local start")},
-    {DERIVED(get_partition_age), COLUMN("age_ms", DURATION, "age")},
+    {DERIVED(get_partition_age), COLUMN("age_ms", DURATION, "sample age")},
     {7, AT(sampled_ms), FIELD_SAMPLE_TIME},
     {11, AT(record_bytes), FIELD_BOUNDED, .max = INT32_MAX},
     {0, AT(bytes_in), FIELD_NUMBER, MODEL_UNKNOWN},
