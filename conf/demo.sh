@@ -12,17 +12,21 @@
 #   conf/demo.sh stop N    shut broker N down cleanly (SIGTERM)
 #   conf/demo.sh start N   restart broker N with its existing data
 #   conf/demo.sh start 4   add a spare broker, on which the cluster rebuilds a lost one
+#   conf/demo.sh stage P   begin problem P: slow-follower, stuck-group or hot-key
+#   conf/demo.sh end P     end it
 #
-# Without a terminal, the demo prints the overview, partitions and groups views
-# and exits.
+# Without a terminal, the demo leaves out its idle topics and groups, prints the
+# overview, partitions and groups views, and exits.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. conf/demo/idle.sh
 . conf/demo/progress.sh
 . conf/demo/secure.sh
 
 BROKERS='1 2 3'
 SPARE=4 # A broker that is no voter, and starts only on request.
+SLOW_FOLLOWER=3
 PROGRAM=build/dev/broker/barnabasd
 WORK=
 PROTOCOL=PLAINTEXT
@@ -77,6 +81,10 @@ broker_pid() {
 set_broker_options() {
     local n voters= roles=broker listeners="PLAINTEXT://$(client_address "$1")"
     BROKER_OPTIONS=(--set "metrics.listener=127.0.0.1:$(metrics_port "$1")")
+    if [ "$1" = "$SLOW_FOLLOWER" ] && [ -e "$WORK/staged/slow-follower" ]; then
+        # Each fetch waits for more than the shop writes, but ends before an offset commit times out.
+        BROKER_OPTIONS+=(--set replica.fetch.min.bytes=10000000 --set replica.fetch.wait.max.ms=3700)
+    fi
     if is_secure; then
         BROKER_OPTIONS=(--config "$WORK/data-$1/broker.ini")
         return
@@ -167,6 +175,33 @@ control_broker() {
     esac
 }
 
+# Usage: control_problem stage|end PROBLEM. A problem lasts while $WORK/staged has a file of its name.
+control_problem() {
+    local effect
+    case $#:${2:-} in
+    2:slow-follower) effect="Broker $SLOW_FOLLOWER now fetches only every few seconds. Press 6 for the leader map." ;;
+    2:stuck-group) effect='The consumer of the group billing now hangs. The overview reports it within a minute.' ;;
+    2:hot-key) effect='customer-7 now orders faster than the group fulfilment can read one partition.' ;;
+    *)
+        print_line "Usage: conf/demo.sh $1 slow-follower|stuck-group|hot-key" >&2
+        exit 2
+        ;;
+    esac
+    find_demo
+    if [ "$1" = stage ]; then
+        mkdir -p "$WORK/staged" && : >"$WORK/staged/$2" || exit 1
+        effect+=" To end this, run: conf/demo.sh end $2"
+    else
+        rm "$WORK/staged/$2" 2>/dev/null || die "The problem $2 is not staged."
+        effect="The problem $2 has ended."
+    fi
+    if [ "$2" = slow-follower ]; then # The fetch settings need a restart.
+        [ -z "$(broker_pid "$SLOW_FOLLOWER")" ] || signal_broker TERM "$SLOW_FOLLOWER" >/dev/null
+        restart_broker "$SLOW_FOLLOWER"
+    fi
+    print_line "$effect"
+}
+
 # Stops the clients before the brokers, so that no client hangs waiting for a stopped broker.
 cleanup() {
     local n pid tries=0 signal=TERM
@@ -249,6 +284,7 @@ start_brokers() {
         print_line "metrics  http://127.0.0.1:$(metrics_port 1)/metrics, and ports $(metrics_port 2) and $(metrics_port 3)"
     fi
     print_line "To see a failover, run in a second terminal: conf/demo.sh kill 2, then conf/demo.sh start 2"
+    print_line "To stage a problem: conf/demo.sh stage slow-follower, stuck-group or hot-key"
     print_line "To open another console: build/dev/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
 }
 
@@ -281,7 +317,7 @@ start_shop() {
             sleep 0.1
         done
     done
-    python3 -B conf/demo/shop.py "$(addresses)" "${configs[@]}" </dev/null >"$WORK/shop.log" 2>&1 &
+    SHOP_STAGED=$WORK/staged python3 -B conf/demo/shop.py "$(addresses)" "${configs[@]}" </dev/null >"$WORK/shop.log" 2>&1 &
 }
 
 console() { build/dev/console/barnabas -b "$(addresses)" "${CONSOLE_OPTIONS[@]}" "$@"; }
@@ -342,6 +378,7 @@ demo() {
     start_shop
     [ -z "$CONNECT" ] || start_connect
     if [ -t 0 ] && [ -t 1 ]; then
+        create_idle_objects
         # The console runs as a background job because bash defers traps while a foreground command runs.
         console <&0 &
         wait "$!"
@@ -358,6 +395,7 @@ demo() {
 
 case ${1:-} in
 kill | stop | start) control_broker "$@" ;;
+stage | end) control_problem "$@" ;;
 '') demo ;;
 --secure)
     PROTOCOL=SASL_SSL
@@ -374,7 +412,7 @@ kill | stop | start) control_broker "$@" ;;
     ;;
 -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' conf/demo.sh ;;
 *)
-    print_line "conf/demo.sh: unknown command '$1'; expected --secure, --tiered, --connect, kill, stop or start" >&2
+    print_line "conf/demo.sh: unknown command '$1'; expected --secure, --tiered, --connect, kill, stop, start, stage or end" >&2
     exit 2
     ;;
 esac

@@ -3,8 +3,10 @@
 Usage: shop.py BOOTSTRAP [WRITER_CONFIG READER_CONFIG]
 
 The topics must exist. The kcat processes end when this script does.
+The files stuck-group and hot-key in the directory $SHOP_STAGED stage those problems.
 """
 import ctypes
+import fcntl
 import itertools
 import json
 import math
@@ -18,7 +20,9 @@ import time
 TICK_S, INVOICE_RUN_S = 0.25, 15
 # The group "recommendations" reads this many bytes per second, which is less than it receives.
 SLOW_READER_BYTES_PER_S = 9000
-PR_SET_PDEATHSIG = 1
+# The other consumers can read one pipe of this size per tick: about 110 orders per second, which the hot key exceeds.
+PIPE_BYTES, HOT_ORDERS_PER_S = 4096, 250
+PR_SET_PDEATHSIG, F_SETPIPE_SZ = 1, 1031
 order_numbers = itertools.count(1000)
 
 
@@ -47,6 +51,10 @@ def crawl():
 def order():
     return customer(), {'order': next(order_numbers), 'total': price(), 'currency': 'EUR',
                         'items': [{'product': product(), 'count': random.randint(1, 3)} for _ in range(random.randint(1, 3))]}
+
+
+def hot_order():
+    return 'customer-7', order()[1]
 
 
 def payment():
@@ -81,10 +89,19 @@ def start_producer(client_id, config, topic, *arguments):
                       '-X', 'partitioner=murmur2_random', *arguments, stdin=subprocess.PIPE)
 
 
-def start_consumer(client_id, config, group, topic, *arguments, stdout=subprocess.DEVNULL):
+def start_consumer(client_id, config, group, topic):
+    """Returns the consumer's output. It advances only as fast as that is read."""
     # A member learns of a rebalance from its heartbeat, which by default would delay the group for three seconds.
-    return start_kcat(client_id, config, '-u', '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=1000',
-                      '-X', 'heartbeat.interval.ms=500', *arguments, '-G', group, topic, stdin=subprocess.DEVNULL, stdout=stdout)
+    # Small fetches make a slow consumer advance on all partitions, instead of on one at a time.
+    output = start_kcat(client_id, config, '-u', '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=1000',
+                        '-X', 'heartbeat.interval.ms=500', '-X', 'max.poll.interval.ms=86400000', '-X', 'queued.max.messages.kbytes=32',
+                        '-X', 'fetch.message.max.bytes=4096', '-G', group, topic, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE).stdout
+    os.set_blocking(output.fileno(), False)
+    return output
+
+
+def is_staged(problem):
+    return 'SHOP_STAGED' in os.environ and os.path.exists(os.path.join(os.environ['SHOP_STAGED'], problem))
 
 
 def write(producer, generate, count):
@@ -99,18 +116,21 @@ def main():
     writer, reader = sys.argv[2:] or (None, None)
     producers = [(start_producer(client_id, writer, topic, '-X', 'message.timeout.ms=0'), rate, generate)
                  for client_id, topic, rate, generate in PRODUCERS]
-    for client_id, group, topic in CONSUMERS:
-        start_consumer(client_id, reader, group, topic)
-    # Small fetches make the slow consumer advance on all partitions, instead of on one at a time.
-    slow_reader = start_consumer('recommender-1', reader, 'recommendations', 'page-views', '-X', 'queued.max.messages.kbytes=32',
-                                 '-X', 'fetch.message.max.bytes=4096', stdout=subprocess.PIPE).stdout
-    os.set_blocking(slow_reader.fileno(), False)
+    consumers = [(group, start_consumer(client_id, reader, group, topic)) for client_id, group, topic in CONSUMERS]
+    for _, output in consumers:
+        fcntl.fcntl(output, F_SETPIPE_SZ, PIPE_BYTES)
+    slow_reader = start_consumer('recommender-1', reader, 'recommendations', 'page-views')
     invoicing, invoicing_ends = None, 0
     for tick in itertools.count():
         now = tick * TICK_S
         for i, (producer, rate, generate) in enumerate(producers):
             swing = 0 if generate is crawl else 0.5 * math.sin(now / 9 - i) + 0.2 * math.sin(now / 3.7 + i)
             write(producer, generate, rate * (1 + swing) * TICK_S)
+            if generate is order and is_staged('hot-key'):
+                write(producer, hot_order, HOT_ORDERS_PER_S * TICK_S)
+        for group, output in consumers:
+            if group != 'billing' or not is_staged('stuck-group'):
+                output.read(PIPE_BYTES)
         slow_reader.read(int(SLOW_READER_BYTES_PER_S * TICK_S))
         # Each run of kcat is one transaction, which it commits when its input ends.
         if invoicing is None or (now >= invoicing_ends and invoicing.poll() is not None):

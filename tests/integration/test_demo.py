@@ -16,6 +16,7 @@ import pytest
 
 from tests.integration.test_readme_commands import create_checkout
 from tests.support.cluster import read, wait_for
+from tests.support.tmux_driver import Terminal
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat', 'ss')]
 
@@ -103,6 +104,8 @@ def check_shop(console):
     def output(*args):
         return subprocess.run(console + list(args), capture_output=True, text=True, timeout=60).stdout
     until('records with the hot key', lambda: '"device": "bot"' in output('topic', 'consume', 'page-views', '--key', 'product-42'))
+    assert output('topic', 'list').count('.v1 ') == 245
+    until('30 groups', lambda: len(json.loads(output('--sample', '0', 'group', 'list', '--format', 'json'))) == 30)
     until('a transaction', lambda: 'invoicing' in output('transaction', 'list'))
     until('a lagging group', lambda: sum(offset['lag'] or 0 for group in json.loads(output('--sample', '0', 'group', 'list', '--format', 'json'))
                                          if group['group'] == 'recommendations' for offset in group['offsets'] or []) > 400)
@@ -141,6 +144,25 @@ def test_the_tour_of_the_readme(options):
             demo.process.wait(60)
     assert 'No demo is running' in run_demo('kill', '2', code=1)
     run_demo('kill', '5', code=2)
+
+
+@pytest.mark.long
+@pytest.mark.incidents
+@pytest.mark.needs('tmux')
+def test_staged_problems_appear_and_end():
+    terminal = Terminal('conf/demo.sh', 160, 50)
+    terminal.expect(r'\b\d+ idle groups', 180)
+    assert 'not staged' in run_demo('end', 'hot-key', code=1)
+    run_demo('stage', 'fire', code=2)
+    for problem, pattern in (('stuck-group', 'billing.*(stuck|stalled)'), ('hot-key', r'fulfilment.*orders-\d'),
+                             ('slow-follower', 'broker 3.*(lags|behind|slow)')):
+        pattern = r'^(?!.*\d\d:\d\d).*' + pattern  # An event, which has a time, outlasts its problem.
+        terminal.expect_gone(pattern)
+        run_demo('stage', problem)
+        print(terminal.expect(pattern, 180).string)
+        run_demo('end', problem)
+        terminal.expect_gone(pattern, 240)
+    terminal.quit()
 
 
 def test_without_a_terminal():
