@@ -13,9 +13,10 @@ from tests.console.test_ui_with_faulty_cluster import Mock, command
 from tests.support.programs import BARNABAS
 
 OF_GROUP = {'group describe readers', 'group list-members readers', 'group list-tasks readers', 'group describe-topology readers'}
-ALL_LAGS = {'cluster describe', 'topic list', 'group list'}
+ALL_LAGS = {'cluster describe', 'topic list', 'group list', 'topic describe-flow orders'}
 ALL_GROUPS = ALL_LAGS | {'client list', 'transaction list'}
-PARTITIONS = {'cluster describe', 'cluster list-leaders', 'topic list', 'partition list', 'topic describe orders', 'broker list-partitions 3'}
+PARTITIONS = {'cluster describe', 'cluster list-leaders', 'topic list', 'partition list', 'topic describe orders', 'broker list-partitions 3',
+              'broker list-leaders 3'}
 LOG_DIRS = {'broker list-dirs', 'partition list-damage', 'cluster list-certificates'}
 BROKER_CONFIGS = {'cluster describe-config', 'broker describe-config 3', 'broker list-loggers 3'}
 SIZES = PARTITIONS | LOG_DIRS | {'broker list', 'partition list-reassignments'}

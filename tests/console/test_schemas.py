@@ -405,7 +405,7 @@ class Schemas(RecordsTest):
         self.barnabas(*describe, self.topic, '1', status=2)
         self.barnabas(*describe, 'absent', status=3)
         self.command += self.url
-        screens = self.screens(':messages %s-0 2' % self.topic, 'a s c h Enter', 'Esc Enter a s c h Enter', 'G')
+        screens = self.screens(':messages %s-0 2' % self.topic, 'a s c h Enter', 'Esc Enter a s c h Enter', '/born')
         self.assertRegex(screens[1], '(?s)offset 2.*key: Avro, schema 2.*"name": "Trip"')
         self.assertIn('key: Avro, schema 2', screens[2])
         self.assertIn('google.type.Date born = 2;', screens[3])

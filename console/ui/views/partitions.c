@@ -123,6 +123,10 @@ static void load(struct view *v)
     bool has_tiered_rows = false;
     /* The title already names a single topic. */
     v->table.columns[0].use = v->scope.topic != NULL ? COLUMN_ON_REQUEST : COLUMN_ALWAYS;
+    /* A broker's leaders are ranked by their rate, so a narrow window keeps that column. */
+    FOR_EACH_MUTABLE(c, v->table.columns, v->scope.is_leader_only ? v->table.column_count : 0) {
+        c->rank = str_equal(c->key, "rate_milli") ? 1 : c->rank;
+    }
     FOR_EACH(t, v->model->topics, v->model->topic_count) {
         bool hidden = t->internal && v->hide_internal;
         bool other = v->scope.topic != NULL && strcmp(v->scope.topic, t->name) != 0;
