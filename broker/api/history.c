@@ -161,6 +161,9 @@ void api_describe_history(struct request *request)
     response->last_loss = history->state.last_loss;
     response->unacknowledged_losses = node_history_loss_count(history);
     fill_page(request, history, response);
+    if (query->include_series) {
+        node_series_describe(request, response);
+    }
     request_respond(request, response);
 }
 

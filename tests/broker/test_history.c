@@ -386,6 +386,48 @@ static void test_offset_resets(UNUSED void **state)
     one_broker_free(b);
 }
 
+static int64_t peak_of(const struct describe_history_response *r, enum series_kind kind)
+{
+    int64_t peak = SERIES_UNKNOWN;
+    FOR_EACH_ITEM(series, r->series) {
+        FOR_EACH(value, series->values.items,
+                 series->kind == (int)kind ? series->values.count : 0) {
+            peak = MAX(peak, *value);
+        }
+    }
+    return peak;
+}
+
+static void test_series_keep_an_incident_that_no_console_saw(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    struct describe_history_request query = {.include_series = true};
+    for (int32_t node = 1; node <= THREE_BROKERS; node++) {
+        api_statistics_record_pauses(&brokers_get(t, node)->broker->api); /* As barnabasd does. */
+    }
+    brokers_run(t, 200);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 3);
+    int32_t id = brokers_leader(t, "t");
+    struct one_broker *leader = brokers_get(t, id);
+    brokers_run(t, 5000);
+    struct describe_history_response *r = call_as(leader, NULL, WIRE_DESCRIBE_HISTORY, 0, &ALL);
+    assert_int_equal(r->series.count, 0);
+    r = call_as(leader, NULL, WIRE_DESCRIBE_HISTORY, 0, &query);
+    assert_in_range(peak_of(r, SERIES_RECORDS_IN), 500, 1500);
+    assert_in_range(peak_of(r, SERIES_PRODUCE_LATENCY), 10, 1000000);
+    assert_int_equal(peak_of(r, SERIES_UNDER_REPLICATED), 0);
+
+    sim_node_stall(leader->node, 20000000);
+    brokers_run(t, 40000);
+    r = call_as(brokers_get(t, id % 3 + 1), NULL, WIRE_DESCRIBE_HISTORY, 0, &query);
+    assert_int_equal(peak_of(r, SERIES_UNDER_REPLICATED), 1);
+    assert_int_equal(r->series.items[SERIES_UNDER_REPLICATED].values.items[0], 0);
+    assert_int_equal(peak_of(r, SERIES_RECORDS_IN), 0);
+    assert_int_equal(peak_of(r, SERIES_PRODUCE_LATENCY), SERIES_UNKNOWN);
+    three_brokers_free(t);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -398,6 +440,7 @@ TEST_MAIN()
         cmocka_unit_test(test_disk_faults_do_not_stop_the_node),
         cmocka_unit_test(test_values_obey_acls),
         cmocka_unit_test(test_offset_resets),
+        cmocka_unit_test(test_series_keep_an_incident_that_no_console_saw),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     arena_free(&arena);

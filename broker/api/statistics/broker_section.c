@@ -39,6 +39,7 @@ static void on_probe(struct env_timer *timer)
         probe->pauses[probe->pause_count++ % LOOP_MAX_PAUSES] =
             (struct loop_pause){env_now_ms(api->env), delay_ms};
     }
+    node_series_sample(api);
     if (probe->is_permanent || env_now_ms(api->env) < probe->stop_ms) {
         arm_probe(api);
     }

@@ -1,6 +1,7 @@
 /* The state that DescribeStatistics keeps between requests. None of it belongs to one client. */
 #pragma once
 
+#include "broker/api/statistics/node_series.h"
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
 #include "broker/metrics/disk_monitor.h"
@@ -46,6 +47,7 @@ struct api_statistics {
     int64_t configs_version;
     int64_t security_version;
     struct loop_probe probe;
+    struct node_series series;                /* The probe samples it. */
     const struct condition_state *conditions; /* Indexed by enum node_condition, or NULL. */
     const struct disk_monitor *disks;         /* Indexed like the log directories, or NULL. */
     /* The ids of nodes whose clocks are in doubt. The server keeps them up to date. */

@@ -11,6 +11,7 @@ request describe_history_request versions 0 flexible 0- key 20027
   object_name string 0-  # The topic or the group.
   object_node_id int32 0-  # For HISTORY_OBJECT_NODE, which selects the events with this node_id.
   only_unacknowledged bool 0-  # Selects the events with is_unacknowledged.
+  include_series bool 0- tag 0 0-
 response describe_history_response versions 0 flexible 0- key 20027
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -43,3 +44,8 @@ response describe_history_response versions 0 flexible 0- key 20027
     # One line, to be shown after the principal. The texts of events from the metadata log name no topic; append `names`.
     text string 0-
     is_unacknowledged bool 0-  # A loss that this node reports until AcknowledgeLosses.
+  series []series 0- tag 0 0-  # With include_series: the measurements since the node's start (common/base/series.h).
+    kind int8 0-  # enum series_kind. A later release may add kinds.
+    interval_ms int32 0-
+    newest_age_ms int64 0-  # The time since the newest interval began.
+    values []int64 0-  # Newest first; -1 if unknown.
