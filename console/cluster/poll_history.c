@@ -119,6 +119,7 @@ static void request_page(struct poll *p, const struct history_source *s, bool is
     r->after_sequence = is_selection ? s->selected_sequence : s->sequence;
     r->cursor = cursor;
     r->max_events = PAGE_EVENTS;
+    r->include_series = p->history.series != NULL && s->series_from_ms == 0;
     if (is_selection) {
         bool is_group = starts_with(p->history.selection, "group ");
         r->object_type = is_group ? HISTORY_OBJECT_GROUP : HISTORY_OBJECT_TOPIC;
@@ -160,6 +161,9 @@ static void on_page(struct call *c, const void *response)
     }
     read_times(s, r, c->sent_ms);
     add_events(c, r);
+    if (request->include_series) {
+        s->series_from_ms = history_backfill_series(p->history.series, r, clock_ms());
+    }
     bool has_restarted =
         s->incarnation != r->incarnation && (s->sequence != 0 || request->cursor != 0);
     s->incarnation = r->incarnation;
@@ -240,6 +244,10 @@ static void request_histories(struct poll *p)
     if (!str_equal(h->selection, p->scope.history_selection)) {
         text_format(h->selection, "%s", p->scope.history_selection);
         h->selected_round = p->round;
+    }
+    if (h->series == NULL && !p->scope.everything) {
+        h->series = mem_alloc(sizeof *h->series);
+        series_init(h->series, clock_ms());
     }
     update_sources(p);
     FOR_EACH_MUTABLE(s, p->draft->history_sources, p->draft->history_source_count) {

@@ -259,6 +259,18 @@ static void complete_survey(struct poll *p)
     }
 }
 
+static void add_series(struct poll *p, struct model *done)
+{
+    struct series *series = p->history.series;
+    if (series == NULL) {
+        return;
+    }
+    if (p->stage == STAGE_COUNT || done->unreachable_ms != 0) {
+        cluster_series_record(series, done);
+    }
+    done->series = arena_dup(&done->arena, series, sizeof *series);
+}
+
 static void publish(struct poll *p)
 {
     report_overdue_calls(p);
@@ -296,6 +308,7 @@ static void publish(struct poll *p)
     if (p->stage == STAGE_COUNT) {
         trends_update(p->trends, done);
     }
+    add_series(p, done);
     model_freeze(done);
     if (p->stage == STAGE_COUNT) {
         trends_keep_snapshot(p->trends, done);

@@ -16,6 +16,7 @@ BLOCKS = '▁▂▃▄▅▆▇█'
 # Each path starts at the centre of its cell.
 LINES = {'│': 'm0-9.5v19', '┤': 'h-4m4-9.5v19', '┴': 'v-9.5m-4.5 9.5h9', '╭': 'm0 9.5v-5q0-4.5 4.5-4.5', '╮': 'm0 9.5v-5q0-4.5-4.5-4.5',
          '╰': 'm0-9.5v5q0 4.5 4.5 4.5', '╯': 'm0-9.5v5q0 4.5-4.5 4.5'}
+BRAILLE_DOTS = [(2, 2), (2, 7), (2, 12), (6.5, 2), (6.5, 7), (6.5, 12), (2, 16.5), (6.5, 16.5)]  # In the order of their bits.
 Style = namedtuple('Style', 'foreground background bold dim underline reverse',
                    defaults=(FOREGROUND, BACKGROUND, False, False, False, False))
 SGR = {0: Style()._asdict(), 1: {'bold': True}, 2: {'dim': True}, 4: {'underline': True}, 7: {'reverse': True},
@@ -43,13 +44,17 @@ def apply_sgr(style, parameters):
     return style
 
 
+def is_braille(character):
+    return '\u2800' <= character <= '\u28ff'
+
+
 def draw_run(x, y, text, style):
     """Yields the SVG elements for text that has a single style."""
     ink, paper = (style.background, style.foreground) if style.reverse else (style.foreground, style.background)
     ink = DIM if style.dim else ink
     if paper != BACKGROUND:
         yield f'<rect x="{x}" y="{y}" width="{len(text) * WIDTH}" height="{HEIGHT}" fill="{paper}"/>'
-    for shape, characters in itertools.groupby(text, lambda c: c if c in BLOCKS + '─ ' or c in LINES else None):
+    for shape, characters in itertools.groupby(text, lambda c: c if c in BLOCKS + '─ ' or c in LINES or is_braille(c) else None):
         word = ''.join(characters)
         width = len(word) * WIDTH
         if shape is None:
@@ -58,6 +63,10 @@ def draw_run(x, y, text, style):
         elif shape in BLOCKS:
             height = HEIGHT * (BLOCKS.index(shape) + 1) // 8
             yield f'<rect x="{x}" y="{y + HEIGHT - height}" width="{width}" height="{height}" fill="{ink}"/>'
+        elif is_braille(shape):
+            dots = ''.join(f'M{left + dx} {y + dy}h0' for left in range(x, x + width, WIDTH)
+                           for bit, (dx, dy) in enumerate(BRAILLE_DOTS) if ord(shape) >> bit & 1)
+            yield f'<path d="{dots}" stroke="{ink}" stroke-width="3" stroke-linecap="round"/>'
         elif shape == '─':
             yield f'<path d="M{x} {y + HEIGHT / 2}h{width}" stroke="{ink}"/>'
         elif shape in LINES:

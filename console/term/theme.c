@@ -26,7 +26,6 @@ static const struct theme_style colors_256[STYLE_COUNT][SCHEME_COUNT] = {
     [STYLE_CRITICAL_BANNER] = {{231, 160, B}, {231, 160, B}, {16, 208, B}},
     [STYLE_BORDER] = {{240, SAME, 0}, {248, SAME, 0}, {240, SAME, 0}},
     [STYLE_METER] = {{247, SAME, 0}, {242, SAME, 0}, {246, SAME, 0}},
-    [STYLE_SECOND_GRAPH] = {{247, SAME, 0}, {242, SAME, 0}, {246, SAME, 0}},
 };
 
 /* Yellow is illegible on white, so the light theme uses it as a background. */
@@ -49,7 +48,6 @@ static const struct theme_style colors_8[STYLE_COUNT][SCHEME_COUNT] = {
     [STYLE_CRITICAL_BANNER] = {{WHITE, RED, B}, {WHITE, RED, B}, {WHITE, RED, B}},
     [STYLE_BORDER] = {{SAME, SAME, D}, {SAME, SAME, D}, {SAME, SAME, D}},
     [STYLE_METER] = {{SAME, SAME, 0}, {SAME, SAME, 0}, {SAME, SAME, 0}},
-    [STYLE_SECOND_GRAPH] = {{SAME, SAME, 0}, {SAME, SAME, 0}, {SAME, SAME, 0}},
 };
 
 static const unsigned mono[STYLE_COUNT] = {

@@ -25,8 +25,7 @@ enum style {
     STYLE_BANNER, /* The title bar. */
     STYLE_CRITICAL_BANNER,
     STYLE_BORDER,
-    STYLE_METER, /* Meters and the first graph. */
-    STYLE_SECOND_GRAPH,
+    STYLE_METER, /* Meters and graphs. */
     STYLE_COUNT
 };
 

@@ -1,6 +1,7 @@
 /* The pane below a table, which shows the details of the selected row. */
 #include "console/model/snapshot/lag_history.h"
 #include "console/term/column.h"
+#include "console/term/chart.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/broker_detail.h"
@@ -88,7 +89,7 @@ static int draw_group(const struct view *v, const struct model_group *g, struct 
             int64_t lag = g->lag_history->lags[i];
             milli[i] = lag > 0 ? MIN(lag, INT64_MAX / 1000) * 1000 : lag;
         }
-        struct graph graph = {milli,
+        struct chart chart = {milli,
                               m->spark_ms + m->spark_count - count,
                               count,
                               model_now_ms(m),
@@ -98,7 +99,7 @@ static int draw_group(const struct view *v, const struct model_group *g, struct 
         struct panel_frame frame = {TEXT_FORMAT("Lag of %s", g->group), .boxed = boxed};
         struct area inside = short_names_draw_panel(m, s, bottom_rows(body, graph_rows), frame);
         inside.rows += boxed; /* The bottom border serves as the time axis. */
-        panel_draw_graph(s, inside, &graph);
+        chart_draw(s, inside, &chart);
     }
     return graph_rows;
 }

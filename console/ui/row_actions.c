@@ -10,6 +10,7 @@
 #include "console/model/snapshot/transactions.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/overview.h"
 
 static const char *require_stopped(const struct object *o)
 {
@@ -290,6 +291,32 @@ static void mark_range(struct ui *ui, UNUSED const struct object *o)
     table_mark_range(&ui_view(ui)->table);
 }
 
+static const char *require_remedy(const struct object *o)
+{
+    return overview_remedy(o->view, TEXT_BUFFER) != NULL ? NULL : "the row advises no command";
+}
+
+/* Advice can have conditions and placeholders, so the operator reads the command first. */
+static void prepare_remedy(struct ui *ui, const struct object *o)
+{
+    command_open_prompt(ui, overview_remedy(o->view, TEXT_BUFFER));
+}
+
+static void chart_next_series(struct ui *ui, UNUSED const struct object *o)
+{
+    overview_chart_next_series(ui_view(ui));
+}
+
+static void chart_longer_time(struct ui *ui, UNUSED const struct object *o)
+{
+    overview_chart_step_span(ui_view(ui), 1);
+}
+
+static void chart_shorter_time(struct ui *ui, UNUSED const struct object *o)
+{
+    overview_chart_step_span(ui_view(ui), -1);
+}
+
 static void toggle_details(struct ui *ui, UNUSED const struct object *o)
 {
     ui->hide_details = !ui->hide_details;
@@ -466,6 +493,12 @@ const struct row_action row_actions[] = {
     {OBJECT_CLUSTER | OBJECT_GOAL | OBJECT_PARTITION, "throttle replication",
      .line = "cluster throttle "},
     {OBJECT_CLUSTER, "list the links between nodes", "cluster list-links", ONLY_BARNABAS},
+    {OBJECT_CLUSTER, "prepare the advised command", .input = INPUT_REMEDY,
+     .find_obstacle = require_remedy, .run = prepare_remedy},
+    {OBJECT_CLUSTER, "chart latency, or the next series", .input = INPUT_FORMAT,
+     .run = chart_next_series, .hint = "series"},
+    {OBJECT_CLUSTER, "chart a longer time", .input = INPUT_SORT_BACK, .run = chart_longer_time},
+    {OBJECT_CLUSTER, "chart a shorter time", .input = INPUT_SORT_NEXT, .run = chart_shorter_time},
     {OBJECT_CLUSTER, "edit a default setting", "cluster alter-config ", .input = INPUT_EDIT},
     {OBJECT_CLUSTER, "list the feature levels", .line = "cluster list-features"},
     {OBJECT_CLUSTER, "list all schemas", .line = "schema list"},

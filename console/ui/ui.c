@@ -11,6 +11,7 @@ void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap
     ui->interval_ms = interval_ms;
     ui->stack[0] = view_new(&VIEW_TARGET(VIEW_OVERVIEW));
     ui->screens[VIEW_OVERVIEW] = ui->stack[0];
+    ui->stack[0]->is_on_screen = true;
     ui->depth = 1;
     view_show(ui->stack[0], NULL);
 }

@@ -92,6 +92,16 @@ def test_a_loss_is_reported_until_it_is_acknowledged():
     cluster.until(partial, lambda: re.search(partial, run(cluster, 'cluster list-events --timeout 4', 3).text))
 
 
+@pytest.mark.needs('tmux', 'kcat')
+def test_the_chart_has_traffic_from_before_the_console():
+    cluster = Cluster(1)
+    cluster.start()
+    cluster.command('topic', 'create', 'clicks', '1', '1')
+    cluster.kcat('-P', '-t', 'clicks', data=b'x\n' * 8000)
+    time.sleep(6)  # The intervals with these records must end before the console starts.
+    Terminal('%s -b %s' % (BARNABAS, cluster.bootstrap), columns=80, rows=24).expect(r'Records/s  0  peak \d')
+
+
 def test_a_cluster_without_histories(tmp_path):
     with Mock() as mock:
         done = command(mock, str(tmp_path), 'cluster', 'list-events')

@@ -329,7 +329,7 @@ class ThreeBrokers(unittest.TestCase):
             once = subprocess.run([BARNABAS, 'cluster', 'list', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
             self.assertEqual([(c['context'], c['reachable']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
             other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, BARNABAS, self.servers.broker(1).address))
-            other.expect('^Health ')
+            other.expect('^Records/s ')
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning) +\\d+s')
             other.expect('^far +no answer .* refused')
@@ -339,7 +339,7 @@ class ThreeBrokers(unittest.TestCase):
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning)')
             other.keys('g', 'Enter')
-            other.expect('^Health ')
+            other.expect('^Records/s ')
             other.expect('^barnabas .* cluster castle( . read-only)?$')
             other.close()
 

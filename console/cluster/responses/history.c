@@ -4,6 +4,7 @@
 #include "console/model/health/timeline_merge.h"
 
 enum { MAX_NAMES = 8, MAX_NAME_BYTES = 255, MAX_TEXT_BYTES = 1024 };
+enum { FIRST_SAMPLE_MS = 2000 }; /* A node begins its series this soon after its history. */
 
 #define BOUNDED(text, max_bytes) (int)MIN((text).size, max_bytes), text_or((text).data, "")
 
@@ -93,6 +94,39 @@ struct model_event history_event_of(const struct describe_history_response_event
                                 .clock_epoch = INT64_MAX};
 }
 
+/* Returns the time at which the values begin. */
+static int64_t backfill_kind(struct series *to, enum series_resolution resolution,
+                             const struct describe_history_response_series *from, int64_t now_ms)
+{
+    int64_t interval_ms = series_interval_ms(resolution);
+    int64_t newest_ms = now_ms - history_clamp_time(from->newest_age_ms);
+    int count = MIN(from->values.count, series_interval_count(resolution));
+    for (int i = 0; i < count; i++) {
+        series_backfill(to, resolution, (enum series_kind)from->kind,
+                        newest_ms - i * interval_ms + interval_ms / 2, from->values.items[i]);
+    }
+    return count == series_interval_count(resolution) ? 1 : newest_ms - (count - 1) * interval_ms;
+}
+
+int64_t history_backfill_series(struct series *to, const struct describe_history_response *r,
+                                int64_t now_ms)
+{
+    int64_t from_ms = 0;
+    FOR_EACH_ITEM(series, r->series) {
+        int at = FIND_INDEX(i, SERIES_RESOLUTIONS,
+                            series_interval_ms((enum series_resolution)i) == series->interval_ms);
+        if (at >= 0 && series->kind >= 0 && series->kind < SERIES_KINDS) {
+            int64_t begins_ms = backfill_kind(to, (enum series_resolution)at, series, now_ms);
+            from_ms = MAX(from_ms, begins_ms);
+        }
+    }
+    if (from_ms == 0) {
+        return now_ms; /* Release 0.11.0 keeps no series. */
+    }
+    int64_t node_age_ms = history_clamp_time(r->now_ms) - history_clamp_time(r->begins_ms);
+    return now_ms - from_ms + FIRST_SAMPLE_MS >= node_age_ms ? 1 : from_ms;
+}
+
 struct timeline *history_poll_merge(struct history_poll *h, const struct model *m)
 {
     struct timeline *old = h->timeline;
@@ -110,4 +144,5 @@ void history_poll_free(struct history_poll *h)
     timeline_unref(h->timeline);
     arena_free(&h->arena);
     mem_free(h->pending);
+    mem_free(h->series);
 }

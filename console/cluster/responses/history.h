@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/wire/messages/describe_history.h"
+#include "console/model/snapshot/cluster_series.h"
 #include "console/model/snapshot/timeline.h"
 
 /* Returns the event of node `reporter`, without an id, as if that node's clock had dated it. Its
@@ -10,6 +11,11 @@ struct model_event history_event_of(const struct describe_history_response_event
                                     int32_t reporter, const struct model *m, struct arena *arena);
 /* Limits an untrusted time to those from 1970 to 2248. */
 int64_t history_clamp_time(int64_t at_ms);
+
+/* Adds a broker's series, which arrived at `now_ms`, to the cluster's. Returns the time from which
+ * they are complete, which is 1 for a broker that has never restarted. */
+int64_t history_backfill_series(struct series *to, const struct describe_history_response *r,
+                                int64_t now_ms);
 
 /* See poll_history.c. The state of each node is in the draft. */
 struct history_poll {
@@ -22,6 +28,7 @@ struct history_poll {
     int class_limit;          /* For timeline_merge(). */
     char selection[TEXT_MAX]; /* The scope's history_selection, and the poll that first had it. */
     uint64_t selected_round;
+    struct series *series; /* NULL for a shell command. */
 };
 
 /* Merges the pending events, if there are any, and returns h->timeline. */

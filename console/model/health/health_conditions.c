@@ -568,7 +568,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .what = "followers slow",
         .cause = "an in-sync follower lags, which delays acks=all writes",
         .advice = "check the follower's disk and network",
-        .view = "brokers", .name = "lagging",
+        .view = "leaders", .unfiltered = true,
         .of_broker = is_slow_follower, .is_symptom = true,
         .no_alert = "The metrics give a follower's lag in offsets, not in time."},
     [MODEL_REASON_LINK_DOWN] = {

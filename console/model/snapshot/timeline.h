@@ -47,6 +47,8 @@ struct history_source {
     char problem[160]; /* Why the state is not HISTORY_READ, or else the node's store error. */
     int64_t complete_from_ms; /* On the console's clock; 0 before the first response. */
     int64_t clock_offset_ms;  /* How far the node's clock is ahead of the console's. */
+    /* The cluster's series include the node from this time on; 0 until the node has responded. */
+    int64_t series_from_ms;
 
     /* The rest belongs to cluster/poll_history.c. */
     bool is_reading;

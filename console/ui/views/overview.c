@@ -1,14 +1,15 @@
-/* The overview's rows: the cause of each health problem, followed by the cluster's totals, the hot
- * partition and the top client. The shell and exports print them as a table, and the screen draws
- * them among other panels.
- *
- * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
+/* The overview's rows: the cause of each health problem, a hot partition and the cluster's totals.
+ * The shell and exports print them as a table, and the screen draws them among other panels. */
+#include "console/ui/views/overview.h"
 
+#include "console/base/advice.h"
+#include "console/model/health/hot_partition.h"
 #include "console/model/health/voters.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/throughput.h"
+#include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/totals.h"
 #include "console/model/text/causes.h"
 #include "console/term/column.h"
@@ -111,14 +112,36 @@ static void rank_objects(const struct view *v, struct overview *o)
         rank(&o->brokers, b, m->broker_count > OVERVIEW_MIN_BROKERS ? severity : 0);
     }
     FOR_EACH(topic, m->topics, m->topic_count) {
-        if (!topic->internal) {
-            rank(&o->topics, topic, model_topic_throughput(topic).rate_milli.number);
+        int64_t rate_milli = model_topic_throughput(topic).rate_milli.number;
+        if (!topic->internal && rate_milli > 0) {
+            rank(&o->topics, topic, rate_milli);
         }
     }
     FOR_EACH(g, m->groups, m->group_count) {
         int64_t urgency = group_diagnosis_urgency(g);
+        o->idle_groups += group_is_idle(g);
         if (!group_is_idle(g)) {
             rank(&o->groups, g, urgency != 0 ? urgency : totals_group_lag(g).number);
+        }
+    }
+}
+
+bool overview_is_incident(const struct model_event *e)
+{
+    return e->severity > MODEL_HEALTH_OK && !starts_with(e->object, "group ");
+}
+
+void overview_rank_events(const struct view *v, struct overview_ranking *out)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    int64_t span_ms = overview_chart_span_ms(v);
+    struct timeline_cursor cursor = {0};
+    *out = (struct overview_ranking){0};
+    for (const struct model_event *e; (e = timeline_next(v->model, &cursor)) != NULL &&
+                                      model_age_ms(v->model, e->at_ms) <= DAY_MS;) {
+        int score = 2 * (model_age_ms(v->model, e->at_ms) <= span_ms) + overview_is_incident(e);
+        if (score > 0) {
+            rank(out, e, score);
         }
     }
 }
@@ -135,14 +158,28 @@ static enum view_id detail_view(enum model_reason_id id)
     return (enum view_id)view;
 }
 
+static void add_hot_partition(struct view *v, struct overview_line *l)
+{
+    l->partition = hot_partition_find(v->model);
+    if (l->partition != NULL) {
+        l->opens = VIEW_PARTITION;
+        hot_partition_describe(v->model, l->partition, &l->cause);
+        table_add(&v->table, (struct row){{"hot partition", 0}, l, v->model});
+    }
+}
+
 static void load(struct view *v)
 {
     struct model_cause causes[MODEL_MAX_CAUSES];
     struct overview *o = mem_zalloc(sizeof *o);
     v->extra = o;
-    o->cause_count = model_causes(v->model, causes);
-    for (int i = 0; i < o->cause_count; i++) {
-        struct overview_line *l = &o->lines[i];
+    int count = model_causes(v->model, causes);
+    for (int i = 0; i < count; i++) {
+        /* Nearly every cluster has idle groups. On the screen, the groups' panel counts them. */
+        if (causes[i].reason == MODEL_REASON_GROUP_IDLE && v->is_on_screen) {
+            continue;
+        }
+        struct overview_line *l = &o->lines[o->cause_count++];
         l->cause = causes[i];
         l->opens = l->cause.group != NULL       ? VIEW_GROUP
                    : l->cause.connector != NULL ? VIEW_CONNECTOR
@@ -150,29 +187,42 @@ static void load(struct view *v)
                                                 : detail_view(l->cause.reason);
         table_add(&v->table, (struct row){{l->cause.what, 1}, l, v->model});
     }
+    add_hot_partition(v, &o->hot_line);
     add_totals(v, o->lines + o->cause_count);
-    o->throughput = model_broker_throughput(v->model, MODEL_NO_BROKER);
-    overview_load_busiest(v, &o->busiest);
     rank_objects(v, o);
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
-    const struct overview_busiest *busiest = &((const struct overview *)v->extra)->busiest;
     const struct overview_line *l = row->item;
     bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL ||
                       l->cause.connector != NULL;
     to->id = l->opens;
     to->group = l->cause.group;
     to->connector = l->cause.connector;
-    if (l == &busiest->partition_line) {
-        to->topic = busiest->partition->topic->name;
-        to->partition = busiest->partition->partition;
-    } else if (l == &busiest->client_line) {
-        to->client = busiest->client->key;
+    if (l->partition != NULL) {
+        to->topic = l->partition->topic->name;
+        to->partition = l->partition->partition;
     }
     to->reason = unfiltered ? MODEL_REASON_NONE : l->cause.reason;
     return l->opens != VIEW_OVERVIEW;
+}
+
+char *overview_advised_command(const struct model_cause *c, char out[TEXT_MAX])
+{
+    size_t size;
+    const char *command = advice_find_command(c->remedy, &size);
+    size_t skipped = strlen("barnabas ");
+    return command == NULL
+               ? NULL
+               : text_sanitize(TEXT_FORMAT("%.*s", (int)(size - skipped), command + skipped), out);
+}
+
+char *overview_remedy(const struct view *v, char out[TEXT_MAX])
+{
+    const struct row *row = v->id == VIEW_OVERVIEW ? object_selected(v, OBJECT_OF_ROW).row : NULL;
+    const struct overview_line *l = row != NULL ? row->item : NULL;
+    return l != NULL ? overview_advised_command(&l->cause, out) : NULL;
 }
 
 static void header_line(const struct view *v, struct view_head *h)

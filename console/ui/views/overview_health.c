@@ -12,6 +12,7 @@
 enum {
     SEVERITY_CELLS = 11,
     SINCE_CELLS = 6,
+    KEY_GAP_CELLS = 2,
     MAX_TEXT_ROWS = 3,
     MAX_REMEDY_ROWS = 8,
     USUAL_NOTICES = 3,
@@ -26,7 +27,7 @@ struct entries {
         const struct model_cause *cause;
         int full_rows; /* With all symptoms and the remedy. */
         int rows;      /* 0 if the cause is not shown. */
-    } at[MODEL_MAX_CAUSES];
+    } at[MODEL_MAX_CAUSES + 1];
     int count;
     int problems; /* The number of entries before the first notice. */
     int selected; /* -1 if the cursor is not on a cause. */
@@ -35,12 +36,6 @@ struct entries {
 static const struct overview_line *shown_line(const struct table *t, size_t index)
 {
     return t->rows[t->shown[index]].item;
-}
-
-/* Nearly every cluster has idle groups, so their line is not shown or counted as a notice. */
-static bool is_idle_line(const struct model_cause *c)
-{
-    return c->reason == MODEL_REASON_GROUP_IDLE;
 }
 
 static struct area text_area(struct area entry)
@@ -64,20 +59,68 @@ static char *cause_text(const struct model_cause *c, char out[TEXT_MAX])
     return out;
 }
 
-/* Draws a cause's text and remedy, and returns the number of rows. Only counts them if `s` is NULL.
- */
-static int draw_in_full(const struct model_cause *c, struct screen *s, struct area area,
+/* Returns the cells that a text leaves in its last row, if it is wrapped in `area`. */
+static int free_cells(const char *text, struct area area)
+{
+    text = TEXT_SAFE(text);
+    for (int row = 1; row < area.rows && text[text_line(text, area.columns)] != '\0'; row++) {
+        text += text_line(text, area.columns);
+    }
+    return MAX(area.columns - text_cells(text), 0);
+}
+
+/* Draws a key and its label so that they end before column `end`, and returns their start. */
+static int draw_key(struct screen *s, int row, int end, enum input input, const char *label,
+                    bool selected)
+{
+    const char *key = keys_name(keys_first(input), TEXT_BUFFER);
+    int start = end - text_cells(label) - 1 - text_cells(key);
+    if (s != NULL) {
+        int at = screen_put(s, row, start, selected ? STYLE_KEY : STYLE_DIM, key);
+        screen_put(s, row, at + 1, selected ? STYLE_NORMAL : STYLE_DIM, label);
+    }
+    return start - KEY_GAP_CELLS;
+}
+
+/* Draws the keys that open and remedy a problem, before column `end`. Returns their width. */
+static int draw_keys(const struct overview_line *l, struct screen *s, int row, int end,
+                     bool selected)
+{
+    int at = end;
+    char command[TEXT_MAX];
+    if (overview_advised_command(&l->cause, command) != NULL) {
+        char *verb = command + strcspn(command, " ");
+        verb += strspn(verb, " ");
+        verb[strcspn(verb, " ")] = '\0';
+        at = draw_key(s, row, at, INPUT_REMEDY, verb, selected);
+    }
+    if (l->opens != view_id_of(&view_overview)) {
+        at = draw_key(s, row, at, INPUT_OPEN, view_ops_of(l->opens)->name, selected);
+    }
+    return end - at;
+}
+
+/* Draws a problem's text, remedy and keys, and returns the number of rows. Only counts them if `s`
+ * is NULL. */
+static int draw_in_full(const struct overview_line *l, struct screen *s, struct area area,
                         bool selected)
 {
     char text[TEXT_MAX];
-    int rows = panel_draw_text(s, text_area(area), STYLE_NORMAL, cause_text(c, text));
-    struct area below = {area.row + rows, area.column + SEVERITY_CELLS, area.rows - rows,
-                         area.columns - SEVERITY_CELLS};
-    if (c->remedy[0] != '\0' && !is_idle_line(c)) { /* Enter lists them. */
-        text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
-        rows += panel_draw_text(s, below, selected ? STYLE_EMPHASIS : STYLE_NORMAL, text);
+    struct area last = text_area(area);
+    int rows = panel_draw_text(s, last, STYLE_NORMAL, cause_text(&l->cause, text));
+    if (l->cause.remedy[0] != '\0' && rows < area.rows) {
+        last =
+            (struct area){area.row + rows, last.column, area.rows - rows,
+                          last.columns + (area.columns < OVERVIEW_WIDE_COLUMNS ? SINCE_CELLS : 0)};
+        text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", l->cause.remedy);
+        rows += panel_draw_text(s, last, selected ? STYLE_NORMAL : STYLE_DIM, text);
     }
-    return rows;
+    int cells = draw_keys(l, NULL, 0, 0, false);
+    rows += cells > free_cells(text, last);
+    if (rows <= area.rows) {
+        draw_keys(l, s, area.row + rows - 1, last.column + last.columns, selected);
+    }
+    return MIN(rows, area.rows);
 }
 
 static void replace_name(char text[TEXT_MAX], size_t from, const char *name, const char *brief)
@@ -90,54 +133,76 @@ static void replace_name(char text[TEXT_MAX], size_t from, const char *name, con
     }
 }
 
-/* Fits a group's cause into `cells`: first its names lose their prefix, then only the lag remains
- * of the symptoms. */
-static void shorten_group_cause(const struct model *m, struct model_cause *c, int cells)
+/* Returns a line whose names have lost their shared prefix, unless its text fits in `cells`. */
+static struct overview_line shorten_names(const struct model *m, struct overview_line l, int cells)
 {
     char text[TEXT_MAX];
     int count;
+    struct model_cause *c = &l.cause;
     const struct model_group *g = c->group == NULL ? NULL : model_find_group(m, c->group);
     const struct model_offset *worst = g == NULL ? NULL : model_worst_offset(g, &count);
-    if (worst == NULL || text_cells(cause_text(c, text)) <= cells) {
+    if (text_cells(cause_text(c, text)) <= cells || c->reason == MODEL_REASON_GROUP_OUTAGE) {
+        return l;
+    }
+    if (l.partition != NULL) {
+        const char *topic = l.partition->topic->name;
+        replace_name(c->what, strlen("partition "), topic,
+                     short_names_topic(m, topic, cells / 3, text));
+    } else if (worst != NULL) {
+        replace_name(c->what, strlen("group "), g->group,
+                     short_names_group(m, g->group, BRIEF_NAME_CELLS, text));
+        replace_name(c->symptoms, 0, worst->topic,
+                     short_names_topic(m, worst->topic, BRIEF_NAME_CELLS, text));
+    }
+    return l;
+}
+
+/* Fits a line into one row. Of a group's symptoms only the lag remains, and of a hot partition's
+ * only the first. */
+static void shorten_symptoms(const struct model *m, struct overview_line *l, int cells)
+{
+    char text[TEXT_MAX];
+    struct model_cause *c = &l->cause;
+    const struct model_group *g = c->group == NULL ? NULL : model_find_group(m, c->group);
+    if (text_cells(cause_text(c, text)) <= cells || c->reason == MODEL_REASON_GROUP_OUTAGE) {
         return;
     }
-    replace_name(c->what, strlen("group "), g->group,
-                 short_names_group(m, g->group, BRIEF_NAME_CELLS, text));
-    replace_name(c->symptoms, 0, worst->topic,
-                 short_names_topic(m, worst->topic, BRIEF_NAME_CELLS, text));
-    if (text_cells(cause_text(c, text)) > cells) {
+    if (l->partition != NULL) {
+        c->symptoms[strcspn(c->symptoms, ",")] = '\0';
+    } else if (g != NULL && model_known(model_group_lag(g)) && cells < OVERVIEW_WIDE_COLUMNS) {
         text_format(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
                     text_count(model_group_lag(g), text));
+        c->symptoms[0] = text_cells(cause_text(c, text)) > cells ? '\0' : c->symptoms[0];
     }
-    if (text_cells(cause_text(c, text)) > cells || !model_known(model_group_lag(g))) {
-        c->symptoms[0] = '\0';
-    }
+}
+
+static bool needs_action(const struct model_cause *c)
+{
+    return c->reason != MODEL_REASON_NONE && c->reason != MODEL_REASON_GROUP_CATCHING_UP;
 }
 
 static void draw_entry(const struct view *v, const struct entry *e, struct screen *s,
                        struct area area)
 {
     struct cell since = {0};
-    struct model_cause c = *e->cause;
     struct area right = text_area(area);
-    enum style style =
-        c.reason == MODEL_REASON_GROUP_CATCHING_UP ? STYLE_NORMAL : view_cause_style(c.severity);
+    struct overview_line l =
+        shorten_names(v->model, *shown_line(&v->table, e->index), right.columns);
+    const struct model_cause *c = &l.cause;
+    enum style style = needs_action(c) ? view_cause_style(c->severity) : STYLE_NORMAL;
     bool selected = e->index == v->table.selected;
-    if (e->rows == 1 && c.reason != MODEL_REASON_GROUP_OUTAGE) {
-        shorten_group_cause(v->model, &c, right.columns);
+    if (e->rows == 1) {
+        shorten_symptoms(v->model, &l, right.columns);
     }
     screen_add_target(s, area, TARGET_ROW, e->index);
     /* A highlighted row would hide the colour of the severity, so the cursor is an arrow. */
     if (selected) {
         screen_put(s, area.row, area.column, STYLE_EMPHASIS, text_is_utf8() ? "\u25b8" : ">");
     }
-    if (is_idle_line(&c)) {
-        screen_put(s, area.row, area.column + 2, STYLE_DIM, c.what);
-        return;
-    }
-    draw_in_full(&c, s, area, selected);
-    screen_put(s, area.row, area.column + 2, style, model_severity_name(c.severity));
-    screen_restyle(s, area.row, right.column, MIN(text_cells(c.what), right.columns), style);
+    draw_in_full(&l, s, area, selected);
+    screen_put(s, area.row, area.column + 2, style,
+               l.partition != NULL ? "traffic" : model_severity_name(c->severity));
+    screen_restyle(s, area.row, right.column, MIN(text_cells(c->what), right.columns), style);
     overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);
     screen_put(s, area.row, right.column + right.columns, STYLE_DIM,
                text_fit(since.text, SINCE_CELLS, TEXT_RIGHT, TEXT_BUFFER));
@@ -151,11 +216,14 @@ static void list_entries(const struct table *t, int columns, struct entries *out
     for (int notices = 0; notices < 2; notices++) {
         out->problems = out->count;
         for (size_t i = 0; i < t->shown_count; i++) {
-            const struct model_cause *c = &shown_line(t, i)->cause;
-            if (c->reason != MODEL_REASON_NONE && (c->severity == MODEL_HEALTH_OK) == notices) {
+            const struct overview_line *l = shown_line(t, i);
+            const struct model_cause *c = &l->cause;
+            if (!l->is_total && (c->severity == MODEL_HEALTH_OK) == notices) {
+                struct overview_line brief =
+                    shorten_names(t->model, *l, text_area(unlimited).columns);
                 out->selected = i == t->selected ? out->count : out->selected;
                 out->at[out->count++] =
-                    (struct entry){i, c, MAX(draw_in_full(c, NULL, unlimited, false), 1), 0};
+                    (struct entry){i, c, MAX(draw_in_full(&brief, NULL, unlimited, false), 1), 0};
             }
         }
     }
@@ -182,9 +250,13 @@ static void share_rows(struct entries *e, int left, bool cursor_moved)
     if (expands) {
         grant_rows(selected, selected->full_rows, &left);
     }
+    /* The remedy of one problem must not hide that there is another. */
+    int reserved = MIN(MIN(e->count - e->problems, USUAL_NOTICES), left);
+    left -= reserved;
     for (int i = 0; i < e->problems; i++) {
         grant_rows(&e->at[i], e->at[i].full_rows, &left);
     }
+    left += reserved;
     /* The notices that are shown are consecutive, and include the selected one. */
     int has_rows = expands && e->selected >= e->problems;
     for (int i = MAX(e->problems, e->selected + 1 - left - has_rows); i < e->count; i++) {
@@ -197,13 +269,6 @@ static void share_rows(struct entries *e, int left, bool cursor_moved)
     }
 }
 
-static bool is_all_clear(const struct view *v)
-{
-    const struct overview *o = v->extra;
-    return !ARRAY_ANY(line, o->lines, o->cause_count, !is_idle_line(&line->cause)) &&
-           model_evaluate_health(v->model) == MODEL_HEALTH_OK;
-}
-
 struct overview_health_rows overview_measure_health(const struct view *v, struct area area,
                                                     bool boxed)
 {
@@ -211,8 +276,11 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
     int problem_rows = 0;
     int problem_extra = 0;
     int notice_extra = 0;
-    int fixed = (boxed ? 2 : 1) + 1; /* The frame and the totals. */
+    int fixed = boxed ? 2 : 1;
     list_entries(&v->table, panel_inside(area, boxed).columns, &e);
+    if (e.count == 0 && ((const struct overview *)v->extra)->cause_count == 0) {
+        return (struct overview_health_rows){0};
+    }
     /* The largest cause decides, so that the panel keeps its size while the cursor moves. */
     for (int i = 0; i < e.count; i++) {
         int *extra = i < e.problems ? &problem_extra : &notice_extra;
@@ -221,13 +289,11 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
     }
     int notices = e.count - e.problems;
     /* Lines that need no action must not cost the only other line its remedy. */
-    int actionable = ARRAY_SUM(int, entry, e.at, e.count,
-                               !is_idle_line(entry->cause) &&
-                                   entry->cause->reason != MODEL_REASON_GROUP_CATCHING_UP);
+    int actionable = ARRAY_SUM(int, entry, e.at, e.count, needs_action(entry->cause));
     bool is_one_group = actionable == 1 && e.at[0].cause->group != NULL;
     int cursor_extra = v->table.moved || is_one_group ? notice_extra : 0;
     bool has_room = actionable <= 1 || area.rows >= TALL_VIEW_ROWS;
-    int least = e.problems + MAX(problem_extra, MIN(notices, 1) + cursor_extra);
+    int least = e.problems + MIN(notices, USUAL_NOTICES) + MAX(problem_extra, cursor_extra);
     return (struct overview_health_rows){
         .least = fixed + MAX(least, 1),
         .usual = fixed + problem_rows + MIN(notices, USUAL_NOTICES) + cursor_extra,
@@ -242,11 +308,11 @@ static enum style count_omitted(const struct overview *o, const struct entries *
                                               MODEL_HEALTH_UNKNOWN, MODEL_HEALTH_OK};
     enum style style = STYLE_DIM;
     for (size_t k = 0; k < sizeof order / sizeof *order; k++) {
-        int count = ARRAY_SUM(int, line, o->lines, o->cause_count,
-                              line->cause.severity == order[k] && !is_idle_line(&line->cause));
+        int count =
+            ARRAY_SUM(int, line, o->lines, o->cause_count, line->cause.severity == order[k]);
         for (int i = 0; i < e->count; i++) {
             count -= e->at[i].cause->severity == order[k] && e->at[i].rows > 0 &&
-                     !is_idle_line(e->at[i].cause);
+                     e->at[i].cause->reason != MODEL_REASON_NONE;
         }
         if (count > 0) {
             bool is_noun = order[k] == MODEL_HEALTH_WARNING || order[k] == MODEL_HEALTH_OK;
@@ -259,8 +325,11 @@ static enum style count_omitted(const struct overview *o, const struct entries *
     return style;
 }
 
-static void draw_totals(const struct table *t, struct screen *s, struct area line)
+void overview_draw_totals(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
+    const struct table *t = &v->table;
+    struct area line = panel_inside(area, boxed);
+    line.row = area.row;
     int at = line.column;
     for (size_t i = 0; i < t->shown_count && at < line.column + line.columns; i++) {
         char text[TEXT_MAX];
@@ -286,18 +355,12 @@ void overview_draw_health(const struct view *v, struct screen *s, struct area ar
     char note[TEXT_MAX] = "";
     struct entries e;
     struct area inside = panel_inside(area, boxed);
-    if (--inside.rows <= 0) {
+    if (inside.rows <= 0) {
         return;
     }
     list_entries(&v->table, inside.columns, &e);
     share_rows(&e, inside.rows, v->table.moved);
     struct area next = inside;
-    if (is_all_clear(v)) {
-        static const char verdict[] = "No problems found  ";
-        screen_put(s, inside.row, inside.column, STYLE_GOOD, verdict);
-        next.column += text_cells(verdict); /* The idle groups follow on the same row. */
-        next.columns -= text_cells(verdict);
-    }
     for (int i = 0; i < e.count; next.row += e.at[i++].rows) {
         next.rows = e.at[i].rows;
         if (next.rows > 0) {
@@ -305,6 +368,4 @@ void overview_draw_health(const struct view *v, struct screen *s, struct area ar
         }
     }
     panel_draw(s, area, (struct panel_frame){"Health", note, count_omitted(o, &e, note), boxed});
-    inside.row += inside.rows;
-    draw_totals(&v->table, s, inside);
 }

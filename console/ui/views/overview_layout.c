@@ -1,41 +1,25 @@
-/* Divides the window among the overview's panels. */
+/* Divides the window among the overview's panels. A panel with nothing to say is absent. */
 
 #include "console/ui/views/overview_internal.h"
-#include "console/model/snapshot/timeline.h"
 
-enum {
-    WIDE_COLUMNS = 120,       /* The hot partition's panel fits beside the brokers. */
-    SIDE_GRAPH_COLUMNS = 76,  /* A graph fits beside the brokers. */
-    SEPARATE_GRAPHS_ROWS = 26 /* The graphs have their own band. */
-};
+enum { MIN_CHART_ROWS = 5 };
 
 /* A horizontal band of the overview, with one panel or two side by side. */
 struct band {
     overview_panel *left;
     overview_panel *right;
-    int left_percent;
     int min_rows; /* With fewer rows than this, the band is left out, as it is for 0. */
     int wanted_rows;
     int rows;
 };
-enum { HEALTH, BROKERS, GRAPHS, RANKINGS, BUSIEST, EVENTS, BAND_COUNT };
+enum { HEALTH, TOTALS, CHART, BROKERS, RANKINGS, EVENTS, BAND_COUNT };
 
 /* Gives each band its minimum, from the top down, and then shares the rest a row at a time. */
 static void share_rows(struct band bands[BAND_COUNT], int rows)
 {
-    struct band *rankings = &bands[RANKINGS];
-    int last = HEALTH;
-    for (int i = 0; i < BAND_COUNT; i++) {
-        /* Two more topics and groups say more than a single event. */
-        if (i == EVENTS && rankings->rows > 0) {
-            int more = MAX(MIN(MIN(2, rows), rankings->wanted_rows - rankings->rows), 0);
-            rankings->rows += more;
-            rows -= more;
-        }
-        bool fits = bands[i].min_rows <= rows && (i <= BROKERS || bands[BROKERS].rows > 0);
-        bands[i].rows = fits ? bands[i].min_rows : 0;
-        rows -= bands[i].rows;
-        last = bands[i].rows > 0 && i != BUSIEST ? i : last;
+    FOR_EACH_MUTABLE(b, bands, BAND_COUNT) {
+        b->rows = b->min_rows <= rows ? b->min_rows : 0;
+        rows -= b->rows;
     }
     for (int before = 0; rows != before;) {
         before = rows;
@@ -46,7 +30,7 @@ static void share_rows(struct band bands[BAND_COUNT], int rows)
             }
         }
     }
-    bands[last].rows += rows;
+    bands[CHART].rows += MIN(rows, bands[CHART].rows);
 }
 
 static struct band health_band(const struct view *v, struct area area, bool boxed)
@@ -54,28 +38,23 @@ static struct band health_band(const struct view *v, struct area area, bool boxe
     struct overview_health_rows rows = overview_measure_health(v, area, boxed);
     /* In an outage, the problems matter more than the panels at the bottom. */
     bool is_critical = model_evaluate_health(v->model) == MODEL_HEALTH_CRITICAL;
-    int share = is_critical ? area.rows * 2 / 3 : area.rows * 4 / 9;
-    int min_rows = MIN(MAX(rows.least, MIN(rows.usual, share)), area.rows);
-    return (struct band){overview_draw_health, NULL, 100, min_rows, rows.wanted, 0};
+    int share = is_critical ? area.rows * 2 / 3 : area.rows * 2 / 5;
+    int min_rows = MIN(MAX(rows.least, MIN(rows.usual, share)), area.rows - 1);
+    return (struct band){overview_draw_health, NULL, min_rows, rows.wanted, 0};
 }
 
-static struct band brokers_band(const struct overview *o, struct area area, bool boxed)
+/* Returns a band for `count` rows, of which `least` are worth `frame_rows` more. */
+static struct band list_band(overview_panel *panel, int frame_rows, int count, int least)
 {
-    int frame = boxed ? 2 : 1;
-    int table = frame + boxed; /* Only a boxed table has column titles. */
-    int rows = table + MAX(o->brokers.count, 1);
-    struct band b = {
-        overview_draw_brokers, NULL, 100, MIN(rows, table + OVERVIEW_MIN_BROKERS), rows, 0};
-    if (area.rows < SEPARATE_GRAPHS_ROWS && area.columns >= SIDE_GRAPH_COLUMNS) {
-        b.right = overview_draw_record_rate;
-        b.left_percent = OVERVIEW_BROKERS_PERCENT;
-        b.wanted_rows = MAX(b.wanted_rows, frame + 5);
-    } else if (area.columns >= WIDE_COLUMNS) {
-        b.right = overview_draw_busiest;
-        b.left_percent = OVERVIEW_BROKERS_PERCENT;
-        b.wanted_rows = MAX(b.wanted_rows, frame + 6);
-    }
-    b.min_rows = b.right != NULL ? MAX(b.min_rows, frame + 4) : b.min_rows;
+    return (struct band){panel, NULL, count > 0 ? frame_rows + MIN(count, least) : 0,
+                         frame_rows + count, 0};
+}
+
+static struct band rankings_band(const struct overview *o, int frame_rows)
+{
+    struct band b = list_band(o->topics.count > 0 ? overview_draw_topics : overview_draw_groups,
+                              frame_rows, MAX(o->topics.count, o->groups.count), 2);
+    b.right = o->topics.count > 0 && o->groups.count > 0 ? overview_draw_groups : NULL;
     return b;
 }
 
@@ -84,26 +63,24 @@ void overview_draw(struct view *v, struct screen *s, struct area area)
     const struct overview *o = v->extra;
     bool boxed = area.rows >= VIEW_BOXED_ROWS;
     int frame = boxed ? 2 : 1;
-    int table = frame + boxed;
-    int ranked = MAX(o->topics.count, o->groups.count);
-    struct band brokers = brokers_band(o, area, boxed);
+    int table = frame + boxed; /* Only a boxed table has column titles. */
+    int lists = overview_broker_lists(o, area, boxed);
+    bool has_series = v->model->series != NULL || v->model->spark_count > 0;
+    struct overview_ranking events;
+    overview_rank_events(v, &events);
     struct band bands[BAND_COUNT] = {
         [HEALTH] = health_band(v, area, boxed),
-        [BROKERS] = brokers,
-        [GRAPHS] = {overview_draw_record_rate, overview_draw_byte_rate, 50,
-                    brokers.right == overview_draw_record_rate ? 0 : 5, area.rows / 4 + 1, 0},
-        [RANKINGS] = {overview_draw_topics, overview_draw_groups,
-                      area.columns < WIDE_COLUMNS ? 42 : 50, table + 2, table + ranked, 0},
-        [BUSIEST] = {overview_draw_busiest_line, NULL, 100, brokers.right != overview_draw_busiest,
-                     1, 0},
-        [EVENTS] = {overview_draw_events, NULL, 100, frame + 1,
-                    MIN(area.rows / 6,
-                        frame + v->model->event_count + timeline_of(v->model)->incident_count),
-                    0},
+        [TOTALS] = {overview_draw_totals, NULL, 1, 1, 0},
+        [CHART] = {overview_draw_chart, NULL, has_series ? MIN_CHART_ROWS + boxed : 0,
+                   area.rows / 3, 0},
+        [BROKERS] = list_band(overview_draw_brokers, table, (o->brokers.count + lists - 1) / lists,
+                              (OVERVIEW_MIN_BROKERS + lists - 1) / lists),
+        [RANKINGS] = rankings_band(o, table),
+        [EVENTS] = list_band(overview_draw_events, frame, MIN(events.count, area.rows / 9), 1),
     };
     share_rows(bands, area.rows);
     for (const struct band *b = bands; b < bands + BAND_COUNT; area.row += b->rows, b++) {
-        int split = area.columns * b->left_percent / 100;
+        int split = b->right != NULL ? area.columns * 12 / 25 : area.columns;
         int gap = boxed || b->right == NULL ? 0 : 2;
         if (b->rows > 0) {
             b->left(v, s, (struct area){area.row, area.column, b->rows, split - gap}, boxed);

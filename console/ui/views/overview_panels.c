@@ -1,4 +1,4 @@
-/* The overview's broker, graph, topic, group and event panels. In their tables, a row's owner is
+/* The overview's broker, topic, group and event panels. In their tables, a row's owner is
  * the snapshot, and its id.number is the value that fills its meter. */
 
 #include "console/model/snapshot/freshness.h"
@@ -11,50 +11,66 @@
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
 
+enum { LIST_GAP_CELLS = 4 };
+
 struct list {
     const char *title;
-    const char *if_empty;
+    const char *note; /* May be "". */
     const struct overview_ranking *ranking;
     int64_t largest; /* The value that fills a meter. */
     unsigned parts;  /* The categories of data that the list depends on. */
     const struct column *columns;
     int column_count;
+    int side_by_side; /* The number of tables that share the rows, if there are several. */
 };
+
+static void draw_rows(const struct view *v, const struct list *list, int first, struct screen *s,
+                      struct area area, bool titled)
+{
+    struct table t;
+    table_init(&t, list->columns, list->column_count);
+    t.model = v->model;
+    t.stale = v->table.stale;
+    /* Rows that do not fit still tell the table which prefix the names share. */
+    for (int i = first; i < list->ranking->count; i++) {
+        table_add(&t, (struct row){{"", list->largest}, list->ranking->top[i].item, v->model});
+    }
+    table_end(&t);
+    table_draw_in(&t, s, area, titled ? TABLE_PLAIN_TITLES : 0);
+    table_free(&t);
+}
 
 static void draw_list(const struct view *v, const struct list *list, struct screen *s,
                       struct area area, bool boxed)
 {
     char note[TEXT_MAX] = "";
-    struct table t;
+    int lists = MAX(list->side_by_side, 1);
     struct area inside = panel_inside(area, boxed);
     bool titled = boxed && list->columns[0].title[0] != '\0';
     bool complete = model_freshness_of(v->model, list->parts).complete;
-    int shown = MIN(list->ranking->count, inside.rows - titled);
+    int shown = MIN(list->ranking->count, (inside.rows - titled) * lists);
     if (!complete) {
         text_add(note, "%s", v->table.stale ? "stale" : "incomplete");
     } else if (shown < list->ranking->total) {
         text_add(note, "%d of %s", shown, TEXT_COUNT(list->ranking->total));
     }
+    if (complete && list->note[0] != '\0') {
+        text_add(note, "%s%s", note[0] != '\0' ? ", " : "", list->note);
+    }
     panel_draw(
         s, area,
         (struct panel_frame){list->title, note, complete ? STYLE_DIM : STYLE_WARNING, boxed});
-    if (shown <= 0) {
-        panel_draw_text(s, inside, STYLE_DIM, complete ? list->if_empty : "");
-        return;
+    int rows = (shown + lists - 1) / lists;
+    inside.columns = (inside.columns - (lists - 1) * LIST_GAP_CELLS) / lists;
+    inside.rows = rows + titled;
+    for (int first = 0; first < shown; first += rows) {
+        draw_rows(v, list, first, s, inside, titled);
+        inside.column += inside.columns + LIST_GAP_CELLS;
     }
-    table_init(&t, list->columns, list->column_count);
-    t.model = v->model;
-    t.stale = v->table.stale;
-    /* Rows that do not fit still tell the table which prefix the names share. */
-    for (int i = 0; i < list->ranking->count; i++) {
-        table_add(&t, (struct row){{"", list->largest}, list->ranking->top[i].item, v->model});
-    }
-    table_end(&t);
-    table_draw_in(&t, s, inside, titled ? TABLE_PLAIN_TITLES : 0);
-    table_free(&t);
 }
 
 DEFINE_CELL(broker_value, struct model_broker, text_add(c->text, "broker %d", (int)it->id))
+DEFINE_CELL(id_value, struct model_broker, cell_id(c, it->id))
 
 static void add_label(struct cell *c, const char *label, int cells)
 {
@@ -126,10 +142,17 @@ static void labelled_disk_value(const struct row *row, struct cell *c)
     add_label(c, "disk", 4);
 }
 
+int overview_broker_lists(const struct overview *o, struct area area, bool boxed)
+{
+    enum { FEW_BROKERS = 3, LIST_CELLS = 40 };
+    return !boxed && o->brokers.count > FEW_BROKERS && area.columns >= 2 * LIST_CELLS ? 2 : 1;
+}
+
 void overview_draw_brokers(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
     const struct overview *o = v->extra;
     int meter_cells = MAX((area.columns - 90) / 3, 8);
+    int lists = overview_broker_lists(o, area, boxed);
     const struct column titled[] = {
         {"id", 8, 0, TEXT_LEFT, 0, .value = broker_value},
         view_column(&view_brokers, "state", 0),
@@ -137,18 +160,19 @@ void overview_draw_brokers(const struct view *v, struct screen *s, struct area a
         {"leads", 5, 0, TEXT_RIGHT, 1, .value = leaders_value},
         view_column(&view_brokers, "bytes in", 0),
         {"", 5, meter_cells, TEXT_LEFT, 4, .value = traffic_meter},
+        view_column(&view_brokers, "trend", 6),
         view_column(&view_brokers, "bytes out", 3),
         view_column(&view_brokers, "response", 2),
         {"disk", 4, 0, TEXT_RIGHT, 0, .value = disk_value},
         {"", 5, meter_cells, TEXT_LEFT, 5, .value = disk_meter},
-        view_column(&view_brokers, "restart?", 8),
     };
     const struct column labelled[] = {
-        {"id", 8, 0, TEXT_LEFT, 0, .value = broker_value},
-        {FIELD(broker, "state"), 9, 0, TEXT_LEFT, 0, view_column(&view_brokers, "state", 0).value},
+        {"id", 1, 0, TEXT_LEFT, 0, .value = lists > 1 ? id_value : broker_value},
+        {FIELD_AS("", broker, "state"), 4, 0, TEXT_LEFT, 0,
+         view_column(&view_brokers, "state", 0).value},
         {"leads", 9, 0, TEXT_RIGHT, 2, .value = labelled_leaders_value},
-        {"in", 9, 0, TEXT_RIGHT, 1, .value = labelled_traffic_value},
-        {"", 5, meter_cells, TEXT_LEFT, 4, .value = traffic_meter},
+        {"in", 10, 0, TEXT_RIGHT, 1, .value = lists > 1 ? traffic_value : labelled_traffic_value},
+        {"", 4, meter_cells, TEXT_LEFT, 4, .value = traffic_meter},
         {"disk", 8, 0, TEXT_RIGHT, 0, .value = labelled_disk_value},
         {"", 5, meter_cells, TEXT_LEFT, 5, .value = disk_meter},
     };
@@ -158,93 +182,28 @@ void overview_draw_brokers(const struct view *v, struct screen *s, struct area a
         traffic_value(&(struct row){.item = o->brokers.top[i].item, .owner = v->model}, &traffic);
         most = MAX(most, traffic.number);
     }
-    struct list list = {"Brokers",
-                        "No brokers",
-                        &o->brokers,
-                        most,
-                        1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
-                        VIEW_COLUMNS(titled)};
+    struct list list = {
+        "Brokers",           "", &o->brokers, most, 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
+        VIEW_COLUMNS(titled)};
     if (!boxed) {
         list.columns = labelled;
-        list.column_count = sizeof labelled / sizeof *labelled;
+        list.column_count = (int)ARRAY_LENGTH(labelled) - (lists > 1 ? 2 : 0); /* The disk goes. */
+        list.side_by_side = lists;
     }
     draw_list(v, &list, s, area, boxed);
 }
-
-static void draw_rate(const struct view *v, struct screen *s, struct area area, bool boxed,
-                      bool bytes)
-{
-    enum { LONG_TITLE_COLUMNS = 54 };
-    const struct overview *o = v->extra;
-    const struct model *m = v->model;
-    struct cell now = {0};
-    struct graph graph = {.values = bytes ? m->spark_bytes : m->spark,
-                          .times_ms = m->spark_ms,
-                          .count = m->spark_count,
-                          .now_ms = model_now_ms(m),
-                          .unit = bytes ? 1024 : 1000,
-                          .format = bytes ? text_size : text_rate,
-                          .style = bytes ? STYLE_SECOND_GRAPH : STYLE_METER};
-    cell_value(&now, bytes ? UNIT_BYTE_RATE : UNIT_RECORD_RATE,
-               bytes ? o->throughput.bytes_in : o->throughput.rate_milli);
-    cell_group_digits(&now);
-    bool current = m->unreachable_ms == 0 && model_known(now.number);
-    /* The list of the busiest topics omits the internal ones, so it does not add up to this rate.
-     */
-    char *title = TEXT_FORMAT("%s, %s", bytes ? "Bytes/s" : "Records/s",
-                              area.columns >= LONG_TITLE_COLUMNS ? "including internal topics"
-                                                                 : "all topics");
-    struct panel_frame frame = {title, current ? now.text : "unknown",
-                                current && !now.is_lower_bound ? STYLE_EMPHASIS : STYLE_WARNING,
-                                boxed};
-    if (text_cells(title) > panel_title_cells(area, frame)) {
-        title[strcspn(title, ",")] = '\0';
-    }
-    graph.style = current ? graph.style : STYLE_BORDER;
-    struct area inside = panel_draw(s, area, frame);
-    inside.rows += boxed; /* The bottom border serves as the time axis. */
-    panel_draw_graph(s, inside, &graph);
-}
-
-void overview_draw_record_rate(const struct view *v, struct screen *s, struct area area, bool boxed)
-{
-    draw_rate(v, s, area, boxed, false);
-}
-
-void overview_draw_byte_rate(const struct view *v, struct screen *s, struct area area, bool boxed)
-{
-    draw_rate(v, s, area, boxed, true);
-}
-
-DEFINE_CELL(topic_meter, void,
-            cell_meter(c, model_topic_throughput(it).rate_milli.number, row->id.number))
 
 void overview_draw_topics(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
     const struct overview *o = v->extra;
     const struct column columns[] = {
-        view_column(&view_topics, "topic", 0),
-        view_column(&view_topics, "rec/s", 0),
-        {"", 5, MAX(area.columns - 56, 14), TEXT_LEFT, 0, .value = topic_meter},
-        view_column(&view_topics, "bytes/s", 7),
+        view_column(&view_topics, "topic", 0), view_column(&view_topics, "rec/s", 0),
+        view_column(&view_topics, "trend", 3), view_column(&view_topics, "bytes/s", 7),
         view_column(&view_topics, "size", 8),
     };
-    struct list list = {boxed ? "Busiest topics" : "Busiest topics, rec/s",
-                        "No topics",
-                        &o->topics,
-                        o->topics.top[0].score,
-                        1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS,
-                        VIEW_COLUMNS(columns)};
+    struct list list = {boxed ? "Busiest topics" : "Busiest topics, rec/s", "", &o->topics,
+                        .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, VIEW_COLUMNS(columns)};
     draw_list(v, &list, s, area, boxed);
-}
-
-static void group_meter(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_meter(c, model_group_lag(g), row->id.number);
-    c->style = model_sample_is_stale(row->owner, g->offsets_read_ms) ? STYLE_DIM
-               : group_diagnosis_is_problem(g)                       ? STYLE_NOTICE
-                                                                     : STYLE_NORMAL;
 }
 
 /* The health panel names the transaction that blocks a group. */
@@ -267,37 +226,32 @@ void overview_draw_groups(const struct view *v, struct screen *s, struct area ar
     const struct column columns[] = {
         view_column(&view_groups, "group", 0),
         view_column(&view_groups, "lag", 0),
-        {"", 4, MAX(area.columns - 50, 14), TEXT_LEFT, 6, .value = group_meter},
+        view_column(&view_groups, "trend", 4),
         view_column(&view_groups, "behind", 5),
         {"status", 8, 0, TEXT_LEFT, 2, .value = group_status},
     };
-    int64_t largest = 0;
-    FOR_EACH(ranked, o->groups.top, o->groups.count) {
-        const struct model_group *g = ranked->item;
-        largest = g->muted ? largest : MAX(largest, totals_group_lag(g).number);
-    }
-    struct list list = {"Consumer lag",
-                        v->model->group_count > 0 ? "No active groups" : "No groups",
-                        &o->groups,
-                        largest,
-                        1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
-                        VIEW_COLUMNS(columns)};
+    const char *idle =
+        TEXT_FORMAT("%s idle group%s", TEXT_COUNT(o->idle_groups), text_plural(o->idle_groups));
+    struct list list = {"Consumer lag", o->idle_groups > 0 ? idle : "", &o->groups,
+                        .parts = 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS, VIEW_COLUMNS(columns)};
     draw_list(v, &list, s, area, boxed);
 }
 
+DEFINE_ORDER(newest_first, struct overview_ranked,
+             COMPARE(((const struct model_event *)b->item)->at_ms,
+                     ((const struct model_event *)a->item)->at_ms),
+             COMPARE(a->item, b->item));
+
 void overview_draw_events(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
-    int total = v->model->event_count + timeline_of(v->model)->incident_count;
-    struct overview_ranking newest = {.count = MIN(total, OVERVIEW_MAX_RANKED), .total = total};
-    struct timeline_cursor cursor = {0};
+    struct overview_ranking events;
     struct column columns[] = {view_column(&view_events, "time", 0),
                                view_column(&view_events, "object", 0),
                                view_column(&view_events, "event", 0)};
     columns[0].title = ""; /* Events need no line of column titles. */
-    for (int i = 0; i < newest.count; i++) {
-        newest.top[i].item = timeline_next(v->model, &cursor);
-    }
-    struct list list = {"Recent events", "No changes seen since the console started", &newest,
-                        VIEW_COLUMNS(columns)};
-    draw_list(v, &list, s, area, boxed);
+    overview_rank_events(v, &events);
+    events.count = MIN(events.count, panel_inside(area, boxed).rows);
+    ARRAY_SORT(events.top, events.count, newest_first);
+    draw_list(v, &(struct list){"Recent events", "", &events, VIEW_COLUMNS(columns)}, s, area,
+              boxed);
 }

@@ -174,6 +174,10 @@ struct view {
         enum message_part next_part;
         struct bytes text;
     } schema;
+    struct {
+        int series;      /* An enum series_kind. */
+        int64_t span_ms; /* 0 until the operator chooses one. */
+    } chart;             /* Of VIEW_OVERVIEW. */
     enum record_format format;
     struct registry_reader *registry; /* Borrowed; NULL until registry_session.h sets it. */
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */

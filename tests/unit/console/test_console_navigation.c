@@ -61,18 +61,16 @@ static void test_tab_bar_reaches_every_screen(void **state)
     assert_line("Quorum \\[Moves\\] Healing");
 }
 
-static void test_overview_has_every_panel(void **state)
+static void test_overview_has_no_empty_panel(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     assert_line("critical +broker 3 is down: 1 partition offline");
     assert_line("broker 1 +up .* (99|100)%");
     keys("/down\n"); /* In a small window, the other problems would displace the last panels. */
-    assert_line("Records/s");
-    assert_line("Busiest topics.*Consumer lag");
+    assert_line("Consumer lag");
     assert_line("workers +>=40");
-    assert_line("Hot partition");
-    assert_line("Recent events");
+    assert_false(shows("Records/s") || shows("Busiest topics") || shows("Recent events"));
 }
 
 static void test_status_line_names_cause_and_age(void **state)
@@ -264,7 +262,7 @@ static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_tab_bar_reaches_every_screen, start, stop),
-        cmocka_unit_test_setup_teardown(test_overview_has_every_panel, start, stop),
+        cmocka_unit_test_setup_teardown(test_overview_has_no_empty_panel, start, stop),
         cmocka_unit_test_setup_teardown(test_status_line_names_cause_and_age, start, stop),
         cmocka_unit_test_setup_teardown(test_log_dirs_of_a_dead_broker_are_stale, start, stop),
         cmocka_unit_test_setup_teardown(test_screens_keep_cursor_and_filter, start, stop),

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "common/base/series.h"
+#include "console/model/snapshot/timeline.h"
 #include "console/model/derive.h"
 #include "console/model/health/group_judge.h"
 #include "console/model/snapshot/draft.h"
@@ -87,12 +89,12 @@ static void test_a_notice_takes_one_row_and_keeps_the_end_of_its_name(void **sta
     assert_true(shows("1 critical")); /* The filter hides it. */
 }
 
-static void test_hot_partition_and_top_client_open_their_views(void **state)
+static void test_only_a_hot_partition_has_a_line(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
     struct client_partition written = {
-        .topic = "orders", .partition = 1, .rates.milli[CLIENT_RECORDS_IN] = 45000};
+        .topic = "orders", .partition = 1, .rates.milli[CLIENT_RECORDS_IN] = 85000};
     struct model_client clients[] = {{.user = "node",
                                       .host = "h",
                                       .client_id = "fetcher",
@@ -111,17 +113,32 @@ static void test_hot_partition_and_top_client_open_their_views(void **state)
     model_find_partition(m, "__consumer_offsets", 0)->rate_milli = 900000;
     model_find_partition(m, "orders", 0)->rate_milli = 10000;
     model_find_partition(m, "orders", 1)->rate_milli = 90000;
+    model_find_topic(m, "orders")->partition_count = 2; /* The others are not all online. */
     show(m);
-    keys("/'^ *(hot|top)'\n");
-    assert_true(shows("orders-1") && shows("90 rec/s") && shows("crawler"));
-    assert_true(shows("50% from crawler") || screen_columns(screen) < 120);
+    keys("/'is hot'\n");
+    assert_true(shows("orders-1 is hot: 90% of its topic"));
+    assert_true(shows("from crawler"));
     keys("\n");
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
     assert_string_equal(ui_view(&ui)->scope.topic, "orders");
     assert_int_equal(ui_view(&ui)->scope.partition, 1);
-    keys("1j\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_CLIENT);
-    assert_true(shows("crawler"));
+    m = model_copy(ui.model);
+    model_find_partition(m, "orders", 0)->rate_milli = 40000;
+    show(m);
+    keys("1");
+    assert_false(shows("orders-1 is hot"));
+}
+
+static void test_a_key_prepares_the_advised_command(UNUSED void **state)
+{
+    show(with_stalled_groups());
+    keys("/service-3\n");
+    assert_true(shows("* consume"));
+    keys("*");
+    assert_true(ui.prompt.open && starts_with(ui.prompt.text, "topic consume --from "));
+    keys("\033");
+    keys("/controller\nG*");
+    assert_true(!ui.prompt.open && shows("advises no command"));
 }
 
 static void test_counts_in_sentences_have_separators(void **state)
@@ -164,38 +181,64 @@ static void test_a_title_loses_the_shared_prefix_of_its_name(void **state)
     model_unref(m);
 }
 
-/* Returns the number of columns from the middle of `label` to the newest value. */
-static int columns_before_now(const char *label)
-{
-    char *text = dump();
-    char *at = strstr(text, label);
-    assert_non_null(at);
-    char *now = strstr(at, " now");
-    assert_non_null(now);
-    now[strlen(" now")] = '\0';
-    int columns = text_cells(at + strlen(label) / 2) - 1;
-    free(text);
-    return columns;
-}
+enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS };
 
-static void show_history(int spacing_ms)
+/* Three hours of steady traffic, with ten seconds of high latency and a crash an hour ago. */
+static struct model *with_series(bool is_barnabas)
 {
     struct model *m = model_copy(model);
-    m->spark_count = MODEL_SPARK_POINTS;
-    for (int i = 0; i < MODEL_SPARK_POINTS; i++) {
-        m->spark[i] = 1000;
-        m->spark_ms[i] = FIXTURE_NOW_MS - (int64_t)(MODEL_SPARK_POINTS - 1 - i) * spacing_ms;
-    }
-    show(m);
+    struct series *s = arena_alloc(&m->arena, sizeof *s);
+    series_init(s, FIXTURE_NOW_MS - 3 * HOUR_MS);
+    series_record(s, FIXTURE_NOW_MS - HOUR_MS - 10000, (int64_t[SERIES_KINDS]){450000, 5000});
+    series_record(s, FIXTURE_NOW_MS - HOUR_MS, (int64_t[SERIES_KINDS]){450000, 4000000});
+    series_record(s, FIXTURE_NOW_MS, (int64_t[SERIES_KINDS]){450000, 5000});
+    m->series = s;
+    m->brokers[0].reports_statistics = is_barnabas;
+    m->events = arena_alloc(&m->arena, sizeof *m->events);
+    m->events[0] = (struct model_event){FIXTURE_NOW_MS - HOUR_MS, MODEL_HEALTH_WARNING,
+                                        .object = "broker 2", .what = "crashed; 9 leaders moved"};
+    m->event_count = 1;
+    return m;
 }
 
-static void test_the_time_axis_follows_the_samples(void **state)
+static void test_two_keys_show_the_latency_of_an_hour_ago(UNUSED void **state)
 {
-    (void)state;
-    show_history(2000);
-    assert_int_equal(columns_before_now("-30s"), 15);
-    show_history(5000);
-    assert_int_equal(columns_before_now("-1m"), 12);
+    show(with_series(true));
+    assert_true(shows("Records/s  450") && shows("f latency") && shows("< > 15 min"));
+    assert_false(shows(" broker 2 crashed "));
+    keys("f");
+    assert_true(shows("Produce latency, p99  5.0 ms") && !shows("4.0 s"));
+    keys("<");
+    assert_int_equal(count_in_screen("4.0 s"), 2); /* The peak, and the top of the axis. */
+    assert_true(shows("peak 4.0 s, ") && shows(" broker 2 crashed "));
+    keys("<<<");
+    assert_true(shows("< > 24 h") && shows("4.0 s"));
+}
+
+static void test_the_chart_offers_only_what_the_cluster_supplies(UNUSED void **state)
+{
+    show(with_series(false));
+    for (int i = 0; i < SERIES_KINDS; i++) {
+        assert_false(shows("latency") || shows("Bytes/s out"));
+        keys("f");
+    }
+}
+
+static void test_the_chart_says_whose_past_it_lacks(UNUSED void **state)
+{
+    struct model *m = with_series(true);
+    struct series *s = arena_dup(&m->arena, m->series, sizeof *s);
+    struct history_source sources[] = {{1, .series_from_ms = 1},
+                                       {2, .series_from_ms = FIXTURE_NOW_MS - 10 * MINUTE_MS},
+                                       {3, .series_from_ms = 1}};
+    s->started_ms = FIXTURE_NOW_MS;
+    m->series = s;
+    m->history_sources = arena_dup(&m->arena, sources, sizeof sources);
+    m->history_source_count = ARRAY_LENGTH(sources);
+    show(m);
+    assert_true(shows("lacks broker 2 before -10m"));
+    keys(">");
+    assert_false(shows("lacks"));
 }
 
 static int run(const char *name)
@@ -204,12 +247,15 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_problems_stay_while_notices_scroll, start, stop),
         cmocka_unit_test_setup_teardown(test_a_notice_takes_one_row_and_keeps_the_end_of_its_name,
                                         start, stop),
-        cmocka_unit_test_setup_teardown(test_hot_partition_and_top_client_open_their_views, start,
-                                        stop),
+        cmocka_unit_test_setup_teardown(test_only_a_hot_partition_has_a_line, start, stop),
         cmocka_unit_test_setup_teardown(test_a_title_loses_the_shared_prefix_of_its_name, start,
                                         stop),
         cmocka_unit_test_setup_teardown(test_counts_in_sentences_have_separators, start, stop),
-        cmocka_unit_test_setup_teardown(test_the_time_axis_follows_the_samples, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_key_prepares_the_advised_command, start, stop),
+        cmocka_unit_test_setup_teardown(test_two_keys_show_the_latency_of_an_hour_ago, start, stop),
+        cmocka_unit_test_setup_teardown(test_the_chart_offers_only_what_the_cluster_supplies, start,
+                                        stop),
+        cmocka_unit_test_setup_teardown(test_the_chart_says_whose_past_it_lacks, start, stop),
     };
     return screen_columns(screen) < 80 ? 0 : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }

@@ -145,9 +145,10 @@ static void test_the_newest_rate_is_shown(void **state)
     struct model *m = model_copy(model);
     m->spark_count = MODEL_SPARK_POINTS;
     m->spark[MODEL_SPARK_POINTS - 1] = 1000;
+    m->spark_ms[MODEL_SPARK_POINTS - 1] = FIXTURE_NOW_MS;
     model_freeze(m);
     ui_show(&ui, m);
-    assert_true(shows(text_is_utf8() ? "  \u2588" : "     #") || screen_rows(screen) < 24);
+    assert_true(shows(text_is_utf8() ? "  \u2808" : "     '") || screen_rows(screen) < 24);
     model_unref(m);
 }
 

@@ -194,6 +194,7 @@ struct field_table model_fields = TABLE(
         .max = TIMELINE_RECORDED_EVENTS},
     {0, LIST(history_sources, history_source_count), .of = &history_source_fields},
     {0, AT(timeline), FIELD_LOCAL},
+    {0, AT(series), FIELD_LOCAL},
     {17, AT(first_ms), FIELD_TIME},
     {18, AT(healing), FIELD_OPTIONAL, .of = &healing_fields},
     {19, LIST(restores, restore_count), .of = &restore_fields},

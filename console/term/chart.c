@@ -1,0 +1,244 @@
+#include "console/term/chart.h"
+
+enum { DOT_COLUMNS = 2, DOT_ROWS = 4, MINUTE_MS = 60000 };
+
+/* One frame of a chart. */
+struct plot {
+    const struct chart *chart;
+    struct screen *screen;
+    struct area area; /* Without the axes. */
+    int64_t span_ms;
+    int width_dots;
+    double *levels;    /* For each column of dots; negative in a gap. */
+    bool *is_labelled; /* For each cell of the time axis. */
+};
+
+/* Returns the column of dots for a time, which is negative before the chart's start. Columns start
+ * at fixed times, so the line keeps its shape, and most frames change only its end. */
+static int dot_at(const struct plot *p, int64_t at_ms)
+{
+    int64_t dot_ms = MAX(p->span_ms / p->width_dots, 1);
+    int64_t back = p->chart->now_ms / dot_ms - MIN(at_ms, p->chart->now_ms) / dot_ms;
+    return p->width_dots - 1 - (int)MIN(back, p->width_dots);
+}
+
+/* Combines the values that share a column, and interpolates between neighbouring values. */
+static void find_levels(const struct plot *p)
+{
+    const struct chart *c = p->chart;
+    int previous = -1;
+    int shared = 0;
+    for (int x = 0; x < p->width_dots; x++) {
+        p->levels[x] = -1;
+    }
+    for (int i = 0; i < c->count; i++) {
+        int x = MAX(dot_at(p, c->times_ms[i]), 0);
+        double value = (double)c->values[i];
+        if (value < 0) {
+            previous = -1;
+            continue;
+        }
+        double *level = &p->levels[x];
+        shared = *level < 0 ? 1 : shared + 1;
+        *level = c->shows_peaks ? MAX(*level, value) : *level + (value - *level) / shared;
+        for (int k = previous + 1; previous >= 0 && k < x; k++) {
+            p->levels[k] = p->levels[k - 1] + (value - p->levels[k - 1]) / (x - k + 1);
+        }
+        previous = x;
+    }
+}
+
+/* Returns a round number that is at least the highest level. A scale that rarely changes keeps most
+ * cells the same between frames, which matters on a slow connection. */
+static int64_t round_scale(const struct plot *p)
+{
+    static const double steps[] = {1,  1.5, 2,  3,  4,   5,   6,   8,   10,  15,  20,  30,
+                                   40, 50,  60, 80, 100, 150, 200, 300, 400, 500, 600, 800};
+    int unit = p->chart->unit;
+    double peak = 0;
+    FOR_EACH(level, p->levels, p->width_dots) {
+        peak = MAX(peak, *level);
+    }
+    for (int64_t base = unit; base < INT64_MAX / unit; base *= unit) {
+        FOR_EACH(step, steps, ARRAY_LENGTH(steps)) {
+            if ((double)base * *step >= peak) {
+                return (int64_t)((double)base * *step);
+            }
+        }
+    }
+    return INT64_MAX;
+}
+
+static int height_at(const struct plot *p, int x, int64_t scale)
+{
+    int height = (int)(p->levels[x] / (double)scale * (p->area.rows * DOT_ROWS - 1) + 0.5);
+    return MAX(height, p->levels[x] > 0); /* Only zero lies on the lowest dots. */
+}
+
+/* Returns the dots of column `x` in a row that is counted from the bottom. Bit 0 is the lowest. */
+static unsigned dots_at(const struct plot *p, int x, int row, int64_t scale)
+{
+    if (p->levels[x] < 0) {
+        return 0;
+    }
+    int to = height_at(p, x, scale);
+    int from = x > 0 && p->levels[x - 1] >= 0 ? height_at(p, x - 1, scale) : to;
+    from += COMPARE(to, from);
+    unsigned dots = 0;
+    for (int y = row * DOT_ROWS, bit = 0; bit < DOT_ROWS; y++, bit++) {
+        dots |= (unsigned)(y >= MIN(from, to) && y <= MAX(from, to)) << bit;
+    }
+    return dots;
+}
+
+static const char *format_dots(unsigned left, unsigned right, char out[TEXT_MAX])
+{
+    /* The bits of the Braille patterns, which start at U+2800, from the bottom up. */
+    static const unsigned left_bits[DOT_ROWS] = {0x40, 0x04, 0x02, 0x01};
+    static const unsigned right_bits[DOT_ROWS] = {0x80, 0x20, 0x10, 0x08};
+    if (!text_is_utf8()) {
+        return text_format(out, "%c", " _..-:-|':::'|||"[left | right]);
+    }
+    unsigned pattern = 0;
+    for (int bit = 0; bit < DOT_ROWS; bit++) {
+        pattern |= (left >> bit & 1) * left_bits[bit] | (right >> bit & 1) * right_bits[bit];
+    }
+    return text_format(out, "\xe2%c%c", 0xa0 | pattern >> 6, 0x80 | (pattern & 0x3f));
+}
+
+static void draw_line(const struct plot *p, int64_t scale)
+{
+    int dim_until = dot_at(p, p->chart->dim_until_ms);
+    for (int x = 0; x < p->width_dots; x += DOT_COLUMNS) {
+        for (int row = 0; row < p->area.rows; row++) {
+            unsigned left = dots_at(p, x, row, scale);
+            unsigned right = dots_at(p, x + 1, row, scale);
+            if ((left | right) != 0) {
+                screen_put(p->screen, p->area.row + p->area.rows - 1 - row,
+                           p->area.column + x / DOT_COLUMNS,
+                           x < dim_until ? STYLE_DIM : p->chart->style,
+                           format_dots(left, right, TEXT_BUFFER));
+            }
+        }
+    }
+}
+
+static void draw_value_axis(const struct plot *p, int64_t scale, int label_cells)
+{
+    int column = p->area.column - 1;
+    for (int i = 0; i < p->area.rows; i++) {
+        bool is_labelled = i == 0 || i == p->area.rows - 1;
+        if (is_labelled) {
+            const char *label = text_group_digits(p->chart->format(scale, TEXT_BUFFER));
+            screen_put(p->screen, p->area.row + i, column - 1 - label_cells, STYLE_DIM,
+                       text_fit(i == 0 ? label : "0", label_cells, TEXT_RIGHT, TEXT_BUFFER));
+        }
+        const char *line = is_labelled ? "\u2524" : "\u2502";
+        screen_put(p->screen, p->area.row + i, column, STYLE_BORDER, text_is_utf8() ? line : "|");
+    }
+    screen_put(p->screen, p->area.row + p->area.rows, column, STYLE_BORDER,
+               text_is_utf8() ? "\u2534" : "+");
+}
+
+/* Writes sanitized text on the time axis, unless one of its cells is taken or outside the axis. */
+static bool put_on_axis(const struct plot *p, int cell, enum style style, const char *text)
+{
+    int cells = text_cells(text);
+    if (cell < 0 || cell + cells > p->area.columns ||
+        ARRAY_ANY(is_taken, p->is_labelled + cell, cells, *is_taken)) {
+        return false;
+    }
+    memset(p->is_labelled + cell, true, (size_t)cells);
+    screen_put(p->screen, p->area.row + p->area.rows, p->area.column + cell, style, text);
+    return true;
+}
+
+static void draw_mark(const struct plot *p, const struct chart_mark *mark)
+{
+    const char *major = text_is_utf8() ? "\u25b2" : "^";
+    const char *minor = text_is_utf8() ? "\u2534" : "+";
+    int x = dot_at(p, mark->at_ms);
+    int cell = x / DOT_COLUMNS;
+    if (x < 0 || !put_on_axis(p, cell, mark->style, mark->label != NULL ? major : minor) ||
+        mark->label == NULL) {
+        return;
+    }
+    for (int row = 0; row < p->area.rows && text_is_utf8(); row++) {
+        screen_put(p->screen, p->area.row + row, p->area.column + cell, STYLE_BORDER, "\u2502");
+    }
+}
+
+/* Labels the first mark that has room on either side. More labels would crowd out the times. */
+static void label_mark(const struct plot *p)
+{
+    FOR_EACH(mark, p->chart->marks, p->chart->mark_count) {
+        int x = dot_at(p, mark->at_ms);
+        const char *label = TEXT_FORMAT(" %s ", TEXT_SAFE(text_or(mark->label, "")));
+        if (mark->label != NULL && x >= 0 &&
+            (put_on_axis(p, x / DOT_COLUMNS + 1, mark->style, label) ||
+             put_on_axis(p, x / DOT_COLUMNS - text_cells(label), mark->style, label))) {
+            return;
+        }
+    }
+}
+
+static void label_ages(const struct plot *p)
+{
+    enum { LABEL_GAP_CELLS = 14 };
+    static const int steps_s[] = {15, 30, 60, 120, 300, 900, 1800, 3600, 10800, 21600, 43200};
+    int64_t least_s = p->span_ms * LABEL_GAP_CELLS / p->area.columns / 1000;
+    const int *step_s = ARRAY_FIND(step, steps_s, ARRAY_LENGTH(steps_s), *step >= least_s);
+    put_on_axis(p, p->area.columns - text_cells(" now"), STYLE_DIM, " now");
+    for (int age_s = 0; step_s != NULL && (age_s += *step_s) < p->span_ms / 1000;) {
+        const char *label = age_s % 3600 == 0 ? TEXT_FORMAT(" -%dh ", age_s / 3600)
+                            : age_s % 60 == 0 ? TEXT_FORMAT(" -%dm ", age_s / 60)
+                                              : TEXT_FORMAT(" -%ds ", age_s);
+        int back = (int)(age_s * INT64_C(1000) * p->area.columns / p->span_ms);
+        put_on_axis(p, p->area.columns - 1 - back - text_cells(label) / 2, STYLE_DIM, label);
+    }
+}
+
+static void draw_time_axis(const struct plot *p)
+{
+    for (int i = 0; i < p->area.columns; i++) {
+        screen_put(p->screen, p->area.row + p->area.rows, p->area.column + i, STYLE_BORDER,
+                   glyph(GLYPH_BAR));
+    }
+    FOR_EACH(mark, p->chart->marks, p->chart->mark_count) {
+        if (mark->label != NULL) {
+            draw_mark(p, mark);
+        }
+    }
+    label_mark(p);
+    label_ages(p);
+    FOR_EACH(mark, p->chart->marks, p->chart->mark_count) {
+        draw_mark(p, mark); /* Those without a label take the cells that remain. */
+    }
+}
+
+static int64_t span_ms_of(const struct chart *c)
+{
+    int64_t covered_ms = c->count > 0 ? MAX(c->now_ms - c->times_ms[0], 0) : 0;
+    return c->span_ms > 0 ? c->span_ms : (MIN(covered_ms / MINUTE_MS, 24 * 60) + 1) * MINUTE_MS;
+}
+
+void chart_draw(struct screen *s, struct area area, const struct chart *chart)
+{
+    int label_cells = chart->unit == 1024 ? 9 : 6;
+    int margin = label_cells + 2;
+    struct plot p = {chart, s,
+                     .area = {area.row, area.column + margin, area.rows - 1, area.columns - margin},
+                     .span_ms = span_ms_of(chart)};
+    if (p.area.columns <= 0 || p.area.rows <= 0) {
+        return;
+    }
+    LOCAL_ARENA(arena);
+    p.width_dots = p.area.columns * DOT_COLUMNS;
+    p.levels = arena_array(&arena, (size_t)p.width_dots, sizeof *p.levels);
+    p.is_labelled = arena_array(&arena, (size_t)p.area.columns, sizeof *p.is_labelled);
+    find_levels(&p);
+    int64_t scale = round_scale(&p);
+    draw_value_axis(&p, scale, label_cells);
+    draw_time_axis(&p);
+    draw_line(&p, scale);
+}
