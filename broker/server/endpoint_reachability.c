@@ -6,7 +6,10 @@
  *
  * Failure modes: after a failure the next endpoint is tried, with exponential backoff once all have
  * failed. An endpoint stays verified after a single failure, because the broker may have just
- * crashed, which is when the liveness probe needs the endpoint. */
+ * crashed, which is when the liveness probe needs the endpoint.
+ *
+ * The nodes' credentials go only to the nodes' listener. A dedicated controller may not know its
+ * name, and then guesses until one listener has accepted them. */
 
 #include "broker/server/endpoint_reachability.h"
 
@@ -16,7 +19,12 @@
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/describe_configs.h"
 
-enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
+enum {
+    ATTEMPT_TIMEOUT_MS = 3000,
+    BACKOFF_MIN_MS = 100,
+    RECHECK_MS = 10000,
+    GUESS_BACKOFF_MS = 1600
+};
 enum { RESOURCE_BROKER = 4 };
 
 struct endpoint_check {
@@ -26,7 +34,9 @@ struct endpoint_check {
     struct broker *broker;
     int32_t endpoint_index; /* Index into the endpoints of the broker's registration. */
     bool verified;
-    int32_t failures; /* The number of failed attempts since the last success or backoff. */
+    char *proven_listener; /* The listener that was last verified, or NULL. */
+    bool has_guess_failed; /* A guessed listener has refused the login. */
+    int32_t failures;      /* The number of failed attempts since the last success or backoff. */
     int64_t backoff_ms;
     struct env_timer timer; /* Ends the current verification attempt, or starts the next one. */
 
@@ -52,6 +62,7 @@ static void free_check(struct endpoint_check *check)
     disconnect(check);
     env_timer_cancel(check->broker->env, &check->timer);
     HASH_DEL(check->broker->endpoint_checks, check);
+    mem_free(check->proven_listener);
     mem_free(check);
 }
 
@@ -110,8 +121,38 @@ static bool select_channel(const struct broker_settings *settings,
     return endpoint->security_protocol == (int16_t)out->protocol;
 }
 
+/* Returns the endpoint at which `peer` expects other nodes, or NULL if that is unknown. */
+static const struct image_endpoint *find_node_endpoint(const struct broker *broker,
+                                                       const struct image_broker *peer)
+{
+    struct channel_config channel;
+    const struct image_endpoint *endpoint =
+        image_broker_endpoint(peer, broker->settings->inter_broker_listener);
+    if (endpoint != NULL && select_channel(broker->settings, endpoint, &channel)) {
+        return endpoint;
+    }
+    HASH_FOREACH(other, broker->endpoint_checks) {
+        if (other->proven_listener != NULL) {
+            return image_broker_endpoint(peer, other->proven_listener);
+        }
+    }
+    return NULL;
+}
+
+/* A guess beyond the first endpoint waits, because another broker may reveal the listener. */
+static bool may_try(const struct endpoint_check *check, const struct image_endpoint *endpoint,
+                    const struct image_endpoint *node_endpoint)
+{
+    if (endpoint->security_protocol == SECURITY_PLAINTEXT || check->verified) {
+        return true;
+    }
+    return node_endpoint != NULL
+               ? endpoint == node_endpoint
+               : check->endpoint_index == 0 || check->backoff_ms >= GUESS_BACKOFF_MS;
+}
+
 static void begin_attempt(struct endpoint_check *check, const struct image_endpoint *endpoint,
-                          const struct channel_config *channel)
+                          const struct channel_config *channel, bool is_guess)
 {
     struct env *env = check->broker->env;
     struct describe_cluster_request *body = arena_alloc(&check->arena, sizeof *body);
@@ -120,6 +161,9 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
         WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
     check->identified = false;
     check->client = node_client_new(env, channel, endpoint->host, endpoint->host, endpoint->port);
+    if (is_guess) {
+        node_client_flag_login_failures(check->client, &check->has_guess_failed);
+    }
     node_client_send(check->client, &request);
     env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
 }
@@ -129,6 +173,9 @@ static void record_success(struct endpoint_check *check, const struct image_endp
     if (!check->verified) {
         env_info(check->broker->env, "broker %d is reachable at %s:%u (listener %s)",
                  check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
+        mem_free(check->proven_listener);
+        check->proven_listener = mem_strdup(endpoint->listener);
+        check->has_guess_failed = false;
     }
     check->verified = true;
     check->failures = 0;
@@ -156,8 +203,11 @@ static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_cou
                      "this controller cannot reach broker %d at any of its "
                      "advertised.listeners. If that broker crashes, failover will start only "
                      "after broker.session.timeout.ms has passed. For faster failover, "
-                     "advertise a listener that the controller can reach and authenticate to",
-                     check->broker_id);
+                     "advertise a listener that the controller can reach and authenticate to%s",
+                     check->broker_id,
+                     check->has_guess_failed ? ". A listener that the controller could only guess "
+                                               "has refused its login, and may be meant for clients"
+                                             : "");
         }
     }
     return check->backoff_ms;
@@ -174,8 +224,10 @@ static void on_timer(struct env_timer *timer)
     const struct image_broker *peer = image_broker(check->broker->image, check->broker_id);
     const struct image_endpoint *endpoint = &peer->endpoints[check->endpoint_index];
     struct channel_config channel;
-    if (check->client == NULL && select_channel(check->broker->settings, endpoint, &channel)) {
-        begin_attempt(check, endpoint, &channel);
+    const struct image_endpoint *node_endpoint = find_node_endpoint(check->broker, peer);
+    if (check->client == NULL && may_try(check, endpoint, node_endpoint) &&
+        select_channel(check->broker->settings, endpoint, &channel)) {
+        begin_attempt(check, endpoint, &channel, node_endpoint == NULL);
         return;
     }
     int64_t delay_ms = RECHECK_MS;
