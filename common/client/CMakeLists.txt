@@ -1,5 +1,5 @@
 module(client
-  SOURCES bootstrap.c cluster.c conn.c connection_pool.c broker_discovery.c handshake.c metadata_survey.c
+  SOURCES bootstrap.c cluster.c conn.c connection_pool.c broker_discovery.c handshake.c metadata_survey.c node_identity.c
   USES wire base)
 
 # The SASL mechanisms are a separate module, so that the client itself does not depend on OpenSSL or Kerberos.

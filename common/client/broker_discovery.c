@@ -71,7 +71,10 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
 
 static void update_cluster_ids(struct cluster *c, struct wire_str cluster_id, int32_t controller_id)
 {
-    if (cluster_id.size >= 0) {
+    if (cluster_id.size >= 0 && (c->id == NULL || !wire_str_is(cluster_id, c->id))) {
+        LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
+            identity_forget(link);
+        }
         mem_free(c->id);
         c->id = dup_str(cluster_id);
     }

@@ -182,6 +182,25 @@ static void pending_dispatch(struct pending_request *pending, struct cluster_lin
     list_push(&pending->cluster->sent, &pending->node);
 }
 
+static void pending_dispatch_if_verified(struct pending_request *pending, struct cluster_link *link,
+                                         int64_t now_ms)
+{
+    int32_t id =
+        pending->coordinator != NULL ? pending->coordinator->broker_id : pending->broker_id;
+    struct err_text why;
+    switch (pending->kind == CLUSTER_ANY ? IDENTITY_ACCEPTED : identity_judge(link, id)) {
+    case IDENTITY_ACCEPTED:
+        pending_dispatch(pending, link, now_ms);
+        break;
+    case IDENTITY_UNKNOWN:
+        pending->link = link;
+        break;
+    case IDENTITY_MISROUTED:
+        pending_fail(pending, identity_describe_error(link, id, &why), 0, why.text);
+        break;
+    }
+}
+
 /* Sends a queued request if its broker is connected. Otherwise starts discovering or connecting to
  * that broker. */
 static void pending_step(struct pending_request *pending, int64_t now_ms)
@@ -192,7 +211,7 @@ static void pending_step(struct pending_request *pending, int64_t now_ms)
          * queued. */
         pending->link = NULL;
     } else if (link->state == LINK_READY) {
-        pending_dispatch(pending, link, now_ms);
+        pending_dispatch_if_verified(pending, link, now_ms);
     } else if (link->auth_failed && now_ms < link->retry_ms &&
                pending->cluster->options.prefers_newest_metadata) {
         /* A survey may have started the long backoff, which must not look like a timeout. */
@@ -227,6 +246,7 @@ static void process_waiting(struct cluster *c, int64_t now_ms)
     c->needs_any_broker = false;
     c->needs_metadata = false;
     c->survey_wake_ms = INT64_MAX;
+    identity_verify_all(c, now_ms);
     bool again = true;
     while (again) { /* repeat if this pass queued Metadata or FindCoordinator requests */
         c->dirty = false;
@@ -299,12 +319,18 @@ bool cluster_uses_controller_endpoints(const struct cluster *c)
 const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_id)
 {
     int at = discovery_find_broker(c, broker_id);
-    return at >= 0 && c->node_links[at]->state == LINK_READY ? c->node_links[at]->conn : NULL;
+    return at >= 0 && c->node_links[at]->state == LINK_READY &&
+                   identity_judge(c->node_links[at], broker_id) != IDENTITY_MISROUTED
+               ? c->node_links[at]->conn
+               : NULL;
 }
 
 enum err cluster_connect_error(const struct cluster *c, int32_t broker_id, struct err_text *text)
 {
     int at = discovery_find_broker(c, broker_id);
+    if (at >= 0 && identity_judge(c->node_links[at], broker_id) == IDENTITY_MISROUTED) {
+        return identity_describe_error(c->node_links[at], broker_id, text);
+    }
     err_set(text, "%s", at < 0 ? "" : c->node_links[at]->why.text);
     return at < 0 ? ERR_NONE : c->node_links[at]->error;
 }
@@ -313,7 +339,9 @@ int64_t cluster_newest_metadata_offset(const struct cluster *c)
 {
     int64_t newest = -1;
     LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
-        newest = link->state == LINK_READY ? MAX(newest, link->metadata_offset) : newest;
+        newest = link->state == LINK_READY && !identity_is_doubtful(link)
+                     ? MAX(newest, link->metadata_offset)
+                     : newest;
     }
     return newest;
 }

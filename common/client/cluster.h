@@ -63,6 +63,8 @@ struct cluster_options {
     /* CLUSTER_ANY requests go to a node with the newest metadata. To compare the nodes, the client
      * connects to several of them, which can delay such a request by up to half of its timeout. */
     bool prefers_newest_metadata;
+    /* A request for a broker is sent only if its address leads to that broker (KIP-1242). */
+    bool verifies_brokers;
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
  * SASL. */
@@ -116,6 +118,7 @@ static inline struct cluster_target cluster_coordinator(const char *group)
  * `done` may receive these errors:
  * - ERR_TIMEOUT, or ERR_UNSUPPORTED if there is no common API version;
  * - ERR_NOT_FOUND if the cluster has no such broker;
+ * - ERR_STALE if the broker's address leads to another node;
  * - a transport error, such as ERR_REFUSED, ERR_UNREACHABLE or ERR_CLOSED;
  * - ERR_CORRUPT for a malformed response;
  * - ERR_BUSY or ERR_ACCESS, with kafka_error set, if the coordinator lookup failed.
@@ -150,7 +153,8 @@ bool cluster_uses_controller_endpoints(const struct cluster *c);
  * cluster is next modified. */
 const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_id);
 /* Returns the error that ended the last connection or attempt to connect to a broker, and sets
- * `text`. Returns ERR_NONE if there is none, if the broker is connected, or if it is unknown. */
+ * `text`. Returns ERR_NONE if there is none, if the broker is connected, or if it is unknown.
+ * Returns ERR_STALE if the connection leads to another node. */
 enum err cluster_connect_error(const struct cluster *c, int32_t broker_id, struct err_text *text);
 /* Returns the highest metadata offset that a connected node has reported, or -1. */
 int64_t cluster_newest_metadata_offset(const struct cluster *c);

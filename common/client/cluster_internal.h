@@ -19,6 +19,17 @@ enum { CLUSTER_AUTH_BACKOFF_MS = 30000 };
 
 enum link_state { LINK_IDLE, LINK_CONNECTING, LINK_HANDSHAKING, LINK_READY };
 
+/* What is known about the node at the other end of the current connection. */
+struct link_identity {
+    bool is_asking;
+    int32_t asked_id;  /* -1 if the response no longer applies */
+    int32_t broker_id; /* -1 until a broker has confirmed its id */
+    int32_t *refuted_ids;
+    size_t refuted_count;
+    size_t refuted_capacity;
+    int64_t reconnect_ms; /* INT64_MAX unless an id was refuted */
+};
+
 /* A broker address and its connection, if there is one. */
 struct cluster_link {
     struct list node;
@@ -48,6 +59,7 @@ struct cluster_link {
     int64_t metadata_read_ms;
     bool is_surveyed; /* the survey that began at surveyed_ms has no response yet */
     int64_t surveyed_ms;
+    struct link_identity identity;
 };
 
 /* A request that has not completed yet. It stays on the client's `waiting` list until its broker is
@@ -146,6 +158,18 @@ void links_tick(struct cluster *c, int64_t now_ms);
 int64_t links_next_deadline(const struct cluster *c);
 /* Writes each bootstrap and broker address, with its last connection error, to `text`. */
 void links_describe_errors(const struct cluster *c, struct err_text *text);
+
+enum identity_verdict { IDENTITY_ACCEPTED, IDENTITY_UNKNOWN, IDENTITY_MISROUTED };
+/* Tells whether requests for a broker may use the link. A link that is not ready is accepted. */
+enum identity_verdict identity_judge(const struct cluster_link *link, int32_t broker_id);
+/* Explains IDENTITY_MISROUTED, and returns ERR_STALE. */
+enum err identity_describe_error(const struct cluster_link *link, int32_t broker_id,
+                                 struct err_text *text);
+/* Returns true if the link may lead to another cluster. */
+bool identity_is_doubtful(const struct cluster_link *link);
+/* Sends the requests that resolve IDENTITY_UNKNOWN. */
+void identity_verify_all(struct cluster *c, int64_t now_ms);
+void identity_forget(struct cluster_link *link);
 
 /* Stores the metadata offset of a node's ApiVersions response. */
 void survey_note_versions(struct cluster_link *link, const struct api_versions_response *r);

@@ -28,6 +28,7 @@ struct cluster_link *link_get(struct cluster *c, const char *host, uint16_t port
     snprintf(link->name, size, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
              (unsigned)port);
     link->retry_ms = INT64_MIN;
+    identity_forget(link);
     list_push(&c->links, &link->node);
     return link;
 }
@@ -45,6 +46,7 @@ void link_free(struct cluster_link *link)
 {
     link_close(link);
     client_conn_free(link->conn);
+    identity_forget(link);
     list_remove(&link->node);
     mem_free(link->host);
     mem_free(link->name);
@@ -232,6 +234,7 @@ static struct client_conn *link_detach(struct cluster_link *link)
     ASSERT(conn != NULL && link->handle == NULL);
     link->conn = NULL;
     link->state = LINK_IDLE;
+    identity_forget(link);
     return conn;
 }
 
@@ -291,6 +294,9 @@ void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t no
 /* Counting the in-flight requests avoids a hung broker, whose offset the others soon reach. */
 static bool is_better(const struct cluster_link *link, const struct cluster_link *other)
 {
+    if (identity_is_doubtful(link) != identity_is_doubtful(other)) {
+        return identity_is_doubtful(other);
+    }
     if (link->cluster->options.prefers_newest_metadata &&
         link->metadata_offset != other->metadata_offset) {
         return link->metadata_offset > other->metadata_offset;
@@ -354,6 +360,8 @@ static void link_tick(struct cluster_link *link, int64_t now_ms)
         err_set(&why, "%s: no connection within %" PRId64 " ms", link->name,
                 link->cluster->options.connect_ms);
         link_fail(link, ERR_TIMEOUT, why.text, now_ms);
+    } else if (now_ms >= link->identity.reconnect_ms && client_conn_outstanding(link->conn) == 0) {
+        link_fail(link, ERR_STALE, "the address leads to another node", now_ms);
     } else if (link->state == LINK_HANDSHAKING || link->state == LINK_READY) {
         enum err e = client_conn_tick(link->conn, now_ms, &why);
         if (e != ERR_NONE) {

@@ -72,7 +72,8 @@ static int64_t survey_deadline_ms(const struct cluster *c, int64_t handshake_ms)
     int untried = 0;
     for (size_t i = 0; i < c->node_count; i++) {
         const struct cluster_link *link = c->node_links[i];
-        bool is_awaited = link->is_surveyed && link->surveyed_ms == c->survey_began_ms;
+        bool is_awaited = (link->is_surveyed || link->identity.is_asking) &&
+                          link->surveyed_ms == c->survey_began_ms;
         connected += link->state == LINK_READY;
         awaited += is_awaited;
         untried += is_awaited && link->state != LINK_READY && link->error == ERR_NONE;

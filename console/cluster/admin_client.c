@@ -205,6 +205,7 @@ static enum err new_cluster(struct admin_client *a, const char *bootstrap, struc
     /* Any other list starts with the broker that the client is meant for. */
     options.preferred = a->bootstrap == NULL || bootstrap == a->bootstrap ? &preferred : NULL;
     options.prefers_newest_metadata = !a->is_for_one_node;
+    options.verifies_brokers = true;
     options.client_id = "barnabas";
     options.check_response = check_response;
     options.unreachable_hint = "check the broker's advertised.listeners, or use --map or --socks5";

@@ -217,6 +217,7 @@ static void set_contact(struct model *draft, struct model_broker *b, enum err er
     struct broker_status *s = broker_status_set(draft, b);
     s->contact = error == ERR_REFUSED                              ? CONTACT_REFUSED
                  : error == ERR_ACCESS || error == ERR_UNSUPPORTED ? CONTACT_DENIED
+                 : error == ERR_STALE                              ? CONTACT_MISROUTED
                  : !b->fenced                                      ? CONTACT_UNKNOWN
                  : error == ERR_NONE                               ? CONTACT_WHILE_FENCED
                                                                    : CONTACT_SILENT;

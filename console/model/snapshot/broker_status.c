@@ -72,7 +72,7 @@ bool broker_has_old_metadata(const struct model_broker *b)
 const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX])
 {
     const struct broker_status *s = broker_status_of(b);
-    if (b->alive && s->contact == CONTACT_DENIED) {
+    if (b->alive && (s->contact == CONTACT_DENIED || s->contact == CONTACT_MISROUTED)) {
         return text_format(out, "not accessible to this console (%s)",
                            text_or(s->connect_error, ""));
     }

@@ -40,10 +40,11 @@ struct slowness {
 /* What the console's last attempt to connect says about a broker that is fenced or unresponsive. */
 enum broker_contact {
     CONTACT_UNKNOWN,
-    CONTACT_REFUSED,     /* Nothing listens at its address. */
-    CONTACT_DENIED,      /* The TLS handshake or the login failed, so a process is running. */
-    CONTACT_SILENT,      /* It is fenced, and has neither refused nor answered a probe. */
-    CONTACT_WHILE_FENCED /* It responded. */
+    CONTACT_REFUSED,      /* Nothing listens at its address. */
+    CONTACT_DENIED,       /* The TLS handshake or the login failed, so a process is running. */
+    CONTACT_SILENT,       /* It is fenced, and has neither refused nor answered a probe. */
+    CONTACT_WHILE_FENCED, /* It responded. */
+    CONTACT_MISROUTED     /* Its address leads to another node. */
 };
 
 enum { PAUSE_WINDOW_MS = 20000, PAUSE_MAX_COUNT = 100 };

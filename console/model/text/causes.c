@@ -26,6 +26,7 @@ enum fault {
     DOWN,
     SILENT,
     FENCED,
+    MISROUTED,
     INACCESSIBLE,
     UNRESPONSIVE,
     DIR_FAILED,
@@ -57,6 +58,10 @@ static const struct {
                 "check the host, the network and the broker's log"},
     [FENCED] = {MODEL_REASON_FENCED, "is running, but fenced", "are running, but fenced",
                 "check the broker's log, and its network path to the controllers"},
+    [MISROUTED] = {MODEL_REASON_UNRESPONSIVE, "is not at its advertised address",
+                   "are not at their advertised addresses",
+                   "give each broker its own address in advertised.listeners, and check the load "
+                   "balancer or port mapping"},
     [INACCESSIBLE] = {MODEL_REASON_UNRESPONSIVE, "is not accessible to this console",
                       "are not accessible to this console",
                       "check the certificate and the security settings of the broker's listener"},
@@ -103,6 +108,13 @@ static const struct model_dir *find_dir(const struct model_broker *b, enum model
     return ARRAY_FIND(dir, b->dirs, b->dir_count, model_reason_of_dir(reason, dir));
 }
 
+static enum fault fault_of_contact(enum broker_contact contact)
+{
+    return contact == CONTACT_DENIED      ? INACCESSIBLE
+           : contact == CONTACT_MISROUTED ? MISROUTED
+                                          : UNRESPONSIVE;
+}
+
 static enum fault fault_of(const struct model_broker *b)
 {
     if (b == NULL) {
@@ -115,7 +127,7 @@ static enum fault fault_of(const struct model_broker *b)
                                                                 : DOWN;
     }
     if (b->unresponsive_since_ms != 0) {
-        return broker_status_of(b)->contact == CONTACT_DENIED ? INACCESSIBLE : UNRESPONSIVE;
+        return fault_of_contact(broker_status_of(b)->contact);
     }
     return find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
            : broker_status_of(b)->hung_dir != NULL      ? DISK_HUNG
@@ -352,7 +364,9 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
 static void add_connect_error(const struct model_broker *b, enum fault fault, struct model_cause *c)
 {
     const char *error = broker_status_of(b)->connect_error;
-    if (error != NULL && fault >= FENCED && fault <= UNRESPONSIVE) {
+    if (error != NULL && fault == MISROUTED) {
+        text_add(c->symptoms, "%s%s", separator(c->symptoms), error);
+    } else if (error != NULL && fault >= FENCED && fault <= UNRESPONSIVE) {
         text_add(c->symptoms, "%sthe console cannot connect (%s)", separator(c->symptoms), error);
     }
 }
@@ -490,7 +504,8 @@ static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
     case MODEL_REASON_VOTER_UNRESPONSIVE:
         return count_lost_voters(m, DOWN_AND_FULL) + count_lost_voters(m, DOWN) +
                    count_lost_voters(m, SILENT) + count_lost_voters(m, FENCED) +
-                   count_lost_voters(m, INACCESSIBLE) + count_lost_voters(m, UNRESPONSIVE) ==
+                   count_lost_voters(m, MISROUTED) + count_lost_voters(m, INACCESSIBLE) +
+                   count_lost_voters(m, UNRESPONSIVE) ==
                r->count;
     case MODEL_REASON_UNREAD:
         return model_quorum_is_lost(m) || repeats_late_broker(d, r) ||

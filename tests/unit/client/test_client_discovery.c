@@ -485,12 +485,58 @@ static void test_any_broker_has_the_newest_metadata(void **state)
     assert_true(second.responded);
 }
 
+/* Brokers 1 and 2 advertise b1:9092. Both get a request. */
+static void send_to_shared_address(struct cluster_fixture *fx, int16_t max_version,
+                                   struct completion results[2])
+{
+    FOR_EACH_MUTABLE(key, fx->versions.response.api_keys.items,
+                     fx->versions.response.api_keys.count) {
+        key->max_version = key->api_key == WIRE_API_VERSIONS ? max_version : key->max_version;
+    }
+    fx->cluster->options.verifies_brokers = true;
+    fixture_set_brokers(fx, 2);
+    fx->brokers[1].host = fx->brokers[0].host;
+    fixture_send(fx, cluster_broker(1), &results[0], 5000);
+    fixture_send(fx, cluster_broker(2), &results[1], 5000);
+    fixture_settle(fx);
+    fixture_accept(fx, "a:1");
+    fixture_respond_metadata(fx, "a:1");
+    fixture_accept(fx, "b1:9092");
+}
+
+/* Source: KIP-1242. */
+static void a_misrouted_broker_gets_no_request(void **state)
+{
+    struct cluster_fixture *fx = *state;
+    struct completion results[2] = {0};
+    struct err_text why;
+    send_to_shared_address(fx, 5, results);
+    fixture_respond(fx, "b1:9092", WIRE_API_VERSIONS,
+                    &(struct api_versions_response){.error_code = KAFKA_REBOOTSTRAP_REQUIRED});
+    fixture_respond(fx, "b1:9092", WIRE_API_VERSIONS, &fx->versions.response);
+    assert_int_equal(cluster_connect_error(fx->cluster, 1, &why), ERR_STALE);
+    assert_string_equal(why.text, "the address of broker 1, b1:9092, leads to broker 2");
+    fixture_respond_describe(fx, "b1:9092", cluster_id(fx->cluster));
+    assert_true(results[0].error == ERR_STALE && results[1].responded);
+    cluster_tick(fx->cluster, fx->now_ms + 10000);
+    assert_false(fixture_is_open(fx, "b1:9092"));
+}
+
+static void older_brokers_must_not_share_an_address(void **state)
+{
+    struct completion results[2] = {0};
+    send_to_shared_address(*state, 4, results);
+    assert_true(results[0].error == ERR_STALE && results[1].error == ERR_STALE);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_any_broker_has_the_newest_metadata, fixture_setup,
                                         fixture_teardown),
         TEST(a_broker_is_found_by_metadata),
+        TEST(a_misrouted_broker_gets_no_request),
+        TEST(older_brokers_must_not_share_an_address),
         TEST(a_broker_at_a_bootstrap_address_needs_no_second_connection),
         TEST(many_requests_share_one_lookup),
         TEST(an_unknown_broker_is_not_found),

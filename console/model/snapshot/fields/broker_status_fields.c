@@ -57,7 +57,7 @@ struct field_table broker_status_fields = TABLE(
     {23, AT(doubted_clock_count), FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS},
     {24, AT(sees_other_history), FIELD_FLAG},
     {25, AT(description_error), FIELD_TEXT},
-    {40, AT(contact), FIELD_BOUNDED, .max = CONTACT_WHILE_FENCED},
+    {40, AT(contact), FIELD_BOUNDED, .max = CONTACT_MISROUTED},
     {41, AT(connect_error), FIELD_TEXT},
     {42, AT(metadata_lag_ms), FIELD_QUANTITY},
     {0, AT(pauses), FIELD_OPTIONAL, .of = &pause_fields},
