@@ -6,20 +6,28 @@
 #include "broker/config/config_report.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
+#include "broker/os/file_watch.h"
 #include "broker/os/log_output.h"
 #include "broker/os/os.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/security/jwt.h"
+#include "broker/security/own_login.h"
 #include "broker/security/sasl_server.h"
 #include "broker/security/tls_settings.h"
 #include "common/client/client_tls.h"
 #include "common/net/tls.h"
 #include "common/secrets/secrets.h"
 
-static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
+static enum err read_file(void *reader, const char *path, struct bytes *out, struct err_text *text)
 {
     enum { CONFIG_MAX_BYTES = 1 << 20 };
-    return env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
+    return file_reader_read(reader, path, CONFIG_MAX_BYTES, out, text);
+}
+
+static enum err read_store(void *reader, const char *path, struct bytes *out, struct err_text *text)
+{
+    enum { STORE_MAX_BYTES = 16 << 20 };
+    return file_reader_read(reader, path, STORE_MAX_BYTES, out, text);
 }
 
 static void warn_if_exposed(struct config_report *report, const char *path, const char *what)
@@ -37,8 +45,9 @@ static void warn_if_exposed(struct config_report *report, const char *path, cons
 }
 
 static struct broker_settings *read_sources(struct os *os, const struct options *options,
-                                            struct config_report *report)
+                                            struct file_set *files, struct config_report *report)
 {
+    struct file_reader reader = {os_fs(os), files};
     const struct config_sources sources = {
         .file = options->config,
         .environment = (const char *const *)environ,
@@ -49,14 +58,15 @@ static struct broker_settings *read_sources(struct os *os, const struct options 
         .is_formatting = options->format,
         .read_file = read_file,
         .found_secret = warn_if_exposed,
-        .ctx = os_fs(os),
+        .ctx = &reader,
     };
     struct broker_settings *settings = broker_settings_new();
     settings->host_name = os_host_name;
     settings->config_file = options->config;
     settings->usable_memory_bytes = options->recover_quorum ? 0 : os_env(os)->usable_memory_bytes;
-    static char working_dir[PATH_MAX];
-    settings->working_dir = getcwd(working_dir, sizeof working_dir);
+    static char working_dir[PATH_MAX]; /* The first call, at the start, is the only writer. */
+    settings->working_dir =
+        working_dir[0] != '\0' ? working_dir : getcwd(working_dir, sizeof working_dir);
     (void)broker_settings_load(settings, &sources, report);
     return settings;
 }
@@ -86,7 +96,7 @@ struct broker_settings *configuration_load(struct os *os, const struct options *
                                            const struct logger *logger)
 {
     struct config_report report = {0};
-    return finish_load(read_sources(os, options, &report), &report, false, logger);
+    return finish_load(read_sources(os, options, NULL, &report), &report, false, logger);
 }
 
 bool configuration_is_complete(struct os *os, const struct options *options)
@@ -94,7 +104,7 @@ bool configuration_is_complete(struct os *os, const struct options *options)
     struct options for_start = *options;
     struct config_report report = {0};
     for_start.format = false;
-    broker_settings_free(read_sources(os, &for_start, &report));
+    broker_settings_free(read_sources(os, &for_start, NULL, &report));
     bool is_complete = report.totals[CONFIG_ERROR] == 0;
     config_report_free(&report);
     return is_complete;
@@ -164,14 +174,14 @@ static const char *find_jaas_option(const void *jaas, const char *name)
 }
 
 /* Reads the listener's OAuth key set if it is a file, or else the stores for its download. */
-static bool check_key_set(struct os *os, const struct broker_settings *settings,
+static bool check_key_set(struct file_reader *reader, const struct broker_settings *settings,
                           const char *listener, struct err_text *text)
 {
     struct oauth_config config = sasl_oauth_config(settings, listener);
     bool is_valid = true;
     if (config.jwks_path != NULL) {
         LOCAL_BYTES(document);
-        struct jwks *keys = read_file(os_fs(os), config.jwks_path, &document, text) == ERR_NONE
+        struct jwks *keys = read_file(reader, config.jwks_path, &document, text) == ERR_NONE
                                 ? jwks_parse(document.data, document.size, text)
                                 : NULL;
         is_valid = keys != NULL;
@@ -186,54 +196,113 @@ static bool check_key_set(struct os *os, const struct broker_settings *settings,
     return is_valid;
 }
 
-/* Other nodes would refuse a certificate for another host. Clients may skip that check. */
-static void check_certificate_names(struct os *os, const struct broker_settings *settings,
-                                    const struct endpoint_list *advertised,
-                                    struct config_report *report)
+static bool has_peers(const struct broker_settings *settings)
 {
-    bool has_peers = settings->bootstrap_servers.count > 0 || settings->voters.count > 1 ||
-                     !(settings->roles & BROKER_ROLE_CONTROLLER);
-    FOR_EACH_ITEM(endpoint, *advertised) {
+    return settings->bootstrap_servers.count > 0 || settings->voters.count > 1 ||
+           !(settings->roles & BROKER_ROLE_CONTROLLER);
+}
+
+/* Other nodes would refuse a certificate for another host. Clients may skip that check. */
+static void check_certificate(const struct broker_settings *settings,
+                              const struct env_tls_config *config, const struct net_tls *tls,
+                              struct config_report *report)
+{
+    const char *name = config->listener;
+    const struct endpoint *endpoint = endpoints_find(&settings->advertised, name);
+    endpoint =
+        endpoint != NULL ? endpoint : endpoints_find(&settings->advertised_controllers, name);
+    bool serves_peers = endpoint != NULL && has_peers(settings) &&
+                        (strcasecmp(name, settings->inter_broker_listener) == 0 ||
+                         strcasecmp(name, settings->controller_channel.listener) == 0);
+    struct net_tls_validity validity;
+    struct err_text why;
+    if (!net_tls_validity(tls, &validity)) {
+        return;
+    }
+    if (!validity.is_valid) {
+        config_report_add(report, CONFIG_ERROR, "listener %s: %s", name, validity.text.text);
+    } else if (endpoint != NULL && config->tls.verify_host_name &&
+               !net_tls_names_host(tls, endpoint->host, &why)) {
+        config_report_add(report, serves_peers ? CONFIG_ERROR : CONFIG_WARNING, "listener %s: %s",
+                          name, why.text);
+    } else if (serves_peers && !net_tls_is_trusted_node(tls, &why)) {
+        config_report_add(report, CONFIG_ERROR, "listener %s: %s", name, why.text);
+    }
+}
+
+/* A starting node uses the configured stores until it has fetched its dynamic configs. */
+static void check_stores(struct file_reader *reader, const struct broker_settings *settings,
+                         bool has_dynamic_stores, struct config_report *report)
+{
+    struct channel_config listeners[TLS_LISTENERS_MAX];
+    size_t count = tls_settings_listeners(settings, listeners);
+    FOR_EACH(listener, listeners, count) {
         LOCAL_ARENA(arena);
-        struct channel_config listener =
-            channel_config_of(settings, endpoint->name, endpoint->protocol);
         struct env_tls_config config;
         struct net_tls *tls = NULL;
         struct err_text why;
-        if (security_protocol_uses_tls(endpoint->protocol) &&
-            tls_settings_read(&listener, &arena, &config, NULL) == ERR_NONE &&
-            config.tls.verify_host_name && tls_config_has_store(&config.tls.keystore) &&
-            net_tls_open(&config.tls, read_file, os_fs(os), &tls, &why) == ERR_NONE &&
-            !net_tls_names_host(tls, endpoint->host, &why)) {
-            config_report_add(report,
-                              has_peers && config.connects_nodes ? CONFIG_ERROR : CONFIG_WARNING,
-                              "listener %s: %s", endpoint->name, why.text);
+        if (listener_tls_check_rules(listener, &why) != ERR_NONE ||
+            tls_settings_read(listener, &arena, &config, &why) != ERR_NONE ||
+            net_tls_open(&config.tls, read_store, reader, &tls, &why) != ERR_NONE) {
+            config_report_add(report, CONFIG_ERROR, "listener %s: %s", listener->listener,
+                              why.text);
+        } else if (!has_dynamic_stores ||
+                   broker_settings_is_controller_listener(settings, listener->listener)) {
+            check_certificate(settings, &config, tls, report);
         }
         net_tls_free(tls);
     }
 }
 
-static void check_files(struct os *os, const struct broker_settings *settings,
-                        struct config_report *report)
+static void check_logins(const struct broker_settings *settings, struct config_report *report)
 {
     struct err_text text = {""};
-    if (listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
-        config_report_add(report, CONFIG_ERROR, "%s", text.text);
-    } else {
-        check_certificate_names(os, settings, &settings->advertised, report);
-        check_certificate_names(os, settings, &settings->advertised_controllers, report);
-    }
     if (sasl_check_keytabs(settings, &text) != ERR_NONE) {
         config_report_add(report, CONFIG_ERROR, "%s", text.text);
     }
     if (node_tokens_check(settings, &text) != ERR_NONE) {
         config_report_add(report, CONFIG_ERROR, "%s", text.text);
     }
+    if (has_peers(settings) && own_login_check_plain(settings, &text) != ERR_NONE) {
+        config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    }
+}
+
+struct broker_settings *configuration_check(struct os *os, const struct options *options,
+                                            bool has_dynamic_stores, struct file_set *files,
+                                            struct err_text *problem)
+{
+    struct file_reader reader = {os_fs(os), files};
+    struct config_report report = {0};
+    struct broker_settings *settings = read_sources(os, options, files, &report);
+    if (report.totals[CONFIG_ERROR] > 0) {
+        RELEASE_AND_NULL(broker_settings_free, settings);
+    } else {
+        check_stores(&reader, settings, has_dynamic_stores, &report);
+        check_logins(settings, &report);
+    }
+    int first = FIND_INDEX(i, report.count, report.items[i].severity == CONFIG_ERROR);
+    err_set(problem, "%s", first >= 0 ? report.items[first].message.text : "");
+    config_report_free(&report);
+    return settings;
+}
+
+static void check_files(struct os *os, const struct broker_settings *settings,
+                        struct config_report *report)
+{
+    struct file_reader reader = {os_fs(os), NULL};
+    struct err_text text = {""};
+    if (listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
+        config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    } else {
+        check_stores(&reader, settings, false, report);
+    }
+    check_logins(settings, report);
     /* These are warnings, because the node starts and keeps trying to load the keys. */
     for (size_t i = 0; i < settings->listeners.count; i++) {
         const char *listener = settings->listeners.items[i].name;
         if (security_protocol_uses_sasl(settings->listeners.items[i].protocol) &&
-            !check_key_set(os, settings, listener, &text)) {
+            !check_key_set(&reader, settings, listener, &text)) {
             config_report_add(report, CONFIG_WARNING,
                               "listener %s will accept no OAuth token, because it cannot load "
                               "sasl.oauthbearer.jwks.endpoint.url: %s",
@@ -246,7 +315,7 @@ struct broker_settings *configuration_load_initial(struct os *os, const struct o
                                                    struct logger *logger)
 {
     struct config_report report = {0};
-    struct broker_settings *settings = read_sources(os, options, &report);
+    struct broker_settings *settings = read_sources(os, options, NULL, &report);
     if (options->check_config || options->print_config) {
         logger->sink = print_message;
     } else {

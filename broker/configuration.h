@@ -20,3 +20,11 @@ bool configuration_is_complete(struct os *os, const struct options *options);
 /* Applies logger.level and logger.format. --verbose overrides the level. */
 void configuration_apply_logging(const struct broker_settings *settings,
                                  const struct options *options, struct logger *logger);
+
+struct file_set;
+/* Makes the checks of --check-config without logging, on any thread, and blocks. Sets `problem` to
+ * the first error or to "", and adds the files that it reads to `files`. Returns the settings,
+ * which the caller frees, or NULL if they are invalid. */
+struct broker_settings *configuration_check(struct os *os, const struct options *options,
+                                            bool has_dynamic_stores, struct file_set *files,
+                                            struct err_text *problem);

@@ -14,6 +14,7 @@
 #include "broker/reload.h"
 #include "broker/server/self_check.h"
 #include "broker/service.h"
+#include "broker/start_check.h"
 #include "common/base/crash.h"
 #include "common/base/hash.h"
 #include "common/base/mem_cache.h"
@@ -29,6 +30,7 @@ struct program {
     struct broker_settings *settings;
     struct logger *logger;
     struct service *service;
+    struct start_check *start_check;
 };
 
 static int report_error(enum broker_exit code, const char *why)
@@ -74,6 +76,8 @@ static struct process_facts inspect_process(void *ctx)
     const struct program *program = ctx;
     struct process_facts facts = {.open_files_percent = os_open_files_percent(program->os)};
     facts.tls_listener = os_tls_first_expiry(program->os, &facts.tls_expires_ms);
+    facts.tls_refusal = os_tls_first_refusal(program->os);
+    start_check_get_facts(program->start_check, &facts);
     return facts;
 }
 
@@ -89,6 +93,7 @@ static void on_ready(void *ctx, struct broker *broker)
     mem_cache_trim();
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
     broker_record_pauses(broker);
+    program->start_check = start_check_new(program->os, program->options, program->settings);
     self_check_start(broker, inspect_process, block_statistics_read);
 }
 
@@ -168,6 +173,7 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     os_on_signal(os, on_signal, &program);
     os_block_sighup(false);
     int code = os_run(os);
+    start_check_free(program.start_check);
     service_free(program.service);
     broker_free(program.broker);
     monitoring_stop(monitoring);

@@ -36,6 +36,17 @@ static void copy_setting(struct settings *to, const struct settings *from, const
     ASSERT(error == ERR_NONE);
 }
 
+void reload_list_restart_settings(struct broker_settings *running,
+                                  const struct broker_settings *loaded)
+{
+    LOCAL_BYTES(names);
+    list_differences(loaded->values, running->values, true, &names);
+    list_differences(running->values, loaded->values, false, &names);
+    mem_free(running->restart_settings);
+    running->restart_settings =
+        names.size > 0 ? mem_strdup((const char *)names.data + strlen(", ")) : NULL;
+}
+
 const char *reload_configuration(struct os *os, const struct options *options,
                                  struct broker_settings *running, struct logger *logger)
 {
@@ -52,13 +63,9 @@ const char *reload_configuration(struct os *os, const struct options *options,
     logger_info(logger, "reloaded the configuration; the log level is %s",
                 logger_level_name(logger->level));
 
-    LOCAL_BYTES(names);
-    list_differences(loaded->values, running->values, true, &names);
-    list_differences(running->values, loaded->values, false, &names);
-    bool needs_restart = names.size > 0;
-    MEM_FREE_AND_NULL(running->restart_settings);
+    reload_list_restart_settings(running, loaded);
+    bool needs_restart = running->restart_settings != NULL;
     if (needs_restart) {
-        running->restart_settings = mem_strdup((const char *)names.data + strlen(", "));
         logger_warn(logger, "restart the node to apply these changed settings: %s",
                     running->restart_settings);
     }

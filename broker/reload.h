@@ -13,3 +13,6 @@ struct os;
  * reads files. Returns NULL if the node now matches its configuration, or else a static message. */
 const char *reload_configuration(struct os *os, const struct options *options,
                                  struct broker_settings *running, struct logger *logger);
+/* Sets running->restart_settings to the names of the settings that differ in `loaded`. */
+void reload_list_restart_settings(struct broker_settings *running,
+                                  const struct broker_settings *loaded);

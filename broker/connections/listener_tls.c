@@ -14,6 +14,15 @@ static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_se
     return ssl_principal_mapper_new(settings_string(settings->values, key), text);
 }
 
+enum err listener_tls_check_rules(const struct channel_config *listener, struct err_text *text)
+{
+    struct ssl_principal_mapper *mapper =
+        compile_mapping_rules(listener->settings, listener->listener, text);
+    enum err error = mapper != NULL ? ERR_NONE : ERR_INVALID;
+    ssl_principal_mapper_free(mapper);
+    return error;
+}
+
 static enum err load_listener(struct env *env, const struct channel_config *listener,
                               bool in_background, struct err_text *text)
 {
@@ -40,10 +49,8 @@ static enum err load_all(struct env *env, const struct broker_settings *settings
     size_t count = tls_settings_listeners(settings, listeners);
     tls_settings_warn_unused(settings, env_logger(env));
     FOR_EACH(listener, listeners, count) {
-        struct ssl_principal_mapper *mapper =
-            compile_mapping_rules(settings, listener->listener, text);
-        enum err error = mapper != NULL ? load_listener(env, listener, false, text) : ERR_INVALID;
-        ssl_principal_mapper_free(mapper);
+        enum err error = listener_tls_check_rules(listener, text);
+        error = error == ERR_NONE ? load_listener(env, listener, false, text) : error;
         if (error != ERR_NONE && !(error == ERR_STALE && allow_expired)) {
             err_wrap(text, "listener %s", listener->listener);
             return error;

@@ -7,6 +7,7 @@
 struct env;
 struct socket_server;
 struct broker_settings;
+struct channel_config;
 struct conn;
 struct node_listener;
 
@@ -17,6 +18,8 @@ void listener_tls_reload_all(struct socket_server *server);
 /* Checks the TLS settings and files without starting a node. Blocks while it reads the files. */
 enum err listener_tls_check_all(struct env *env, const struct broker_settings *settings,
                                 struct err_text *text);
+/* Checks only ssl.principal.mapping.rules, on any thread. */
+enum err listener_tls_check_rules(const struct channel_config *listener, struct err_text *text);
 void listener_tls_init(struct node_listener *listener);
 void listener_tls_free(struct node_listener *listener);
 /* Sets the principal of a connection that has completed its handshake. Returns false, and logs the

@@ -25,6 +25,8 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "1 if the wall clock has jumped or disagrees with other nodes, so that expiry ignores it.")  \
     X(METRIC_CLOCK_UNCONFIRMED, "barnabas_clock_unconfirmed", "gauge", "",                         \
       "1 if the time has leapt so far that it must be checked before data expires by it.")         \
+    X(METRIC_CONFIGURATION_PROBLEM, "barnabas_configuration_problem", "gauge", "problem",          \
+      "1 while the node has the health condition that the label names.")                           \
     X(METRIC_UNACKNOWLEDGED_LOSSES, "barnabas_unacknowledged_losses", "gauge", "",                 \
       "Reports of lost records in this broker's history that no operator has acknowledged.")       \
     X(METRIC_BROKER_STATE, "kafka_server_kafkaserver_brokerstate", "gauge", "",                    \
@@ -108,6 +110,8 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "listener, networkProcessor", "Failed TLS handshakes and SASL authentications.")             \
     X(METRIC_CERTIFICATE_EXPIRY, "barnabas_certificate_expiry_timestamp_seconds", "gauge",         \
       "listener", "The earliest expiry in the listener's certificate chain, as Unix time.")        \
+    X(METRIC_CERTIFICATE_LIFETIME, "barnabas_certificate_lifetime_seconds", "gauge", "listener",   \
+      "The validity period of the certificate with that expiry.")                                  \
     X(METRIC_QUOTA_LIMIT, "barnabas_quota_limit", "gauge", "quota, user, client_id",               \
       "The quota's value when it was last used. For each kind, up to 256 of its heaviest users "   \
       "and client ids are reported, until they have been idle for an hour.",                       \

@@ -33,10 +33,15 @@ static uint64_t add_status(uint64_t digest, const char *path)
     return hash_bytes(facts, sizeof facts);
 }
 
-void file_set_add(struct file_set *files, const char *path)
+enum err file_reader_read(const struct file_reader *reader, const char *path, size_t limit,
+                          struct bytes *out, struct err_text *text)
 {
-    bytes_append(&files->paths, path, strlen(path) + 1);
-    files->digest = add_status(files->digest, path);
+    struct file_set *files = reader->files;
+    if (files != NULL) {
+        bytes_append(&files->paths, path, strlen(path) + 1);
+        files->digest = add_status(files->digest, path);
+    }
+    return env_fs_read_file(reader->fs, path, limit, out, text);
 }
 
 static void poll_run(struct env_job *job, struct env_fs *fs UNUSED)
@@ -89,7 +94,7 @@ void file_watch_start(struct file_watch *watch, struct file_set *files, int64_t 
     watch->previous_digest = files->digest;
     watch->deadline_ms = max_age_ms > 0 ? env_now_ms(watch->env) + max_age_ms : INT64_MAX;
     *files = (struct file_set){0};
-    if (!watch->is_polling) {
+    if (!watch->is_polling && (watch->files.paths.size > 0 || max_age_ms > 0)) {
         env_timer_after(watch->env, &watch->timer, POLL_INTERVAL_MS);
     }
 }

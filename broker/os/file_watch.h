@@ -13,8 +13,14 @@ struct file_set {
     uint64_t digest;    /* Of the files' status when they were added. */
 };
 
-/* Call this before reading the file, which need not exist. Blocks, and works on any thread. */
-void file_set_add(struct file_set *files, const char *path);
+struct file_reader {
+    struct env_fs *fs;
+    struct file_set *files; /* May be NULL. */
+};
+
+/* Adds the file, which need not exist, to the reader's set, and calls env_fs_read_file(). */
+enum err file_reader_read(const struct file_reader *reader, const char *path, size_t limit,
+                          struct bytes *out, struct err_text *text);
 
 /* The functions below are for the event-loop thread. */
 struct file_watch *file_watch_new(struct env *env, void (*changed)(void *ctx), void *ctx);

@@ -60,8 +60,11 @@ enum err os_read_line(const char *path, char *line, size_t capacity, struct err_
 /* Estimates the percentage of the limit on file descriptors that is in use, in constant time. */
 int os_open_files_percent(const struct os *os);
 /* Returns the TLS listener whose certificate chain expires first and sets `expires_ms` to that Unix
- * time, or returns NULL. The name is valid until the event loop continues. */
+ * time, or returns NULL if none is near its expiry. The name is valid until the event loop
+ * continues. */
 const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms);
+/* Returns why a listener keeps its previous stores, or NULL. The text is valid for as long. */
+const char *os_tls_first_refusal(const struct os *os);
 
 /* Sends a state such as "READY=1" with sd_notify(). Does nothing outside systemd. */
 void os_notify(struct os *os, const char *state);

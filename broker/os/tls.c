@@ -9,8 +9,9 @@
 #include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 #include "common/net/tls_socks_handshake.h"
+#include "common/wire/node_conditions.h"
 
-enum { STORE_MAX_BYTES = 16 << 20, EXPIRY_WARNING_DAYS = 30, DAY_MS = 24 * 60 * 60 * 1000 };
+enum { STORE_MAX_BYTES = 16 << 20, DAY_MS = 24 * 60 * 60 * 1000 };
 enum { RETRY_MS = 60000 };
 
 /* A serial queue of the TLS thread pool. */
@@ -38,16 +39,9 @@ struct os_tls_context {
     unsigned accepted_count;
 };
 
-struct store_reader {
-    struct env_fs *fs;
-    struct file_set files;
-};
-
-static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
+static enum err read_store(void *reader, const char *path, struct bytes *out, struct err_text *text)
 {
-    struct store_reader *reader = ctx;
-    file_set_add(&reader->files, path);
-    return env_fs_read_file(reader->fs, path, STORE_MAX_BYTES, out, text);
+    return file_reader_read(reader, path, STORE_MAX_BYTES, out, text);
 }
 
 static void copy_config(const struct env_tls_config *config, struct arena *arena,
@@ -88,16 +82,29 @@ static void reload_changed_files(void *ctx)
 /* Refused files are tried again, because a certificate may be valid only from a later time. */
 static void watch_files(struct os_tls_context *context, struct file_set *files, const char *refusal)
 {
-    err_set(&context->refusal, "%s", refusal != NULL ? refusal : "");
+    context->refusal.text[0] = '\0';
+    if (refusal != NULL) {
+        err_set(&context->refusal, "listener %s: %s", context->listener, refusal);
+    }
     file_watch_start(context->watch, files, refusal != NULL ? RETRY_MS : 0);
+}
+
+static bool is_near_expiry(const struct os_tls_context *context, int64_t now_ms,
+                           struct net_tls_expiry *expiry)
+{
+    LOCAL_BYTES(subject);
+    return net_tls_describe_own(context->tls, expiry, &subject) &&
+           expiry->expires_ms - now_ms < node_condition_certificate_warning_ms(expiry->lifetime_ms);
 }
 
 static void check_expiry(struct env_timer *timer)
 {
     struct os_tls_context *context = CONTAINER_OF(timer, struct os_tls_context, expiry_timer);
     struct net_tls_validity validity;
+    struct net_tls_expiry expiry;
     if (net_tls_validity(context->tls, &validity) &&
-        (!validity.is_valid || validity.days_left < EXPIRY_WARNING_DAYS)) {
+        (!validity.is_valid ||
+         (is_near_expiry(context, env_wall_ms(context->env), &expiry) && !expiry.is_issuer))) {
         env_log(context->env, validity.is_valid ? LOGGER_WARN : LOGGER_ERROR,
                 "listener %s: %s: replace the keystore", context->listener, validity.text.text);
     }
@@ -142,6 +149,9 @@ void os_tls_add_samples(const struct os *os, struct samples *out)
             samples_add(out, METRIC_CERTIFICATE_EXPIRY,
                         samples_label(out, NULL, "listener", at->listener),
                         expiry.expires_ms / 1000);
+            samples_add(out, METRIC_CERTIFICATE_LIFETIME,
+                        samples_label(out, NULL, "listener", at->listener),
+                        expiry.lifetime_ms / 1000);
         }
     }
 }
@@ -151,14 +161,22 @@ const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms)
     const char *listener = NULL;
     for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
         struct net_tls_expiry expiry;
-        LOCAL_BYTES(subject);
-        if (net_tls_describe_own(at->tls, &expiry, &subject) &&
+        if (is_near_expiry(at, env_timestamp_ms(at->env), &expiry) &&
             (listener == NULL || expiry.expires_ms < *expires_ms)) {
             listener = at->listener;
             *expires_ms = expiry.expires_ms;
         }
     }
     return listener;
+}
+
+const char *os_tls_first_refusal(const struct os *os)
+{
+    const struct os_tls_context *at = os->tls_contexts;
+    while (at != NULL && at->refusal.text[0] == '\0') {
+        at = at->next;
+    }
+    return at != NULL ? at->refusal.text : NULL;
 }
 
 struct os_tls_context *os_tls_find_context(const struct os *os, const char *listener)
@@ -214,7 +232,8 @@ static enum err tls_load(struct env *env, const struct env_tls_config *config,
     struct os *os = (struct os *)env;
     struct net_tls *tls = NULL;
     struct os_tls_context *context = os_tls_find_context(os, config->listener);
-    struct store_reader reader = {.fs = &os->fs};
+    struct file_set files = {0};
+    struct file_reader reader = {&os->fs, &files};
     struct net_tls_validity validity;
     enum err error = net_tls_open(&config->tls, read_store, &reader, &tls, text);
     if (error == ERR_NONE && net_tls_validity(tls, &validity) && !validity.is_valid) {
@@ -229,9 +248,9 @@ static enum err tls_load(struct env *env, const struct env_tls_config *config,
     }
     if (context != NULL) {
         remember_config(context, config);
-        watch_files(context, &reader.files, is_accepted ? NULL : text->text);
+        watch_files(context, &files, is_accepted ? NULL : text->text);
     }
-    bytes_free(&reader.files.paths);
+    bytes_free(&files.paths);
     return error;
 }
 
@@ -243,7 +262,7 @@ struct reload_job {
     env_tls_checked checked; /* NULL if the stores are to be installed. */
     void *ctx;
     struct net_tls *tls;
-    struct store_reader reader;
+    struct file_set files;
     enum err error;
     struct err_text text;
 };
@@ -251,9 +270,9 @@ struct reload_job {
 static void reload_run(struct env_job *job, struct env_fs *fs)
 {
     struct reload_job *reload = CONTAINER_OF(job, struct reload_job, job);
-    reload->reader.fs = fs;
+    struct file_reader reader = {fs, &reload->files};
     reload->error =
-        net_tls_open(&reload->config.tls, read_store, &reload->reader, &reload->tls, &reload->text);
+        net_tls_open(&reload->config.tls, read_store, &reader, &reload->tls, &reload->text);
 }
 
 static void reload_done(struct env_job *job)
@@ -274,14 +293,14 @@ static void reload_done(struct env_job *job)
                  net_tls_validity(reload->tls, &validity) ? validity.text.text
                                                           : "there is no keystore");
         install(context, reload->tls);
-        watch_files(context, &reload->reader.files, NULL);
+        watch_files(context, &reload->files, NULL);
     } else {
         env_error(context->env, "listener %s: keeping the previous TLS certificates: %s",
                   context->listener, reload->text.text);
         net_tls_free(reload->tls);
-        watch_files(context, &reload->reader.files, reload->text.text);
+        watch_files(context, &reload->files, reload->text.text);
     }
-    bytes_free(&reload->reader.files.paths);
+    bytes_free(&reload->files.paths);
     arena_free(&reload->arena);
     mem_free(reload);
 }

@@ -10,6 +10,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/statistics.h"
+#include "broker/security/own_login.h"
 #include "broker/server/hung_disks.h"
 #include "broker/metadata/backups.h"
 #include "broker/server/server_internal.h"
@@ -32,6 +33,7 @@ struct self_check {
     int32_t compaction_slot;
     struct histogram_window loop_delays;
     struct histogram_window syncs;
+    struct own_login_cache logins;
     int64_t dead_letters; /* The counters have their values of the previous sample. */
     int64_t remote_errors;
     struct dir_sample {
@@ -208,6 +210,20 @@ static void check_dirs(struct self_check *self)
     }
 }
 
+static void check_next_start(struct self_check *self, const struct process_facts *facts)
+{
+    struct err_text why;
+    if (facts->start_problem != NULL) {
+        observe(self, NODE_START_FAILS, "%s", facts->start_problem);
+    } else if (facts->next_settings != NULL && !server_is_only_node(self->broker) &&
+               own_login_check_scram(facts->next_settings, self->broker->image, &self->logins,
+                                     &why) != ERR_NONE) {
+        observe(self, NODE_START_FAILS, "%s", why.text);
+    } else if (facts->tls_refusal != NULL) {
+        observe(self, NODE_STORES_REFUSED, "%s", facts->tls_refusal);
+    }
+}
+
 static void check_process(struct self_check *self)
 {
     const struct broker *broker = self->broker;
@@ -217,13 +233,14 @@ static void check_process(struct self_check *self)
                 broker->env->open_files_max);
     }
     long long left_ms = facts.tls_expires_ms - env_timestamp_ms(broker->env);
-    if (facts.tls_listener != NULL && left_ms / DAY_MS < HEALTH_CERTIFICATE_DAYS) {
+    if (facts.tls_listener != NULL) {
         observe(self, NODE_CERTIFICATE,
                 left_ms > 0 ? "that of listener %s expires within %lld day%s"
                             : "that of listener %s has expired",
                 facts.tls_listener, QUANTITY(left_ms / DAY_MS + 1));
         self->states[NODE_CERTIFICATE].expires_ms = facts.tls_expires_ms;
     }
+    check_next_start(self, &facts);
     struct histogram delays =
         histogram_recent(&self->loop_delays, &broker->api.statistics.probe.delays, self->now_ms);
     double delay_ms = histogram_quantile_us(&delays, 0.99) / 1000;
@@ -294,6 +311,31 @@ static void check_clock(struct self_check *self)
             leap_ms < 0 ? "is dated with" : "expires by");
 }
 
+/* Each host may have a listener for local tools at the same address. */
+static bool is_local_host(const char *host)
+{
+    return strcasecmp(host, "localhost") == 0 || starts_with(host, "127.") ||
+           strcmp(host, "::1") == 0;
+}
+
+/* A console sees only the addresses of the listener that it uses. */
+static void check_addresses(struct self_check *self)
+{
+    const struct broker *broker = self->broker;
+    FOR_EACH_ITEM(own, broker->settings->advertised) {
+        FOR_EACH_BROKER(peer, broker->image) {
+            const struct image_endpoint *other = image_broker_endpoint(peer, own->name);
+            if (peer->id != broker->node_id && !peer->fenced && other != NULL &&
+                other->port == own->port && strcasecmp(other->host, own->host) == 0 &&
+                !is_local_host(own->host)) {
+                observe(self, NODE_ADDRESS_SHARED, "broker %d also advertises %s://%s:%u", peer->id,
+                        own->name, own->host, own->port);
+                return;
+            }
+        }
+    }
+}
+
 static void check_purges(struct self_check *self)
 {
     int count = 0;
@@ -336,6 +378,7 @@ static void take_sample(struct env_timer *timer)
     check_replicas(self, NODE_COMPACTION_WAIT, &self->compaction_slot);
     check_errors(self);
     check_clock(self);
+    check_addresses(self);
     if (quorum_leader(broker->quorum) == broker->node_id) {
         check_purges(self);
         check_lost_topics(self);

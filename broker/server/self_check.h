@@ -10,9 +10,13 @@ struct broker;
 
 /* What the environment does not reveal. */
 struct process_facts {
-    int open_files_percent;   /* Of the limit on file descriptors. */
-    const char *tls_listener; /* The listener whose certificate chain expires first, or NULL. */
-    int64_t tls_expires_ms;   /* Unix time. */
+    int open_files_percent;    /* Of the limit on file descriptors. */
+    const char *tls_listener;  /* A listener whose certificate chain is near its expiry, or NULL. */
+    int64_t tls_expires_ms;    /* Unix time. */
+    const char *tls_refusal;   /* Why a listener keeps its previous stores, or NULL. */
+    const char *start_problem; /* Why the node would fail with the files on disk, or NULL. */
+    /* The settings on disk, or NULL unless they have the SASL logins of the next start. */
+    const struct broker_settings *next_settings;
 };
 
 /* Call this once the node is ready. `inspect` receives the `ctx` of the broker's callbacks. */

@@ -17,6 +17,7 @@ struct tls_layer {
     bool is_server;
     bool is_open;
     bool broken;
+    bool has_proxy_header;              /* the client began with a header of the PROXY protocol */
     bool needs_input;                   /* OpenSSL has no complete record in its buffer */
     struct err_text *verify_error;      /* during a handshake step, receives a certificate error */
     struct net_tls_expiry *peer_expiry; /* may be NULL */
@@ -41,9 +42,25 @@ static int on_verify(int verified, X509_STORE_CTX *store)
     return is_accepted;
 }
 
+/* OpenSSL recognizes HTTP in place of the first record, but not versions 1 and 2 of PROXY. */
+static void on_first_header(UNUSED int is_sent, UNUSED int version, int type, const void *data,
+                            size_t size, SSL *ssl, UNUSED void *arg)
+{
+    struct tls_layer *t = SSL_get_ex_data(ssl, 0);
+    if (type == SSL3_RT_HEADER && size >= 4) {
+        t->has_proxy_header = memcmp(data, "PROX", 4) == 0 || memcmp(data, "\r\n\r\n", 4) == 0;
+        SSL_set_msg_callback(ssl, NULL);
+    }
+}
+
 /* Explains the error in OpenSSL's queue. */
 static enum err describe_error(const struct tls_layer *t, struct err_text *why)
 {
+    if (t->has_proxy_header) {
+        return ERR_FAIL(why, ERR_UNSUPPORTED,
+                        "received a PROXY protocol header, which is not supported: turn it off in "
+                        "the load balancer");
+    }
     bool has_certificate = SSL_get_certificate(t->ssl) != NULL;
     return t->is_server ? net_tls_describe_server_error(ERR_peek_error(), why)
                         : net_tls_describe_error(ERR_peek_error(), has_certificate, why);
@@ -98,6 +115,7 @@ static bool start_session(struct tls_layer *t, int fd)
                    on_verify);
     if (t->is_server) {
         SSL_set_mode(t->ssl, SSL_MODE_NO_AUTO_CHAIN); /* Send exactly the keystore's chain. */
+        SSL_set_msg_callback(t->ssl, on_first_header);
         SSL_set_accept_state(t->ssl);
         return true;
     }

@@ -61,11 +61,16 @@ bool net_tls_names_host(const struct net_tls *tls, const char *host, struct err_
  * `host` now. Otherwise explains the problem in `why`. The context must have a keystore. */
 bool net_tls_is_trusted_server(const struct net_tls *tls, const char *host, struct err_text *why);
 
+/* Returns false, and sets `why`, if other nodes with the same truststore and ssl.client.auth would
+ * reject the keystore's certificate. The context must have a keystore. */
+bool net_tls_is_trusted_node(const struct net_tls *tls, struct err_text *why);
+
 /* The certificate of a chain that expires first. */
 struct net_tls_expiry {
-    int64_t expires_ms; /* Unix time, or 0 if there is no certificate. */
-    bool is_issuer;     /* It is the certificate of a CA. */
-    char subject[128];  /* The common name. */
+    int64_t expires_ms;  /* Unix time, or 0 if there is no certificate. */
+    int64_t lifetime_ms; /* The length of its validity period. */
+    bool is_issuer;      /* It is the certificate of a CA. */
+    char subject[128];   /* The common name. */
 };
 
 /* Makes a layer describe its peer's verified chain in `out` when its handshake succeeds. `out` must

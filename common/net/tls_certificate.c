@@ -127,6 +127,10 @@ void net_tls_find_expiry(const X509 *leaf, const STACK_OF(X509) * chain, struct 
     }
     out->expires_ms =
         ASN1_TIME_to_tm(X509_get0_notAfter(first), &end) == 1 ? (int64_t)timegm(&end) * 1000 : 0;
+    int days = 0;
+    int seconds = 0;
+    ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(first), X509_get0_notAfter(first));
+    out->lifetime_ms = MAX(days * INT64_C(86400) + seconds, 0) * 1000;
     out->is_issuer = first != leaf;
     net_tls_format_name(X509_get_subject_name(first), out->subject);
 }
@@ -176,10 +180,15 @@ static int verify_own_certificate(const struct net_tls *tls, int purpose)
 {
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get_extra_chain_certs(tls->ctx, &chain);
+    X509 *certificate = SSL_CTX_get0_certificate(tls->ctx);
+    if (purpose == X509_PURPOSE_SSL_CLIENT) {
+        const struct tls_key *key = net_tls_client_key(tls);
+        certificate = key->certificate;
+        chain = key->issuers;
+    }
     X509_STORE_CTX *store = X509_STORE_CTX_new();
     ASSERT(store != NULL);
-    X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(tls->ctx), SSL_CTX_get0_certificate(tls->ctx),
-                        chain);
+    X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(tls->ctx), certificate, chain);
     X509_STORE_CTX_set_purpose(store, purpose);
     struct own_check check = {tls, purpose == X509_PURPOSE_SSL_SERVER ? "" : NULL};
     X509_STORE_CTX_set_app_data(store, &check);
@@ -225,17 +234,31 @@ bool net_tls_is_trusted_server(const struct net_tls *tls, const char *host, stru
     return net_tls_names_host(tls, host, why);
 }
 
-static bool keeps_trust(const struct net_tls *current, const struct net_tls *next, int purpose,
-                        struct err_text *why)
+static bool explain_rejection(int result, struct err_text *why)
 {
-    int result = verify_own_certificate(next, purpose);
-    if (result == X509_V_OK || verify_own_certificate(current, purpose) != X509_V_OK) {
-        return true;
-    }
     return ERR_FAIL(why, false,
                     "other nodes with this truststore would reject the certificate (%s): check its "
                     "extended key usage, and that every truststore contains its CA",
                     X509_verify_cert_error_string(result));
+}
+
+bool net_tls_is_trusted_node(const struct net_tls *tls, struct err_text *why)
+{
+    int result = verify_own_certificate(tls, X509_PURPOSE_SSL_SERVER);
+    if (result == X509_V_OK && tls->server_verify_mode != SSL_VERIFY_NONE) {
+        result = verify_own_certificate(tls, X509_PURPOSE_SSL_CLIENT);
+    }
+    /* With self-signed certificates, a truststore may list only those of the other nodes. */
+    return result == X509_V_OK || result == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+           explain_rejection(result, why);
+}
+
+static bool keeps_trust(const struct net_tls *current, const struct net_tls *next, int purpose,
+                        struct err_text *why)
+{
+    int result = verify_own_certificate(next, purpose);
+    return result == X509_V_OK || verify_own_certificate(current, purpose) != X509_V_OK ||
+           explain_rejection(result, why);
 }
 
 bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *next,

@@ -153,8 +153,11 @@ enum err net_tls_describe_server_error(unsigned long error, struct err_text *why
     switch (ERR_GET_REASON(error)) {
     case SSL_R_UNEXPECTED_EOF_WHILE_READING:
         return ERR_FAIL(why, ERR_CLOSED, "the client closed the connection");
-    case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
+        return ERR_FAIL(why, ERR_UNSUPPORTED,
+                        "the client does not use TLS, and sent an HTTP request: use a TCP health "
+                        "check, or HTTPS on metrics.listener");
+    case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
         return ERR_FAIL(
             why, ERR_UNSUPPORTED,

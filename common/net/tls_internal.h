@@ -57,3 +57,5 @@ void net_tls_format_name(const X509_NAME *name, char out[128]);
 void net_tls_format_date(const ASN1_TIME *when, char out[32]);
 /* Appends a distinguished name in the form that net_tls_peer_subject documents. */
 void net_tls_append_subject(const X509_NAME *name, struct bytes *out);
+/* Returns the key for a server with the same truststore. The context must have a keystore. */
+const struct tls_key *net_tls_client_key(const struct net_tls *tls);

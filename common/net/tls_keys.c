@@ -217,3 +217,9 @@ void net_tls_export_pem(const struct net_tls *tls, struct bytes *trusted, struct
         append_pem(bio, identity);
     }
 }
+
+const struct tls_key *net_tls_client_key(const struct net_tls *tls)
+{
+    return choose_client_key(SSL_CTX_get_ex_data(tls->ctx, get_keys_index()),
+                             SSL_CTX_get_client_CA_list(tls->ctx));
+}

@@ -24,10 +24,18 @@ const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
     [NODE_CLOCK_LEAP] = {"clock_unconfirmed", "has an unconfirmed time", 0, 0},
     [NODE_EXPIRY_DELAYED] = {"expiry_delayed", "delays expiry", 0, 0},
     [NODE_LOST_TOPICS] = {"topics_lost", "has lost topics", 0, 0},
+    [NODE_START_FAILS] = {"restart_would_fail", "would fail after a restart", 0, 0},
+    [NODE_STORES_REFUSED] = {"certificate_not_loaded", "has not loaded its new certificates", 0, 0},
+    [NODE_ADDRESS_SHARED] = {"address_shared", "shares its advertised address", 0, 0},
 };
 
 const struct node_condition_rule *node_condition_find(const char *key)
 {
     return ARRAY_FIND(rule, node_condition_rules, NODE_CONDITION_COUNT,
                       strcmp(rule->key, key) == 0);
+}
+
+int64_t node_condition_certificate_warning_ms(int64_t lifetime_ms)
+{
+    return MIN(lifetime_ms / HEALTH_LIFETIME_DIVISOR, HEALTH_CERTIFICATE_DAYS * INT64_C(86400000));
 }

@@ -8,6 +8,7 @@
 #define HEALTH_FILES_PERCENT      60
 #define HEALTH_DISK_PERCENT       90
 #define HEALTH_CERTIFICATE_DAYS   30
+#define HEALTH_LIFETIME_DIVISOR   4
 #define HEALTH_SYNC_P99_MS        500
 #define HEALTH_LOOP_P99_MS        250
 #define HEALTH_SLOW_MINUTES       10
@@ -37,6 +38,9 @@ enum node_condition {
     NODE_CLOCK_LEAP,
     NODE_EXPIRY_DELAYED,
     NODE_LOST_TOPICS,
+    NODE_START_FAILS,
+    NODE_STORES_REFUSED,
+    NODE_ADDRESS_SHARED,
     NODE_CONDITION_COUNT
 };
 
@@ -51,3 +55,7 @@ extern const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUN
 
 /* Returns the first rule that has `key`, or NULL. */
 const struct node_condition_rule *node_condition_find(const char *key);
+
+/* Returns how long before its expiry a certificate causes a warning: for the last quarter of its
+ * lifetime, but at most 30 days. Tools commonly renew a certificate when a third is left. */
+int64_t node_condition_certificate_warning_ms(int64_t lifetime_ms);

@@ -227,12 +227,13 @@ groups:
 
       - alert: BarnabasCertificateExpiring
         expr: |
-          barnabas_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+          barnabas_certificate_expiry_timestamp_seconds - time() < 30 * 86400 unless barnabas_certificate_expiry_timestamp_seconds
+          - time() > barnabas_certificate_lifetime_seconds / 4
         for: 5m
         labels: {severity: warning, condition: certificate_expiring}
         annotations:
           summary: >-
-            A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 30 days.
+            A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} is near its expiry.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificateexpiring
 
       - alert: BarnabasDiskSpaceLow
@@ -325,6 +326,47 @@ groups:
           summary: >-
             {{ $labels.instance }} reports lost records.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrecordslost
+
+      - alert: BarnabasAddressShared
+        expr: |
+          barnabas_configuration_problem{problem="address_shared"} > 0
+        for: 5m
+        labels: {severity: warning, condition: address_shared}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} advertises the same address as another broker.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasaddressshared
+
+      - alert: BarnabasRestartWouldFail
+        expr: |
+          barnabas_configuration_problem{problem="restart_would_fail"} > 0
+        for: 5m
+        labels: {severity: warning, condition: restart_would_fail}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} would fail after a restart.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrestartwouldfail
+
+      - alert: BarnabasCertificateNotLoaded
+        expr: |
+          barnabas_configuration_problem{problem="certificate_not_loaded"} > 0
+        for: 15m
+        labels: {severity: warning, condition: certificate_not_loaded}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has refused its new TLS files.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificatenotloaded
+
+      - alert: BarnabasTwoVoters
+        expr: |
+          max by (job) (kafka_server_raft_metrics_number_of_voters) == 2 and count by (job)
+          (kafka_server_raft_metrics_number_of_voters) > 2
+        for: 15m
+        labels: {severity: warning, condition: two_voters}
+        annotations:
+          summary: >-
+            {{ $labels.job }} has only two voters, which tolerate no failure.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastwovoters
 
       - alert: BarnabasWaitingForDiskSpace
         expr: |

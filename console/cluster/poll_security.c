@@ -8,6 +8,7 @@
 #include "common/wire/messages/describe_delegation_token.h"
 #include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/describe_user_scram_credentials.h"
+#include "common/wire/node_conditions.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
@@ -260,7 +261,12 @@ static bool add_certificate(struct poll *p, const struct model_broker *b)
     if (e == NULL || p->scope.ignore_certificates) {
         return false;
     }
-    bool expiring = e->expires_ms - clock_ms() < connection_options_warning_ms(p->connection);
+    int64_t warning_ms = connection_options_warning_ms(p->connection);
+    /* A period above the default is the operator's wish, whatever the certificate's lifetime. */
+    if (warning_ms <= connection_options_warning_ms(NULL)) {
+        warning_ms = MIN(warning_ms, node_condition_certificate_warning_ms(e->lifetime_ms));
+    }
+    bool expiring = e->expires_ms - clock_ms() < warning_ms;
     s->certificates[s->certificate_count++] =
         (struct model_certificate){.broker = b == NULL ? MODEL_NO_BROKER : b->id,
                                    .subject = arena_strdup(&p->draft->arena, e->subject),

@@ -218,6 +218,10 @@ bool restart_is_refused(const struct restart_plan *plan, const struct restart_no
                  (int)node->id);
         return true;
     }
+    if (!plan->allows_outage && outage_prevents_rejoin(m, node->id, why)) {
+        text_add(why, "; correct that, or accept it with --allow-outage");
+        return true;
+    }
     return false;
 }
 

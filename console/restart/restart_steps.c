@@ -14,6 +14,7 @@
 
 #include "console/actions/journal/journal.h"
 #include "console/model/health/voters.h"
+#include "console/model/prediction/outage.h"
 #include "console/restart/node_watch.h"
 #include "console/restart/restart_command.h"
 #include "console/restart/restart_journal.h"
@@ -142,7 +143,9 @@ static bool await_safety(struct wait *w)
         const struct node_observation *seen = w->seen;
         if (seen->model == NULL) {
             text_add(why, "%s", seen->poll_error);
-        } else if (restart_must_wait(&w->run->plan, w->node, seen->model, why)) {
+        } else if (restart_must_wait(&w->run->plan, w->node, seen->model, why) ||
+                   (!w->run->plan.allows_outage &&
+                    outage_prevents_rejoin(seen->model, w->node->id, why))) {
             /* `why` is set. */
         } else if (!seen->is_probed || (w->node->is_broker && !seen->responds)) {
             text_add(why, "it does not respond. %s", seen->node_error);

@@ -84,7 +84,12 @@ FAULTS = {
     'GroupStalled': {'kafka_consumergroup_lag': ('1+0', '1+5'), 'kafka_consumergroup_current_offset': ('7+0', '7+0')},
     'HangingTransaction': {'kafka_topic_partition_current_offset': ('9+5', '9+5'), 'kafka_cluster_partition_laststableoffsetlag': ('3+0', '3+5')},
     'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},
-    'CertificateExpiring': {'barnabas_certificate_expiry_timestamp_seconds': ('9000000+0', '90000+0')},
+    'CertificateExpiring': {'barnabas_certificate_expiry_timestamp_seconds': ('500000+0', '90000+0'),
+                            'barnabas_certificate_lifetime_seconds': ('604800+0', '604800+0')},
+    'AddressShared': {'barnabas_configuration_problem{problem="address_shared"}': ('0+0', '1+0')},
+    'RestartWouldFail': {'barnabas_configuration_problem{problem="restart_would_fail"}': ('0+0', '1+0')},
+    'CertificateNotLoaded': {'barnabas_configuration_problem{problem="certificate_not_loaded"}': ('0+0', '1+0')},
+    'TwoVoters': {'kafka_server_raft_metrics_number_of_voters{instance="%d"}' % node: ('3+0', '2+0') for node in range(3)},
 }
 # Below full detail, these series replace those of FAULTS. broker/test_scrape.c and test_tiered_statistics.c produce them.
 REDUCED_FAULTS = {

@@ -229,6 +229,15 @@ class Tls(unittest.TestCase):
         self.assertEqual(broker.stop(), 0, broker.log())
         self.assertEqual(self.served_certificate(broker.start()), der(self.node))
 
+    def test_the_bytes_of_a_load_balancer_are_named(self):
+        broker = self.start()
+        for data, name in ((b'PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n', 'a PROXY protocol header'),
+                           (b'\r\n\r\n\0\r\nQUIT\n\x20\0\0\0', 'a PROXY protocol header'), (b'GET / HTTP/1.0\r\n\r\n', 'an HTTP request')):
+            with socket.create_connection(('127.0.0.1', broker.port), 60) as client:
+                client.sendall(data)
+                peer = ':%d failed' % client.getsockname()[1]
+                wait_for(name, lambda: any(peer in line and name in line for line in broker.log().splitlines()))
+
     def test_changed_files_are_loaded_without_a_signal(self):
         volume, renewed = self.ca.folder + '/watched', self.ca.issue()
         ann, bob = self.ca.issue('/CN=ann'), self.other_ca.issue('/CN=bob')

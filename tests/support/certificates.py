@@ -59,23 +59,23 @@ class Authority:
                 *(['-CA', parent.certificate, '-CAkey', parent.key] if parent else []))
         self.chain = read(self.certificate) if parent else ''
 
-    def issue(self, subject='/CN=broker', names='DNS:localhost,IP:127.0.0.1', days=365, key_type='ec'):
-        """Returns a new Identity for a client or a server. With days=-1, its certificate has expired."""
+    def issue(self, subject='/CN=broker', names='DNS:localhost,IP:127.0.0.1', days=365, key_type='ec', lifetime_days=365, usages=None):
+        """Returns a new Identity for a client or a server. `days` are left, so with -1 its certificate has expired."""
         identity = Identity(tempfile.mkdtemp(dir=self.folder))
         request = identity.key + '.csr'
         openssl('req', '-new', *NEW_KEY[key_type], '-noenc', '-utf8', '-subj', subject, '-addext', 'subjectAltName=' + names,
-                '-keyout', identity.key, '-out', request)
-        self.sign(request, identity.certificate, days)
+                *(['-addext', 'extendedKeyUsage=' + usages] if usages else []), '-keyout', identity.key, '-out', request)
+        self.sign(request, identity.certificate, days, lifetime_days)
         with open(identity.keystore, 'w') as file:
             file.write(read(identity.key) + read(identity.certificate) + self.chain)
         return identity
 
-    def sign(self, request, certificate, days):
+    def sign(self, request, certificate, days, lifetime_days=365):
         """Uses `openssl ca`, the only command that can set dates in the past in every OpenSSL 3 release."""
         folder = os.path.dirname(certificate)
         Path(folder, 'index').touch()
         Path(folder, 'ca.cnf').write_text(CA_CONFIG.format(folder=folder))
-        start, end = (time.strftime('%y%m%d%H%M%SZ', time.gmtime(time.time() + offset * 86400)) for offset in (min(days - 1, 0), days))
+        start, end = (time.strftime('%y%m%d%H%M%SZ', time.gmtime(time.time() + offset * 86400)) for offset in (min(days - lifetime_days, 0), days))
         openssl('ca', '-batch', '-notext', '-preserveDN', '-rand_serial', '-config', os.path.join(folder, 'ca.cnf'), '-cert', self.certificate,
                 '-keyfile', self.key, '-startdate', start, '-enddate', end, '-in', request, '-out', certificate)
 

@@ -331,6 +331,12 @@ static void add_node(struct scrape *scrape)
     samples_add(out, METRIC_CLOCK_UNCONFIRMED, NULL,
                 broker->api.statistics.conditions != NULL &&
                     broker->api.statistics.conditions[NODE_CLOCK_LEAP].phase == CONDITION_REPORTED);
+    for (int id = NODE_START_FAILS; id <= NODE_ADDRESS_SHARED; id++) {
+        const struct condition_state *states = broker->api.statistics.conditions;
+        samples_add(out, METRIC_CONFIGURATION_PROBLEM,
+                    samples_label(out, NULL, "problem", node_condition_rules[id].key),
+                    states != NULL && states[id].phase == CONDITION_REPORTED);
+    }
     samples_add(out, METRIC_UNACKNOWLEDGED_LOSSES, NULL, node_history_loss_count(broker->history));
     bool is_open = has_open_dirs(broker);
     if (is_open) {

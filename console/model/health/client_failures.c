@@ -55,6 +55,11 @@ enum model_reason_id client_failure_condition(const struct model_client_failure 
 
 const char *client_failure_remedy(const struct model_client_failure *f, const char *advice)
 {
+    const char *detail = text_or(f->detail, "");
+    if (strstr(detail, "a PROXY protocol header") != NULL ||
+        strstr(detail, "an HTTP request") != NULL) {
+        return "correct the load balancer or the health check at that address";
+    }
     int at = FIND_INDEX(i, ARRAY_LENGTH(REMEDIES),
                         strcmp(REMEDIES[i].error, text_or(f->error, "")) == 0);
     return at >= 0 ? REMEDIES[at].remedy : advice;

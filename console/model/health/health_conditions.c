@@ -319,6 +319,20 @@ static void describe_missing_rack(const struct model *m, struct model_cause *out
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
 }
 
+/* A cluster of two nodes cannot do better. */
+static int64_t count_missing_voters(const struct model *m)
+{
+    return model_count_voters(m).all == 2 &&
+           ARRAY_ANY(b, m->brokers, m->broker_count,
+                     b->alive && model_find_voter(m, b->id) == NULL);
+}
+
+static void describe_two_voters(UNUSED const struct model *m, struct model_cause *out)
+{
+    text_add(out->what, "the quorum has only two voters");
+    text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
 /* clang-format off */
 static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_NONE] = {
@@ -658,10 +672,12 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .count = count_expiring, .describe = describe_certificates,
         .alerts[0] = {.name = "BarnabasCertificateExpiring", .duration = "5m",
             .expr = "barnabas_certificate_expiry_timestamp_seconds - time() < "
-                NUMBER(HEALTH_CERTIFICATE_DAYS) " * 86400",
+                NUMBER(HEALTH_CERTIFICATE_DAYS) " * 86400 unless "
+                "barnabas_certificate_expiry_timestamp_seconds - time() > "
+                "barnabas_certificate_lifetime_seconds / " NUMBER(HEALTH_LIFETIME_DIVISOR),
             .summary = "A certificate of listener {{ $labels.listener }} on "
-                "{{ $labels.instance }} expires within 30 days.",
-            .runbook = "Replace the keystore and run `systemctl reload barnabasd`. Existing "
+                "{{ $labels.instance }} is near its expiry.",
+            .runbook = "Replace the keystore, which the node then loads. Existing "
                 "connections stay open. Confirm the new date with `barnabas cluster "
                 "list-certificates`."}},
     [MODEL_REASON_DIR_FULL] = {
@@ -814,6 +830,50 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "`barnabas topic describe-config TOPIC`. `barnabas set-aside list TOPIC` shows "
                 "the [discarded records](damage.md#records-that-are-set-aside) that the replicas "
                 "have kept."}},
+    [MODEL_REASON_ADDRESS_SHARED] = {
+        .key = "address_shared", .severity = MODEL_HEALTH_WARNING,
+        .what = "addresses shared",
+        .cause = "clients of that listener cannot choose a broker, so their writes fail",
+        .advice = "give each broker its own name or port in advertised.listeners",
+        .alerts[0] = {.name = "BarnabasAddressShared", .duration = "5m",
+            .expr = "barnabas_configuration_problem{problem=\"address_shared\"} > 0",
+            .summary = "{{ $labels.instance }} advertises the same address as another broker.",
+            .runbook = "`barnabas cluster check` names the listener. Give each broker [its own "
+                "address](setup.md#outside-clients-and-load-balancers)."}},
+    [MODEL_REASON_START_FAILS] = {
+        .key = "restart_would_fail", .severity = MODEL_HEALTH_WARNING,
+        .what = "nodes unable to restart",
+        .cause = "the settings or credentials on disk would not let the node rejoin",
+        .advice = "correct its files, and test them there with barnabasd --check-config",
+        .alerts[0] = {.name = "BarnabasRestartWouldFail", .duration = "5m",
+            .expr = "barnabas_configuration_problem{problem=\"restart_would_fail\"} > 0",
+            .summary = "{{ $labels.instance }} would fail after a restart.",
+            .runbook = "Do not restart the node. `barnabas cluster check` and the node's log give "
+                "the cause. The node notices corrected files within ten seconds."}},
+    [MODEL_REASON_STORES_REFUSED] = {
+        .key = "certificate_not_loaded", .severity = MODEL_HEALTH_WARNING,
+        .what = "certificates not loaded",
+        .cause = "a listener keeps its previous certificates and revocation lists",
+        .advice = "correct the files, or restart the node if the change requires that",
+        .alerts[0] = {.name = "BarnabasCertificateNotLoaded", .duration = "15m",
+            .expr = "barnabas_configuration_problem{problem=\"certificate_not_loaded\"} > 0",
+            .summary = "{{ $labels.instance }} has refused its new TLS files.",
+            .runbook = "`barnabas cluster check` names the listener and the cause. A "
+                "[renewal](security.md#tls) that changes the certificate's names needs a "
+                "restart."}},
+    [MODEL_REASON_TWO_VOTERS] = {
+        .key = "two_voters", .severity = MODEL_HEALTH_WARNING,
+        .what = "voters missing",
+        .cause = "the failure of either of the two voters stops the controller",
+        .advice = "add a third; see \"Replacing a live host\" in setup.md",
+        .view = "quorum", .unfiltered = true,
+        .count = count_missing_voters, .describe = describe_two_voters,
+        .alerts[0] = {.name = "BarnabasTwoVoters", .duration = "15m",
+            .expr = "max by (job) (kafka_server_raft_metrics_number_of_voters) == 2 and "
+                "count by (job) (kafka_server_raft_metrics_number_of_voters) > 2",
+            .summary = "{{ $labels.job }} has only two voters, which tolerate no failure.",
+            .runbook = "[Promote a broker](setup.md#replacing-a-live-host), or [add a "
+                "voter](operations.md#removing-a-broker) by hand."}},
     [MODEL_REASON_SPACE_WAIT] = {
         .key = "waiting_for_disk_space", .severity = MODEL_HEALTH_WARNING,
         .what = "disks too full for a move or restore",

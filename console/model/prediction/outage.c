@@ -1,6 +1,8 @@
 #include "console/model/prediction/outage.h"
 
+#include "console/model/health/health_conditions.h"
 #include "console/model/health/voters.h"
+
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/health/client_failures.h"
 #include "console/model/snapshot/freshness.h"
@@ -377,10 +379,48 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     return v;
 }
 
+/* The node's established connections may still work, but a restart ends them. */
+static bool is_needed_to_rejoin(const struct model *m, const struct model_link *link)
+{
+    bool is_refused = link->state == LINK_LOGIN || link->state == LINK_CERTIFICATE;
+    return link->is_controller
+               ? link->to == m->quorum.leader || (is_refused && link->from == m->quorum.leader)
+               : is_refused;
+}
+
+bool outage_prevents_rejoin(const struct model *m, int32_t node, char why[TEXT_MAX])
+{
+    FOR_EACH(report, m->reports, m->report_count) {
+        if (report->node == node &&
+            health_report_applies(m, report, health_condition_of(MODEL_REASON_START_FAILS))) {
+            text_add(why, "it would fail with its current files (%s)", TEXT_SAFE(report->detail));
+            return true;
+        }
+    }
+    const struct model_broker *b = model_find_broker(m, node);
+    const char *pending = b != NULL ? text_or(broker_status_of(b)->restart_settings, "") : "";
+    if (strstr(pending, "sasl.") != NULL || strstr(pending, "ssl.") != NULL) {
+        return false; /* The links were probed with credentials that the restart replaces. */
+    }
+    FOR_EACH_LINK_PROBLEM(link, m) {
+        if (link->from == node && link->is_broken && is_needed_to_rejoin(m, link)) {
+            text_add(why, "it could not rejoin, because %s", links_text(link, TEXT_BUFFER));
+            return true;
+        }
+    }
+    return false;
+}
+
 struct outage_verdict outage_judge_broker(const struct model *m, const struct model_broker *b)
 {
     struct outage o = outage_of(m, &b->id, 1);
-    return outage_judge(&o, &b->stop);
+    struct outage_verdict verdict = outage_judge(&o, &b->stop);
+    char why[TEXT_MAX] = "";
+    if (verdict.safety != OUTAGE_UNSAFE && outage_prevents_rejoin(m, b->id, why)) {
+        verdict = (struct outage_verdict){.safety = OUTAGE_UNSAFE, .read_ms = verdict.read_ms};
+        explain(&verdict, "no: cannot rejoin", why);
+    }
+    return verdict;
 }
 
 const char *outage_effect_name(enum outage_effect effect)

@@ -75,6 +75,9 @@ const char *outage_find_doubt(const struct outage *o, const struct model_impact 
 struct outage_verdict outage_judge(const struct outage *o, const struct model_impact *impact);
 /* Judges the loss of one broker from the totals in the snapshot. */
 struct outage_verdict outage_judge_broker(const struct model *m, const struct model_broker *b);
+/* Returns true, and appends the reason, if a broker or controller would not rejoin after a restart.
+ */
+bool outage_prevents_rejoin(const struct model *m, int32_t node, char why[TEXT_MAX]);
 
 /* Returns what to append to a safe verdict if a node runs Apache Kafka, or "". */
 const char *outage_link_remark(const struct model *m);

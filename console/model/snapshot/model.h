@@ -108,6 +108,10 @@ enum model_reason_id {
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     MODEL_REASON_UNSAFE_CLEANUP,
     MODEL_REASON_LOST_RECORDS,
+    MODEL_REASON_ADDRESS_SHARED,
+    MODEL_REASON_START_FAILS, /* It holds up only the restart of that node. */
+    MODEL_REASON_STORES_REFUSED,
+    MODEL_REASON_TWO_VOTERS,
     MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_CLOCK_UNCONFIRMED,

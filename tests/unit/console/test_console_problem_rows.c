@@ -245,7 +245,7 @@ static bool raise_on_voter(struct model *m, enum model_reason_id id)
          .last_caught_ms = 1}};
     m->quorum.nodes = arena_dup(&m->arena, voters, sizeof voters);
     m->quorum.node_count = ARRAY_LENGTH(voters);
-    return health_condition_of(id)->of_voter != NULL;
+    return health_condition_of(id)->of_voter != NULL || id == MODEL_REASON_TWO_VOTERS;
 }
 
 static bool raise_by_client(struct model *m, enum model_reason_id id)
