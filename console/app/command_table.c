@@ -490,10 +490,12 @@ static const struct command commands[] = {
      "create SCRAM credentials, by default for both mechanisms; the password is asked for, or read "
      "from standard input",
      .action = &action_user_create, .options = "new-password-file", .example = "alice"},
-    {"user provision", "NAME [write=TOPIC|read=TOPIC|group=GROUP|transactional-id=ID]...",
+    {"user provision", "NAME [RIGHT=NAME]...",
      "give an application a user with a random password, its ACLs, and the files NAME.properties "
-     "and NAME.kcat. A final * makes a name a prefix, and the default group is NAME",
-     .run = user_provision_run, .access = COMMAND_WRITES, .options = "out dry-run confirm",
+     "and NAME.kcat. RIGHT is write, read or create for a topic, group, or transactional-id. A "
+     "final * makes a name a prefix, and the default group is NAME",
+     .run = user_provision_run, .access = COMMAND_WRITES,
+     .options = "out new-password reuse-password dry-run confirm",
      .example = "billing read=orders write=invoices"},
     {"user set-password", "USER [scram-sha-256|scram-sha-512] [iterations=N]",
      "change the password of a user's SCRAM credentials", .action = &action_user_set_password,

@@ -83,6 +83,8 @@ struct options {
     int argc;
     /* options_parse(), for a command that runs other commands. */
     enum err (*parse)(int argc, char **argv, struct options *out, struct err_text *text);
+    bool wants_new_password;
+    bool reuses_password;
     const char *new_password_file; /* May be NULL. */
     struct {
         const char *command; /* --exec, or NULL. */

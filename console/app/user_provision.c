@@ -1,11 +1,13 @@
-/* `user provision`: write the client's files -> grant the ACLs -> create the user -> log in.
+/* `user provision`: grant the ACLs -> write the client's files -> set the password -> log in.
  *
- * The files come first, so that the password of an existing user is never lost.
+ * The files are written before the password is set, so that it is never lost.
  *
- * Failure modes: a repeated command takes the password from the file, and adds what is missing. An
- * existing user without the file is refused, because a new password would lock its clients out. */
+ * Failure modes: a repeated command takes the password from the file, and adds what is missing. Two
+ * cases need an option: a user without the file, because a new password locks its clients out, and
+ * a file without the user, because the user may have been deleted after a leak. */
 #include <unistd.h>
 
+#include "common/base/ini_merge.h"
 #include "common/base/properties.h"
 #include "common/client/client_tls.h"
 #include "common/sasl/jaas.h"
@@ -28,6 +30,8 @@ enum { NAME_MAX_BYTES = 100, LOGIN_ATTEMPTS = 20, LOGIN_RETRY_MS = 250 };
 /* The first line of NAME.properties, so that one cluster does not get another's password. */
 #define CLUSTER_LINE "# For the cluster "
 
+enum { GRANT_WRITE, GRANT_READ, GRANT_CREATE, GRANT_COUNT };
+
 struct provision {
     const struct options *options;
     struct arena arena;
@@ -37,20 +41,20 @@ struct provision {
     const char *java_path;
     const char *cluster_id;
     const char *file_cluster_id; /* NULL unless the file exists and names its cluster. */
+    const char *file_password;   /* NULL unless the file exists. */
     bool has_file;
     bool has_user;
-    struct action_step grants[2]; /* for writing and for reading; unused ones have no action */
+    struct action_step grants[GRANT_COUNT]; /* Unused ones have no action. */
 };
-
-enum { GRANT_WRITE, GRANT_READ };
 
 static void add_resource(struct provision *p, int grant, const char *type, const char *name)
 {
+    static const char *const operations[GRANT_COUNT] = {"write,describe", "consumer",
+                                                        "create,describe"};
     struct action_step *step = &p->grants[grant];
     if (step->action == NULL) {
-        *step = (struct action_step){
-            .action = &action_acl_allow,
-            .words = {p->login.user, grant == GRANT_WRITE ? "producer" : "consumer"}};
+        *step = (struct action_step){.action = &action_acl_allow,
+                                     .words = {p->login.user, operations[grant]}};
     }
     int at = FIND_INDEX(i, OPTIONS_MAX_WORDS, step->words[i] == NULL);
     ASSERT(at >= 0 && at < OPTIONS_MAX_WORDS - 1); /* The command's own words are more. */
@@ -72,6 +76,7 @@ static enum err parse_arguments(struct provision *p)
         const char *type;
     } kinds[] = {{"write=", GRANT_WRITE, "topic"},
                  {"transactional-id=", GRANT_WRITE, "transactional-id"},
+                 {"create=", GRANT_CREATE, "topic"},
                  {"read=", GRANT_READ, "topic"},
                  {"group=", GRANT_READ, "group"}};
     const struct options *o = p->options;
@@ -93,7 +98,7 @@ static enum err parse_arguments(struct provision *p)
         int at = FIND_INDEX(i, ARRAY_LENGTH(kinds), starts_with(*word, kinds[i].prefix));
         if (at < 0 || (*word)[strlen(kinds[at].prefix)] == '\0' || strchr(*word, ',') != NULL) {
             return ERR_FAIL(&p->message, ERR_INVALID,
-                            "%.200s: expected write=TOPIC, read=TOPIC, "
+                            "%.200s: expected write=TOPIC, read=TOPIC, create=TOPIC, "
                             "group=GROUP or transactional-id=ID, once for each name",
                             *word);
         }
@@ -120,6 +125,13 @@ static enum err read_connection(struct provision *p)
             &p->message, ERR_INVALID,
             "the console does not log in with SASL, so it does not know where an "
             "application can: connect to the SASL listener, or use `barnabas user create`");
+    }
+    if (p->options->wants_new_password && strcmp(p->login.user, LAYOUT_ADMIN_USER) == 0) {
+        return ERR_FAIL(
+            &p->message, ERR_INVALID,
+            "%s is an administrator, and --new-password would leave its other files outdated: see "
+            "`barnabas cluster init --help`, or use `barnabas user set-password`",
+            p->login.user);
     }
     bool uses_256 = str_equal(settings_string(settings, "sasl.mechanism"), "SCRAM-SHA-256");
     p->login.mechanism = uses_256 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
@@ -150,7 +162,7 @@ static enum err take_password(void *ctx, UNUSED int line, const char *key, const
     if (strcmp(key, "sasl.jaas.config") == 0) {
         RETURN_IF_ERROR(jaas_read(value, &jaas, text));
         if (str_equal(jaas_option(&jaas, "username"), p->login.user)) {
-            p->login.password = arena_strdup_or_null(&p->arena, jaas_option(&jaas, "password"));
+            p->file_password = arena_strdup_or_null(&p->arena, jaas_option(&jaas, "password"));
         }
         jaas_free(&jaas);
     }
@@ -171,7 +183,6 @@ static enum err locate_files(struct provision *p)
     size_t size = 0;
     enum err e = file_read(p->java_path, &data, &size, &p->message);
     if (e == ERR_NOT_FOUND) {
-        p->login.password = random_text_password(&p->arena);
         return ERR_NONE;
     }
     p->has_file = true;
@@ -182,14 +193,32 @@ static enum err locate_files(struct provision *p)
     e = e == ERR_NONE ? properties_read(p->java_path, data, size, take_password, p, &p->message)
                       : e;
     file_wipe(data, size);
-    if (e == ERR_NONE && (p->login.password == NULL || strpbrk(p->login.password, "\r\n") != NULL ||
-                          strlen(p->login.password) >= ACTION_PASSWORD_BYTES)) {
+    if (e == ERR_NONE && (p->file_password == NULL || strpbrk(p->file_password, "\r\n") != NULL ||
+                          strlen(p->file_password) >= ACTION_PASSWORD_BYTES)) {
         e = ERR_FAIL(&p->message, ERR_EXISTS,
                      "%s exists, but has no password of %s: move it away, or "
                      "use --out",
                      p->java_path, p->login.user);
     }
     return e;
+}
+
+static enum err choose_password(struct provision *p)
+{
+    const struct options *o = p->options;
+    if (o->reuses_password && (o->wants_new_password || !p->has_file)) {
+        return ERR_FAIL(&p->message, ERR_INVALID,
+                        "--reuse-password needs the file %.300s, and excludes --new-password",
+                        p->java_path);
+    }
+    p->login.password =
+        p->has_file && !o->wants_new_password ? p->file_password : random_text_password(&p->arena);
+    return ERR_NONE;
+}
+
+static bool sets_password(const struct provision *p)
+{
+    return !p->has_user || p->options->wants_new_password;
 }
 
 static int read_cluster(struct provision *p)
@@ -217,10 +246,15 @@ static int read_cluster(struct provision *p)
                 "nothing was changed: %.200s was not written for this cluster. Give --out a "
                 "directory for each cluster",
                 p->java_path);
-    } else if (p->has_user && !p->has_file) {
+    } else if (!sets_password(p) && !p->has_file) {
         err_set(&p->message,
                 "nothing was changed: the user %s exists, but %.200s does not. Give --out "
-                "the directory with that file, use `barnabas acl allow`, or delete the user first",
+                "the directory with that file, use `barnabas acl allow`, or add --new-password",
+                p->login.user, p->java_path);
+    } else if (!p->has_user && p->has_file && !o->wants_new_password && !o->reuses_password) {
+        err_set(&p->message,
+                "nothing was changed: the user %s does not exist, but %.200s has a password for "
+                "it. Add --new-password, or --reuse-password if that one has not leaked",
                 p->login.user, p->java_path);
     } else if (action_steps_are_permitted(o, m->cluster_id, NULL, &p->message)) {
         status = RUN_ACTION_DONE;
@@ -229,28 +263,48 @@ static int read_cluster(struct provision *p)
     return status;
 }
 
-/* An existing file is the application's, which may have added its own settings. */
+static const char *format_ca(const struct client_login *login, UNUSED struct arena *arena)
+{
+    return login->ca_pem;
+}
+
+/* An existing file is the application's, which may have added its own settings, so only its
+ * password changes. */
+static enum err write_file(struct provision *p, const char *path, const char *heading,
+                           const char *(*format)(const struct client_login *login,
+                                                 struct arena *arena))
+{
+    const char *generated = format(&p->login, &p->arena);
+    LOCAL_BYTES(contents);
+    if (!p->has_file || access(path, F_OK) != 0) {
+        bytes_printf(&contents, "%s%s", heading, generated);
+    } else if (p->options->wants_new_password && format != format_ca) {
+        struct client_login before = p->login;
+        before.password = p->file_password;
+        char *current = NULL;
+        size_t size = 0;
+        LOCAL_BYTES(overridden);
+        RETURN_IF_ERROR(file_read(path, &current, &size, &p->message));
+        ini_merge(current, format(&before, &p->arena), generated, &contents, &overridden);
+        file_wipe(current, size);
+    } else {
+        return ERR_NONE;
+    }
+    RETURN_IF_ERROR(file_update(path, (const char *)contents.data,
+                                file_access_own(format == format_ca ? 0644 : 0600), &(bool){false},
+                                &p->message));
+    fprintf(action_steps_output(p->options), "Wrote %s\n", TEXT_SAFE(path));
+    return ERR_NONE;
+}
+
 static enum err write_files(struct provision *p)
 {
-    const struct {
-        const char *path;
-        const char *contents;
-        mode_t mode;
-    } files[] = {{p->java_path,
-                  arena_printf(&p->arena, CLUSTER_LINE "%s\n%s", p->cluster_id,
-                               client_files_format_java(&p->login, &p->arena)),
-                  0600},
-                 {arena_printf(&p->arena, "%s/%s.kcat", p->dir, p->login.user),
-                  client_files_format_librdkafka(&p->login, &p->arena), 0600},
-                 {p->login.ca_path, p->login.ca_pem, 0644}};
-    FOR_EACH(file, files, ARRAY_LENGTH(files)) {
-        if (file->path != NULL && !(p->has_file && access(file->path, F_OK) == 0)) {
-            RETURN_IF_ERROR(file_update(file->path, file->contents, file_access_own(file->mode),
-                                        &(bool){false}, &p->message));
-            fprintf(action_steps_output(p->options), "Wrote %s\n", TEXT_SAFE(file->path));
-        }
-    }
-    return ERR_NONE;
+    RETURN_IF_ERROR(write_file(p, p->java_path,
+                               arena_printf(&p->arena, CLUSTER_LINE "%s\n", p->cluster_id),
+                               client_files_format_java));
+    RETURN_IF_ERROR(write_file(p, arena_printf(&p->arena, "%s/%s.kcat", p->dir, p->login.user), "",
+                               client_files_format_librdkafka));
+    return p->login.ca_path != NULL ? write_file(p, p->login.ca_path, "", format_ca) : ERR_NONE;
 }
 
 /* Connects with the application's file, through the console's proxy and address map. */
@@ -276,7 +330,7 @@ static bool can_log_in(struct provision *p)
                       : e;
     bool has_logged_in = false;
     /* The brokers learn of a new user a moment after the controller. */
-    for (int i = 0; e == ERR_NONE && !has_logged_in && i < (p->has_user ? 1 : LOGIN_ATTEMPTS);
+    for (int i = 0; e == ERR_NONE && !has_logged_in && i < (sets_password(p) ? LOGIN_ATTEMPTS : 1);
          i++) {
         const struct model *m = NULL;
         char why[ONCE_ERROR_BYTES] = "";
@@ -296,13 +350,8 @@ static bool can_log_in(struct provision *p)
 static int run_steps(struct provision *p)
 {
     const struct options *o = p->options;
-    struct action_step creation = {
-        .action = &action_user_create, .words = {p->login.user}, .password = p->login.password};
-    const struct action_step *steps[] = {&p->grants[GRANT_WRITE], &p->grants[GRANT_READ],
-                                         &creation};
-    creation.action = p->has_user ? NULL : creation.action;
-    FOR_EACH(step, steps, ARRAY_LENGTH(steps)) {
-        int status = (*step)->action != NULL ? action_steps_run(o, *step) : RUN_ACTION_DONE;
+    FOR_EACH(step, p->grants, GRANT_COUNT) {
+        int status = step->action != NULL ? action_steps_run(o, step) : RUN_ACTION_DONE;
         if (status != RUN_ACTION_DONE) {
             return ERR_FAIL(&p->message, status,
                             "the user %s is not ready; correct the cause above, "
@@ -310,22 +359,32 @@ static int run_steps(struct provision *p)
                             p->login.user);
         }
     }
-    return RUN_ACTION_DONE;
+    if (!o->dry_run && write_files(p) != ERR_NONE) {
+        return RUN_ACTION_FAILED;
+    }
+    struct action_step step = {.action =
+                                   p->has_user ? &action_user_set_password : &action_user_create,
+                               .words = {p->login.user},
+                               .password = p->login.password};
+    err_set(&p->message,
+            "the password in the files of %s may not be set; correct the cause above, and repeat "
+            "the command with --%s-password",
+            p->login.user, o->reuses_password ? "reuse" : "new");
+    return sets_password(p) ? action_steps_run(o, &step) : RUN_ACTION_DONE;
 }
 
 static int provision(struct provision *p)
 {
     const struct options *o = p->options;
     if (parse_arguments(p) != ERR_NONE || locate_files(p) != ERR_NONE ||
-        read_connection(p) != ERR_NONE) {
+        choose_password(p) != ERR_NONE || read_connection(p) != ERR_NONE) {
         return RUN_ACTION_USAGE;
     }
     int status = read_cluster(p);
-    if (status == RUN_ACTION_DONE && p->has_user && !can_log_in(p)) {
-        err_wrap(&p->message, "nothing was changed: a login with %s fails", p->java_path);
-        return RUN_ACTION_FAILED;
-    }
-    if (status == RUN_ACTION_DONE && !o->dry_run && write_files(p) != ERR_NONE) {
+    if (status == RUN_ACTION_DONE && !sets_password(p) && !can_log_in(p)) {
+        err_wrap(&p->message,
+                 "nothing was changed: without --new-password, the login with %s must work",
+                 p->java_path);
         return RUN_ACTION_FAILED;
     }
     status = status == RUN_ACTION_DONE ? run_steps(p) : status;
@@ -336,10 +395,17 @@ static int provision(struct provision *p)
         err_set(&p->message, "Dry run: nothing was changed.");
         return status;
     }
-    if (!p->has_user && !can_log_in(p)) {
+    if (sets_password(p) && !can_log_in(p)) {
         err_wrap(&p->message, "the user and its ACLs exist, but a login with %s fails",
                  p->java_path);
         return RUN_ACTION_FAILED;
+    }
+    if (o->wants_new_password) {
+        fprintf(
+            action_steps_output(o),
+            "Open connections and delegation tokens outlast the old password. After a leak, see "
+            "`barnabas token list`, and run `barnabas user block %s` and then `user unblock`.\n",
+            p->login.user);
     }
     err_set(&p->message, "%s can log in with %s.properties (Java) or %s.kcat (librdkafka).",
             p->login.user, p->login.user, p->login.user);

@@ -192,7 +192,7 @@ def test_lost_metadata(archive, controllers):
     drill.shell('barnabas backup restore payments --as payments-older --no-groups')
     for topic, configs in TOPICS.items():
         drill.shell('barnabas topic alter-config {0} {1} --confirm {0}'.format(topic, configs))
-    drill.shell(PROVISION)
+    drill.shell(PROVISION + ' --reuse-password')
     assert 'billing' in drill.shell('barnabas group list')
     drill.restart_clients()
     drill.follow(8)
