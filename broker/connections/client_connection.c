@@ -653,6 +653,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     struct conn *conn = MEM_NEW(struct conn, .server = listener->server, .listener = listener,
                                 .id = id, .peer = *peer, .heartbeat_broker_id = -1);
     list_init(&conn->requests);
+    list_init(&conn->unidentified_node);
     list_init(&conn->share_sessions);
     conn->start_deferred.run = on_start_deferred;
     conn_set_principal(conn, principal_new_anonymous());
@@ -670,6 +671,13 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
         throttle_until(conn, env_now_ms(conn->server->env) + delay_ms);
     }
     authentication_start(conn);
+    struct conn *evicted = connection_limits_add_unidentified(conn);
+    if (evicted != NULL) {
+        conn_close(evicted, LOGGER_WARN,
+                   "too many connections to a listener for nodes have not logged in; open its port "
+                   "only to the cluster's hosts",
+                   false);
+    }
     conn_update_pause(conn);
     return conn;
 }
@@ -684,6 +692,7 @@ static void conn_free(struct conn *conn)
     connection_metrics_detach(conn);
     memory_charge_release(&conn->charge);
     memory_count_slots(conn->slot_owner, LIMIT_CONNECTION_SLOTS, -1);
+    connection_limits_remove_unidentified(conn);
     connection_limits_count(conn->listener, &conn->peer, -1);
     list_remove(&conn->node);
     authentication_free(conn);
@@ -696,6 +705,7 @@ static void conn_free(struct conn *conn)
 
 enum err conn_listen(struct node_listener *listener, struct err_text *text)
 {
+    list_init(&listener->unidentified);
     listener->env.events = &conn_events;
     listener->env.accepted = on_accepted;
     listener->env.can_accept = can_accept;

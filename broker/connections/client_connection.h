@@ -15,6 +15,7 @@ struct conn {
     struct memory_account *account;        /* The principal's account, also with a reference. */
     struct authentication *authentication; /* NULL if the listener does not use SASL. */
     struct list node; /* Entry in server->conns, which is ordered least recently used first. */
+    struct list unidentified_node; /* Entry in listener->unidentified, or empty. */
     int64_t used_ms;
     struct list share_sessions;  /* The share sessions that this connection has opened. */
     struct list requests;        /* Pending requests, in order of arrival. */

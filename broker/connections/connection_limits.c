@@ -13,12 +13,15 @@ enum {
     /* Without a configured limit, an address may hold this many times the connections that are
      * still free. One address then never takes the last of them, and is otherwise unrestricted. */
     ADDRESS_SHARE_FACTOR = 32,
-    ADDRESS_SHARE_MIN = 64
+    ADDRESS_SHARE_MIN = 64,
+    UNIDENTIFIED_MIN = 16,
+    EVICTION_CANDIDATES = 64
 };
 
 struct address_count {
     UT_hash_handle hh; /* Entry in server->address_counts. */
     int counts[2];     /* Connections to broker listeners and to controller listeners. */
+    int unidentified_count;
     char host[];
 };
 
@@ -145,9 +148,74 @@ static bool take_principal_slot(struct conn *conn)
     return true;
 }
 
+/* They get a quarter of the memory for connections, and of the descriptors reserved for nodes. */
+static int64_t unidentified_max(const struct node_listener *listener)
+{
+    int slots = capacity_of(listener).size;
+    int by_slots = MAX(slots / NODE_RESERVE_DIVISOR / 4, MIN(slots / 2, UNIDENTIFIED_MIN));
+    int64_t bytes = memory_budget_usage(listener->server->env, MEMORY_CONNECTIONS).limit_bytes / 4;
+    return MIN(bytes / connection_limits_bytes(listener), MAX(by_slots, 1));
+}
+
+/* Returns the oldest connection of the address that has the most, so a flood displaces itself. */
+static struct conn *choose_eviction(struct node_listener *listener)
+{
+    struct conn *chosen = NULL;
+    int most = 0;
+    int visited = 0;
+    LIST_FOREACH_ENTRY(conn, &listener->unidentified, struct conn, unidentified_node) {
+        int count = find_address(conn->server, &conn->peer)->unidentified_count;
+        chosen = count > most ? conn : chosen;
+        most = MAX(most, count);
+        if (++visited == EVICTION_CANDIDATES) {
+            break;
+        }
+    }
+    ASSERT(chosen != NULL);
+    return chosen;
+}
+
+/* Without SASL, the nodes themselves may be anonymous. */
+static bool is_identified(const struct conn *conn)
+{
+    return memory_owner_id(conn->account) != 0 ||
+           (!conn->in_tls_handshake && conn->authentication == NULL && conn_is_from_node(conn));
+}
+
+struct conn *connection_limits_add_unidentified(struct conn *conn)
+{
+    struct node_listener *listener = conn->listener;
+    if (!listener_is_reserved_for_nodes(listener) || is_identified(conn)) {
+        return NULL;
+    }
+    struct conn *evicted = NULL;
+    if (listener->unidentified_count >= unidentified_max(listener)) {
+        evicted = choose_eviction(listener);
+        connection_limits_remove_unidentified(evicted);
+    }
+    list_push(&listener->unidentified, &conn->unidentified_node);
+    listener->unidentified_count++;
+    find_address(conn->server, &conn->peer)->unidentified_count++;
+    /* The ACL that makes the older one a node may have been loaded since it connected. */
+    return evicted != NULL && !is_identified(evicted) ? evicted : NULL;
+}
+
+void connection_limits_remove_unidentified(struct conn *conn)
+{
+    if (!list_empty(&conn->unidentified_node)) {
+        list_remove(&conn->unidentified_node);
+        conn->listener->unidentified_count--;
+        find_address(conn->server, &conn->peer)->unidentified_count--;
+    }
+}
+
 bool connection_limits_admit_principal(struct conn *conn)
 {
-    return (listener_is_reserved_for_nodes(conn->listener) && conn_is_from_node(conn)) ||
+    if (is_identified(conn)) {
+        connection_limits_remove_unidentified(conn);
+    }
+    return !list_empty(&conn->unidentified_node) ||
+           (listener_is_reserved_for_nodes(conn->listener) && conn_is_from_node(conn)) ||
            (memory_admit(conn->account, MEMORY_CONNECTIONS, 1) && take_principal_slot(conn));
 }
 

@@ -36,3 +36,13 @@ int64_t connection_limits_bytes(const struct node_listener *listener);
 /* Returns false, and logs why, if a connection that has just authenticated must be closed because
  * its principal has too many. */
 bool connection_limits_admit_principal(struct conn *conn);
+
+/* A listener that is reserved for nodes cannot refuse a connection before it knows the peer,
+ * because that could lock a node out. It keeps a limited number of unidentified connections
+ * instead.
+ *
+ * Counts a new connection. Returns NULL, or an older one that the caller must close to make room.
+ */
+struct conn *connection_limits_add_unidentified(struct conn *conn);
+/* Does nothing unless the connection is counted. */
+void connection_limits_remove_unidentified(struct conn *conn);

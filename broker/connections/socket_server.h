@@ -43,6 +43,8 @@ struct node_listener {
     int64_t accepted_count;
     int conn_count;
     struct software_count software[LISTENER_SOFTWARE_MAX];
+    struct list unidentified; /* See connection_limits_add_unidentified(). Oldest first. */
+    int unidentified_count;
     struct warning_limit full_warning;
     bool listening;
 };
