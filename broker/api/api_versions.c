@@ -6,6 +6,7 @@
  * Private APIs are listed only for our own client library, so that other tools see Kafka's. */
 #include "broker/api/handlers.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/topic_memory.h"
 #include "broker/quorum/quorum.h"
 #include "broker/telemetry/subscription.h"
 #include "common/wire/kafka_error.h"
@@ -79,8 +80,9 @@ static void fill_features(struct request *request, struct api_versions_response 
     const struct image_feature_range *own = own_features(request, &known);
     API_RESERVE(request, response->supported_features, known);
     for (int32_t i = 0; i < known; i++) {
-        /* Tools would offer to upgrade the private feature, which is never finalized. */
+        /* Tools would offer to upgrade the private features, which are never finalized. */
         if (strcmp(own[i].name, BARNABAS_FEATURE) == 0 ||
+            strcmp(own[i].name, TOPIC_MEMORY_FEATURE) == 0 ||
             (own[i].min == 0 && request->header.api_version < 4)) {
             continue;
         }

@@ -72,6 +72,7 @@ void api_controller_call_then(struct request *request,
     call->client_principal = request->context.principal->text;
     call->scheduler_client = request->client;
     call->admit_mutation = throttling_admit_mutation;
+    call->lacks_cluster_alter = !api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     call->principal = api_requester(request);
     /* Do not forward a request that arrived on a controller listener to another controller. The
      * sender itself retries at the active controller, so a forwarded copy could apply the change

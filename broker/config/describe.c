@@ -1,5 +1,6 @@
 /* Values, sources and synonyms of settings for DescribeConfigs and CreateTopics (KIP-226). */
 #include "broker/config/config_internal.h"
+#include "broker/config/login_settings.h"
 
 static int8_t kafka_type(enum setting_type type)
 {
@@ -107,7 +108,8 @@ static struct config_view view_broker(const struct broker_settings *bs, const ch
         .def = info.def,
         .name = info.name,
         .value = sensitive ? NULL : info.effective_text,
-        .read_only = is_scoped(&info) ||
+        .read_only = login_settings_is_read_only(
+                         bs, name, bs->advertised.count > 1 ? bs->inter_broker_listener : NULL) ||
                      !(info.def->flags & (SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER)),
         .sensitive = sensitive,
         .type = kafka_type(info.def->type),

@@ -230,6 +230,12 @@ size_t memory_plan_decompressed_batch_bytes(const struct broker_settings *bs)
     return spare_bytes < PLANNED_SPECS[PLANNED_DECOMPRESSION].max ? (size_t)spare_bytes : INT32_MAX;
 }
 
+int16_t memory_plan_topic_mib(const struct broker_settings *bs)
+{
+    int64_t mib = bs->memory_plan->limit_bytes / 8 / MIB;
+    return (int16_t)(bs->memory_plan->limit_bytes < INT64_MAX ? MIN(mib, INT16_MAX) : 0);
+}
+
 enum planned_item memory_plan_find(const char *setting)
 {
     enum planned_item i = 0;

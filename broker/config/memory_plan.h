@@ -43,6 +43,9 @@ int64_t memory_plan_value(const struct broker_settings *bs, enum planned_item it
 /* Returns the size to which a produced batch may decompress. A zstd window, a snappy block, a key
  * and a recompressed batch can each need that much memory. */
 size_t memory_plan_decompressed_batch_bytes(const struct broker_settings *bs);
+/* Returns the memory for topics and their replicas: the eighth of the limit that the plan leaves.
+ * The unit is MiB, and 0 means no limit. It does not change while the node runs. */
+int16_t memory_plan_topic_mib(const struct broker_settings *bs);
 /* Returns the number of fetchers for each leader: num.replica.fetchers, but at most 16. */
 int32_t memory_plan_replica_fetchers(const struct broker_settings *bs);
 /* Returns the item that a setting sizes, or PLANNED_ITEMS. */

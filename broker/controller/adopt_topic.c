@@ -11,6 +11,7 @@
  *   its tail aside. */
 #include "broker/controller/adopt_topic.h"
 
+#include "broker/controller/capacity.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/held_topics.h"
@@ -219,6 +220,8 @@ static enum kafka_error add_topic(struct adoption *self)
     add_rows(self, spare.leader_epoch);
     RETURN_IF_ERROR(
         policies_check(self->controller, &(struct policy_topic){0}, &planned, &self->text));
+    RETURN_IF_ERROR(capacity_admit_records(self->controller, self->name, CAPACITY_RECOVERY,
+                                           self->records, 0, &self->text));
     policies_charge(self->controller, &(struct policy_topic){0}, &planned);
     return KAFKA_NONE;
 }

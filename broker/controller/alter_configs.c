@@ -1,9 +1,11 @@
 /* IncrementalAlterConfigs (KIP-339), and AlterConfigs, which replaces all settings of a resource.
  * Each resource succeeds or fails as a whole. Errors take precedence as in Kafka: a malformed
  * request, then an invalid value, then a missing topic. */
+#include "broker/config/login_settings.h"
 #include "broker/config/resource_config.h"
 #include "broker/controller/backup_rows.h"
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/capacity.h"
 #include "broker/controller/group_config_limit.h"
 #include "broker/controller/policies.h"
 #include "common/wire/kafka_error.h"
@@ -13,6 +15,7 @@
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20, ORDINARY_KEY_BYTES_MAX = 64 };
+enum { ORDINARY_VALUE_BYTES_MAX = 64 }; /* for each partition of a topic */
 enum { RESOURCE_CONFIGS_MAX = 1000, RESOURCE_CONFIG_BYTES_MAX = 1 << 20 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
@@ -269,6 +272,48 @@ static void add_change(struct change *change, const char *key, const char *value
     }
 }
 
+/* Returns NULL unless the broker has another listener for clients. A dedicated controller without
+ * the setting takes the first one, at which it logs in itself. */
+static const char *find_inter_broker_listener(const struct change *change)
+{
+    const struct broker_settings *settings = change->controller->config.settings;
+    const struct image_broker *broker =
+        image_broker(change->controller->image, (int32_t)strtol(change->name, NULL, 10));
+    if (broker == NULL || broker->endpoint_count < 2) {
+        return NULL;
+    }
+    const char *name = settings->roles & BROKER_ROLE_BROKER
+                           ? settings->inter_broker_listener
+                           : settings_string(settings->values, "inter.broker.listener.name");
+    return name != NULL ? name : broker->endpoints[0].listener;
+}
+
+/* `value` is NULL for a deletion. The controller decides this, and not the API's access rule,
+ * because only it knows which configs an AlterConfigs request deletes. */
+static enum kafka_error check_login_setting(struct change *change, const char *key,
+                                            const char *value)
+{
+    const struct broker_settings *settings = change->controller->config.settings;
+    if (change->type != IMAGE_RESOURCE_BROKER || settings == NULL ||
+        !login_settings_include(settings, key)) {
+        return KAFKA_NONE;
+    }
+    if (change->call->lacks_cluster_alter) {
+        return ERR_FAIL(&change->text, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+                        "%.200s decides who can log in, so %s it also needs Alter on the cluster",
+                        key, value != NULL ? "setting" : "deleting");
+    }
+    if (value != NULL &&
+        login_settings_is_read_only(settings, key, find_inter_broker_listener(change))) {
+        return ERR_FAIL(
+            &change->text, KAFKA_INVALID_REQUEST,
+            "%.200s would change how the nodes log in to each other: set it in the configuration "
+            "file, or for a client listener with the prefix listener.name.NAME",
+            key);
+    }
+    return KAFKA_NONE;
+}
+
 /* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
  * value. Returns 0 or a Kafka error code. The entry must have passed check_entry(). */
 static enum kafka_error apply_entry(struct change *change, struct wire_str key,
@@ -281,6 +326,7 @@ static enum kafka_error apply_entry(struct change *change, struct wire_str key,
     if (operation == APPEND || operation == SUBTRACT) {
         new_value = edit_list(arena, current_value(change, name), new_value, operation == APPEND);
     }
+    RETURN_IF_ERROR(check_login_setting(change, name, new_value));
     RETURN_IF_ERROR(config_check(change->controller, change->type, change->name, name, new_value,
                                  &change->text));
     const char *current =
@@ -384,6 +430,14 @@ static enum kafka_error apply_policies(struct change *change)
     after.changes.items = (void *)change->changed.data;
     after.changes.count = (int32_t)(change->changed.size / sizeof *after.changes.items);
     enum kafka_error error = policies_check(change->controller, &before, &after, &change->text);
+    /* A full node prevents no ordinary change of a topic, including a list of throttled replicas.
+     */
+    size_t ordinary_bytes = ORDINARY_VALUE_BYTES_MAX * (size_t)before.partition_count;
+    if (error == 0 && ARRAY_ANY(config, after.changes.items, after.changes.count,
+                                config->value != NULL && strlen(config->value) > ordinary_bytes)) {
+        error = capacity_admit_records(change->controller, change->name, CAPACITY_ORDINARY,
+                                       change->records, change->first_record, &change->text);
+    }
     if (error == 0) {
         policies_charge(change->controller, &before, &after);
     }
@@ -441,6 +495,7 @@ static enum kafka_error delete_omitted_configs(struct change *change)
                                          NULL, &change->text));
         RETURN_IF_ERROR(backup_rows_check_config(change->controller, change->type, change->name,
                                                  key, NULL, &change->text));
+        RETURN_IF_ERROR(check_login_setting(change, key, NULL));
         add_change(change, key, NULL);
     }
     return 0;

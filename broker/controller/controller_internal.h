@@ -136,8 +136,9 @@ struct controller {
     int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
     struct disk_usage disk_usage;
     struct broker_load *loads;
-    struct policies *policies; /* NULL until a request needs them */
-    struct healing *healing;   /* NULL unless self-healing runs */
+    struct capacity_charge *charges; /* of the current request; see capacity.h */
+    struct policies *policies;       /* NULL until a request needs them */
+    struct healing *healing;         /* NULL unless self-healing runs */
     struct env_timer session_timer;
     struct env_timer balance_timer;
     struct env_timer purge_timer;           /* See deleted_topics.h. */

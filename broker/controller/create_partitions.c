@@ -1,4 +1,5 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
+#include "broker/controller/capacity.h"
 #include "broker/controller/cordons.h"
 #include "broker/controller/held_names.h"
 #include "broker/controller/policies.h"
@@ -266,6 +267,10 @@ static void grow_topic(struct growth *growth, const struct duplicates *duplicate
         err_set(&growth->text, "the request contains this topic more than once");
     } else {
         error = add_partitions(growth, requested);
+    }
+    if (error == 0) {
+        error = capacity_admit_records(growth->controller, growth->after.name, CAPACITY_ORDINARY,
+                                       growth->records, before, &growth->text);
     }
     if (error == 0 && !request->validate_only) {
         error =

@@ -1,5 +1,6 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
+#include "broker/controller/capacity.h"
 #include "broker/controller/held_names.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
@@ -28,6 +29,7 @@ struct creation {
     int32_t leader_epoch;
     struct held_names *held; /* NULL if the caller has chosen leader_epoch. */
     struct restore_demand *demand;
+    enum capacity_class class;
     struct policy_topic planned;
     struct err_text text;
 };
@@ -267,8 +269,10 @@ static enum kafka_error create(struct creation *creation)
     planned->name = creation->name;
     planned->partition_count = creation->result->num_partitions;
     policy_topic_add_factor(planned, creation->result->replication_factor);
-    return policies_check(creation->controller, &(struct policy_topic){0}, planned,
-                          &creation->text);
+    RETURN_IF_ERROR(
+        policies_check(creation->controller, &(struct policy_topic){0}, planned, &creation->text));
+    return capacity_admit_records(creation->controller, creation->name, creation->class,
+                                  creation->records, creation->first_record, &creation->text);
 }
 
 enum kafka_error create_topics_add(struct controller *controller, struct api_call *call,
@@ -285,7 +289,8 @@ enum kafka_error create_topics_add(struct controller *controller, struct api_cal
                                 .records = records,
                                 .first_record = records->count,
                                 .leader_epoch = leader_epoch,
-                                .demand = demand};
+                                .demand = demand,
+                                .class = CAPACITY_RECOVERY};
     enum kafka_error error = create(&creation);
     if (error == 0) {
         policies_charge(controller, &(struct policy_topic){0}, &creation.planned);

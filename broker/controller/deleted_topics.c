@@ -15,6 +15,7 @@
 #include "broker/controller/deleted_topics.h"
 
 #include "broker/controller/backup_rows.h"
+#include "broker/controller/capacity.h"
 #include "broker/controller/final_uploads.h"
 #include "broker/controller/held_names.h"
 #include "broker/controller/mixed_cluster.h"
@@ -694,7 +695,7 @@ DEFINE_REJECT(alter_deleted_topic)
 
 /* An undeleted topic must satisfy the policies like a new one. */
 static void admit_undeleted(struct controller *controller, struct api_call *call, const char *name,
-                            const struct held_topic_state *state)
+                            const struct held_topic_state *state, const struct record_list *records)
 {
     struct err_text text;
     struct policy_topic topic = {name, .partition_count = state->partitions.count};
@@ -706,7 +707,8 @@ static void admit_undeleted(struct controller *controller, struct api_call *call
     FOR_EACH_ITEM(partition, state->partitions) {
         policy_topic_add_factor(&topic, partition->replicas.count - partition->removing.count);
     }
-    if (policies_check(controller, &(struct policy_topic){0}, &topic, &text) != 0) {
+    if (policies_check(controller, &(struct policy_topic){0}, &topic, &text) != 0 ||
+        capacity_admit_records(controller, name, CAPACITY_RECOVERY, records, 0, &text) != 0) {
         REFUSE_UNDELETE(call, POLICY_VIOLATION, "%s", text.text);
     } else {
         policies_charge(controller, &(struct policy_topic){0}, &topic);
@@ -760,7 +762,7 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
                 : held_names_first_epoch(controller, &(struct held_names){0}, name, call->arena);
         state.next_epoch = MAX(state.next_epoch, epoch);
         add_undeleted_topic(image, topic, &state, call->arena, records);
-        admit_undeleted(controller, call, name, &state);
+        admit_undeleted(controller, call, name, &state, records);
     }
 }
 

@@ -8,8 +8,9 @@
  * - INVALID_REPLICA_ASSIGNMENT: a broker is unregistered or listed twice, or cancelling would lose
  *   acknowledged records and the topic does not allow unclean elections.
  * - INVALID_REPLICATION_FACTOR: the replica count changes and the request does not allow that.
- * - POLICY_VIOLATION: a tenant policy forbids the new replica count.
+ * - POLICY_VIOLATION: a tenant policy forbids the new replica count, or a broker lacks the memory.
  * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
+#include "broker/controller/capacity.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/wire/kafka_error.h"
@@ -100,6 +101,10 @@ static enum kafka_error start_reassignment(struct reassign_context *context,
                                            struct image_ids target)
 {
     RETURN_IF_ERROR(check_target(context, current, target));
+    if (target.count > reassign_target_count(current)) {
+        RETURN_IF_ERROR(capacity_admit_replicas(context->controller, context->topic->name,
+                                                current->replicas, target, &context->text));
+    }
     struct partition_change change =
         partition_change_of(context->controller, context->topic, current, context->call->arena,
                             "a reassignment was requested");

@@ -1,7 +1,8 @@
 /* Replica placement for new partitions. The criteria, in order of priority:
  * 1. A rack gets a second replica only when every rack has one.
  * 2. Active brokers come before fenced ones, and the leader is always active.
- * 3. Brokers with spare disk space come before others. Only a restore is refused without it.
+ * 3. Brokers with spare memory, and then with spare disk space, come before others. Only a restore
+ *    is refused here, for lack of space.
  * 4. The leader has the best rank, so it is not in maintenance if another broker can lead.
  * 5. Leaders and replicas are spread evenly within the topic.
  * 6. They are also spread evenly over all topics created since this controller became active.
@@ -9,6 +10,7 @@
  *
  * The second replica rotates for each leader, so a failed broker's leadership is spread over all
  * the other brokers. */
+#include "broker/controller/capacity.h"
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/cordons.h"
 #include "common/base/quantity.h"
@@ -43,6 +45,7 @@ struct candidate {
     int32_t second;
     /* the broker's leader and replica counts across topics; NULL if the broker is not active */
     struct broker_load *load;
+    int64_t spare_replicas; /* by its memory */
     double spare_bytes;
     double largest_bytes; /* of one new replica */
     double placed_bytes;
@@ -142,6 +145,12 @@ static bool has_space(const struct placer *placer, const struct candidate *candi
            MIN(candidate->largest_bytes, candidate->spare_bytes - candidate->placed_bytes);
 }
 
+/* A higher result is better. */
+static int rate_resources(const struct placer *placer, const struct candidate *candidate)
+{
+    return 2 * (candidate->spare_replicas > 0) + has_space(placer, candidate);
+}
+
 static struct candidate *find_candidate(const struct placer *placer, int32_t id)
 {
     int32_t low = BISECT(i, placer->count, placer->candidates[i].id < id);
@@ -167,7 +176,7 @@ static void count_existing(const struct placer *placer, const struct image_topic
 static int compare_leaders(const struct placer *placer, const struct candidate *a,
                            const struct candidate *b)
 {
-    int order = COMPARE(has_space(placer, b), has_space(placer, a));
+    int order = COMPARE(rate_resources(placer, b), rate_resources(placer, a));
     order = order != 0 ? order : COMPARE(a->rank, b->rank);
     order = order != 0 ? order : COMPARE(a->leader_count, b->leader_count);
     order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
@@ -189,7 +198,7 @@ static int compare_followers(const struct placer *placer, const struct candidate
 {
     int order = COMPARE(placer->in_rack[a->rack], placer->in_rack[b->rack]);
     order = order != 0 ? order : COMPARE(b->active, a->active);
-    order = order != 0 ? order : COMPARE(has_space(placer, b), has_space(placer, a));
+    order = order != 0 ? order : COMPARE(rate_resources(placer, b), rate_resources(placer, a));
     order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
     if (order == 0 && a->active) {
         order = COMPARE(a->load->replica_count, b->load->replica_count);
@@ -202,6 +211,7 @@ static void count_replica(const struct placer *placer, struct candidate *candida
     candidate->is_overfilled |= placer->partition_bytes > 0 && !has_space(placer, candidate);
     candidate->placed_bytes += placer->partition_bytes;
     candidate->replica_count++;
+    candidate->spare_replicas--;
     if (candidate->active) {
         candidate->load->replica_count++;
     }
@@ -298,6 +308,7 @@ static void even_out(struct placer *placer, int32_t *replicas, int32_t count, in
              k++) {
             struct candidate *other = &placer->candidates[k];
             if (other->replica_count < to->replica_count && other->active && !other->taken &&
+                other->spare_replicas > MIN(from->spare_replicas, 0) &&
                 has_space(placer, other) >= has_space(placer, from) &&
                 (placer->demand == NULL || has_space(placer, other)) &&
                 placer->in_rack[other->rack] <= placer->in_rack[from->rack]) {
@@ -308,6 +319,7 @@ static void even_out(struct placer *placer, int32_t *replicas, int32_t count, in
         if (to != from) {
             from->taken = false;
             from->replica_count--;
+            from->spare_replicas++;
             from->placed_bytes -= placer->partition_bytes;
             from->load->replica_count--;
             to->taken = true;
@@ -371,6 +383,9 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     count_existing(&placer, topic);
     for (int32_t i = 0; i < usable; i++) {
         placer.candidates[i].second = (int32_t)(env_random(controller->env) % (uint64_t)usable);
+        placer.candidates[i].spare_replicas = capacity_spare_replicas(
+            controller, image_broker(controller->image, placer.candidates[i].id), partition_count,
+            replication_factor);
     }
     out->partition_count = partition_count;
     out->replication_factor = replication_factor;

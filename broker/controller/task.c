@@ -9,6 +9,7 @@
  * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
  * cannot delay heartbeats for long. A request that may span batches instead returns to its queue
  * after each slice. */
+#include "broker/controller/capacity.h"
 #include "broker/controller/policies.h"
 #include "broker/env/scheduler.h"
 #include "broker/metadata/stored_tables.h"
@@ -176,6 +177,7 @@ bool controller_is_busy(const struct controller *controller)
 static void release_controller(struct controller *controller)
 {
     controller->task = NULL;
+    capacity_reset(controller);
     controller->failures = (struct partition_failures){0};
     audit_discard(&controller->audit);
     if (!list_empty(&controller->node_tasks) || !list_empty(&controller->client_tasks)) {

@@ -33,6 +33,7 @@ struct proposal {
     enum setting_layer layer;
     struct arena arena;
     struct replaced_value *replaced;
+    bool may_change_logins;
 };
 
 /* Applies a TLS setting or a size. Invalid values are left for the controller to reject. */
@@ -43,9 +44,9 @@ static void propose(struct proposal *proposal, struct wire_str name, struct wire
                                  NULL};
     struct setting_info info;
     const struct setting_def *def = settings_table_resolve(proposal->table, old.key);
-    if (def == NULL ||
-        (strncmp(def->name, "ssl.", 4) == 0 ? old.layer != SETTING_LAYER_BROKER
-                                            : memory_plan_find(old.key) == PLANNED_ITEMS)) {
+    if (def == NULL || (strncmp(def->name, "ssl.", 4) == 0
+                            ? old.layer != SETTING_LAYER_BROKER || !proposal->may_change_logins
+                            : memory_plan_find(old.key) == PLANNED_ITEMS)) {
         return;
     }
     if (settings_info_of(proposal->values, old.key, &info)) {
@@ -172,8 +173,10 @@ struct node_config_check *node_config_check_start(struct request *request, env_t
         !api_is_allowed(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         return NULL;
     }
-    struct proposal proposal = {.table = api->settings->broker_table,
-                                .values = api->settings->values};
+    struct proposal proposal = {
+        .table = api->settings->broker_table,
+        .values = api->settings->values,
+        .may_change_logins = api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME)};
     int64_t old_excess_bytes = memory_plan_excess_bytes(api->settings, NULL);
     for (; proposal.layer < SETTING_LAYERS; proposal.layer++) {
         const char *node = proposal.layer == SETTING_LAYER_CLUSTER

@@ -1,5 +1,6 @@
 /* Applies config, feature level and producer id records. */
 #include "broker/metadata/image_internal.h"
+#include "broker/metadata/topic_memory.h"
 #include "common/wire/messages/config_record.h"
 #include "common/wire/messages/feature_level_record.h"
 #include "common/wire/messages/producer_ids_record.h"
@@ -15,14 +16,20 @@ size_t image_group_config_cost(const char *group, const char *value)
     return value != NULL ? OVERHEAD_BYTES + 2 * strlen(group) + strlen(value) : 0;
 }
 
-/* Returns what one config adds to image_group_config_bytes(), or 0 if it is not set. */
-static size_t group_config_bytes(const struct configs_node *node, struct wire_str key)
+/* Adds a config, if it is set, to the image's sums (`sign` is 1), or takes it out of them (-1). */
+static void count_config(struct image *image, const struct configs_node *node, struct wire_str key,
+                         int sign)
 {
     bool found = false;
     int32_t at = configs_find(&node->pub, key.data, size_of(key), &found);
-    return found && node->pub.type == IMAGE_RESOURCE_GROUP
-               ? image_group_config_cost(node->pub.name, node->items[at].value)
-               : 0;
+    const char *value = found ? node->items[at].value : NULL;
+    if (node->pub.type == IMAGE_RESOURCE_GROUP) {
+        size_t bytes = image_group_config_cost(node->pub.name, value);
+        image->group_config_bytes =
+            sign > 0 ? image->group_config_bytes + bytes : image->group_config_bytes - bytes;
+    } else if (node->pub.type == IMAGE_RESOURCE_TOPIC) {
+        image->topic_metadata_bytes += sign * topic_memory_of_config(value);
+    }
 }
 
 enum err apply_config(struct apply_ctx *ctx, const void *msg)
@@ -54,11 +61,11 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
         pmap_put(&ctx->image->configs, configs_key(type, name, size, &scratch), &node->value);
     }
     delta_configs(ctx->delta, type, node->pub.name);
-    ctx->image->group_config_bytes -= group_config_bytes(node, record->name);
+    count_config(ctx->image, node, record->name, -1);
     if (record->value.size >= 0) {
         configs_set(node, record->name.data, size_of(record->name), record->value.data,
                     size_of(record->value));
-        ctx->image->group_config_bytes += group_config_bytes(node, record->name);
+        count_config(ctx->image, node, record->name, 1);
         return ERR_NONE;
     }
     configs_unset(node, record->name.data, size_of(record->name));

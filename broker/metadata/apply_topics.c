@@ -1,6 +1,7 @@
 /* Applies topic and partition records. */
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/topic_collisions.h"
+#include "broker/metadata/topic_memory.h"
 #include "common/wire/messages/clear_elr_record.h"
 #include "common/wire/messages/partition_change_record.h"
 #include "common/wire/messages/partition_record.h"
@@ -33,6 +34,7 @@ enum err apply_topic(struct apply_ctx *ctx, const void *msg)
     struct topic_node *topic = topic_new(record->name.data, size, &record->topic_id);
     pmap_put(&image->topics, KEY_UUID(&record->topic_id), &topic->value);
     pmap_put(&image->names, name, name_new(&record->topic_id));
+    image->topic_metadata_bytes += topic_memory_of_topic(topic->pub.name);
     topic_collisions_add(image, &topic->pub);
     delta_topic_created(ctx->delta, &record->topic_id, topic->pub.name);
     return ERR_NONE;
@@ -50,8 +52,14 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
     for (int32_t i = 0; i < topic->partition_count; i++) {
         if (topic->partitions[i] != NULL) {
             image->partition_count--;
+            topic_memory_update(image, name, topic->partitions[i], NULL);
             broker_index_update(image, &topic->id, topic->partitions[i], NULL);
         }
+    }
+    image->topic_metadata_bytes -= topic_memory_of_topic(name);
+    const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, name);
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        image->topic_metadata_bytes -= topic_memory_of_config(configs->items[i].value);
     }
     topic_collisions_remove(image, topic);
     delta_topic_deleted(ctx->delta, topic);
@@ -99,6 +107,9 @@ static enum err put_partition(struct apply_ctx *ctx, const struct uuid *topic_id
     if (topic == NULL) {
         return topic_not_found(ctx, topic_id);
     }
+    int32_t at = partition->partition;
+    topic_memory_update(ctx->image, topic->pub.name,
+                        at < topic->pub.partition_count ? topic->partitions[at] : NULL, partition);
     topic_set_partition(ctx->image, topic, partition_new(partition));
     delta_partition(ctx->delta, topic_id, topic->pub.name, partition->partition);
     return ERR_NONE;

@@ -27,6 +27,7 @@ struct image *image_clone(const struct image *image)
         clone->unreadable_rows[table] = pmap_clone(&image->unreadable_rows[table]);
     }
     clone->broker_index = pmap_clone(&image->broker_index);
+    clone->replica_bytes = pmap_clone(&image->replica_bytes);
     clone->pending = NULL;
     clone->pending_count = 0;
     clone->pending_capacity = 0;
@@ -56,6 +57,7 @@ static void clear(struct image *image)
         pmap_clear(&image->unreadable_rows[table]);
     }
     pmap_clear(&image->broker_index);
+    pmap_clear(&image->replica_bytes);
     for (size_t i = 0; i < image->pending_count; i++) {
         buf_unref(image->pending[i].record);
     }

@@ -64,7 +64,9 @@ struct image {
     struct pmap entries[IMAGE_ENTRY_KINDS];
     struct pmap tables[STORED_TABLE_COUNT]; /* the readable rows */
     struct pmap unreadable_rows[STORED_TABLE_COUNT];
-    struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
+    struct pmap broker_index;  /* maps brokers to partitions; see partitions_by_broker.c */
+    struct pmap replica_bytes; /* by broker; see topic_memory.c */
+    int64_t topic_metadata_bytes;
     int64_t next_producer_id;
     size_t partition_count;
     int32_t replica_count_bound;

@@ -137,6 +137,10 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "Records that were archived without the dead letter that their group asks for.")             \
     X(METRIC_MEMORY_BUDGET, "barnabas_client_memory_budget_bytes", "gauge", "",                    \
       "The value of client.memory.max.bytes that is in effect.", "Client memory")                  \
+    X(METRIC_TOPIC_MEMORY, "barnabas_topic_memory_bytes", "gauge", "",                             \
+      "The estimated memory of all topics' metadata and of this node's replicas.")                 \
+    X(METRIC_TOPIC_MEMORY_LIMIT, "barnabas_topic_memory_limit_bytes", "gauge", "",                 \
+      "The value beyond which the controller gives this node no new partitions.")                  \
     X(METRIC_MEMORY_USED, "barnabas_client_memory_bytes", "gauge", "pool, use",                    \
       "The memory that clients make the node keep.")                                               \
     X(METRIC_MEMORY_LIMIT, "barnabas_client_memory_limit_bytes", "gauge", "pool",                  \

@@ -187,6 +187,20 @@ static void check_load(struct self_check *self, int index)
     }
 }
 
+static void check_topic_memory(struct self_check *self)
+{
+    const struct broker *broker = self->broker;
+    long long limit = (long long)memory_plan_topic_mib(broker->settings) << 20;
+    long long used = topic_memory_used(broker->image, broker->node_id);
+    int64_t each = topic_memory_of_partition(1) +
+                   (broker->settings->roles & BROKER_ROLE_BROKER ? topic_memory_of_replica("") : 0);
+    if (limit > 0 && used * 100 > limit * HEALTH_TOPICS_PERCENT) {
+        observe(self, NODE_TOPIC_MEMORY_LOW,
+                "%lld%% of %lld MiB used; about %lld more partitions fit", used * 100 / limit,
+                limit >> 20, MAX(limit - used, 0) / each);
+    }
+}
+
 static void check_dirs(struct self_check *self)
 {
     const struct broker *broker = self->broker;
@@ -374,6 +388,7 @@ static void take_sample(struct env_timer *timer)
     self->now_ms = env_now_ms(broker->env);
     check_process(self);
     check_dirs(self);
+    check_topic_memory(self);
     check_replicas(self, NODE_LEADER_RECOVERY, &self->recovery_slot);
     check_replicas(self, NODE_COMPACTION_WAIT, &self->compaction_slot);
     check_errors(self);

@@ -1,6 +1,7 @@
 /* The state of a node, and the functions that the files of the server module share. */
 #pragma once
 
+#include "broker/config/memory_plan.h"
 #include "broker/connections/socket_server.h"
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group/group.h"
@@ -8,6 +9,7 @@
 #include "broker/coordinator/transaction/transaction.h"
 #include "broker/forwarding/controller_client.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/topic_memory.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/server/purge_report.h"
@@ -352,10 +354,12 @@ void broker_lifecycle_stop(struct broker *broker);
         }                                                                                          \
         size_t count = 0;                                                                          \
         const struct controller_feature *features = controller_default_features(&count);           \
-        __auto_type out = ITEMS_NEW_EXACT(arena, (request)->features, count + 1);                  \
+        __auto_type out = ITEMS_NEW_EXACT(arena, (request)->features, count + 2);                  \
         FOR_EACH(in, features, count) {                                                            \
             *out++ = (__typeof__(*out)){wire_str(in->name), in->min, in->max};                     \
         }                                                                                          \
+        *out++ = (__typeof__(*out)){wire_str(TOPIC_MEMORY_FEATURE), 0,                             \
+                                    memory_plan_topic_mib((broker)->settings)};                    \
         *out = (__typeof__(*out)){wire_str(BARNABAS_FEATURE), 0, BARNABAS_LEVEL_LATEST};           \
     } while (0)
 

@@ -6,6 +6,7 @@ const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
     [NODE_COMPACTION_WAIT] = {"compaction_waiting", "waits to compact",
                               HEALTH_COMPACTION_MINUTES * 60, 0},
     [NODE_COMPACTION_STALLED] = {"compaction_stalled", "does not compact", 0, 0},
+    [NODE_TOPIC_MEMORY_LOW] = {"topic_memory_low", "is low on memory for topics", 0, 0},
     [NODE_FILES_LOW] = {"file_descriptors_low", "is low on file descriptors", 0, 0},
     [NODE_CERTIFICATE] = {"certificate_expiring", "needs a new certificate", 0, 0},
     [NODE_LOOP_SLOW] = {"broker_slow", "is slow", HEALTH_SLOW_MINUTES * 60, 0},

@@ -5,6 +5,7 @@
 #include "common/base/prelude.h"
 
 /* These are macros, because the rules contain them as text. */
+#define HEALTH_TOPICS_PERCENT     80
 #define HEALTH_FILES_PERCENT      60
 #define HEALTH_DISK_PERCENT       90
 #define HEALTH_CERTIFICATE_DAYS   30
@@ -23,6 +24,7 @@ enum node_condition {
     NODE_COMPACTION_WAIT,
     NODE_COMPACTION_STALLED,
     NODE_FILES_LOW,
+    NODE_TOPIC_MEMORY_LOW,
     NODE_CERTIFICATE,
     NODE_LOOP_SLOW,
     NODE_SYNC_SLOW,

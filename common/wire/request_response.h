@@ -31,6 +31,7 @@ struct api_call {
     /* If true, the request goes to this node's own controller and is never forwarded to the active
      * one. */
     bool local_only;
+    bool lacks_cluster_alter; /* `client` is not allowed Alter on the cluster. */
     /* The completion callback. It runs once, asynchronously, and may submit further requests, but
      * must not free the module that handled this request. */
     void (*done)(struct api_call *call);

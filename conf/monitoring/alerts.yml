@@ -459,6 +459,16 @@ groups:
             {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasfiledescriptorslow
 
+      - alert: BarnabasTopicMemoryLow
+        expr: |
+          barnabas_topic_memory_bytes / (barnabas_topic_memory_limit_bytes > 0) > 80 / 100
+        for: 10m
+        labels: {severity: warning, condition: topic_memory_low}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for topics.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastopicmemorylow
+
       - alert: BarnabasRemoteReadsFailing
         expr: |
           increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[10m]) > 0 unless on (job, instance)

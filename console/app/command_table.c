@@ -490,7 +490,7 @@ static const struct command commands[] = {
      "create SCRAM credentials, by default for both mechanisms; the password is asked for, or read "
      "from standard input",
      .action = &action_user_create, .options = "new-password-file", .example = "alice"},
-    {"user provision", "NAME [RIGHT=NAME]...",
+    {"user provision", "NAME [RIGHT=OBJECT]...",
      "give an application a user with a random password, its ACLs, and the files NAME.properties "
      "and NAME.kcat. RIGHT is write, read or create for a topic, group, or transactional-id. A "
      "final * makes a name a prefix, and the default group is NAME",

@@ -1,8 +1,13 @@
-/* Tenant policies on simulated brokers, whose controller works in the smallest slices. */
+/* Tenant policies and the nodes' capacity, on simulated brokers whose controller works in the
+ * smallest slices. */
 #include "broker/controller/policies.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
+#include "broker/metadata/topic_memory.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/adopt_topic.h"
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
@@ -15,7 +20,9 @@
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/topic_record.h"
+#include "common/wire/messages/update_restore.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define PASSES(error)  assert_int_equal(error, KAFKA_NONE)
@@ -604,6 +611,129 @@ static void test_warns_of_an_older_node(void **state)
     assert_non_null(strstr(wire_str_dup(&arena, describe()->warning), "node 9"));
 }
 
+/* Gives a broker 4 MiB for topics. The others report no capacity, like Kafka's. */
+static void limit_memory(int32_t id)
+{
+    struct broker_settings *settings = brokers_get(t, id)->settings;
+    brokers_stop(t, id);
+    assert_int_equal(broker_settings_set(settings, "node.memory.max.bytes=33554432", NULL),
+                     ERR_NONE);
+    memory_plan_refresh(settings);
+    brokers_start(t, id);
+    brokers_run(t, 5000);
+}
+
+static const char *padded_number(void)
+{
+    return arena_printf(&arena, "%30000d", 1000000);
+}
+
+/* Long configs fill the memory at a lower cost for the test than replicas do. */
+static void fill_memory(int32_t id, int16_t factor)
+{
+    int count = 0;
+    while (topic_memory_used(active()->image, id) < 3950 << 10) {
+        PASSES(create_with(arena_printf(&arena, "fill%d", count++), 1, "retention.ms",
+                           padded_number()));
+    }
+    while (send_creation(creation(arena_printf(&arena, "fill%d", count), 1, factor)) == 0) {
+        assert_true(count++ < 100);
+    }
+    assert_in_range(topic_memory_used(active()->image, id), 4090 << 10, 4096 << 10);
+}
+
+static int16_t preview_adoption(int32_t partitions)
+{
+    struct adopt_topic_request request = {.name = wire_str("adopted"),
+                                          .topic_id = env_random_uuid(active()->env),
+                                          .validate_only = true,
+                                          .replication_factor = 1};
+    ITEMS_NEW(&arena, request.partitions, partitions);
+    const struct adopt_topic_response *response = call(WIRE_ADOPT_TOPIC, 0, &request);
+    return RESULT(response);
+}
+
+static int16_t preview_restore(int32_t partitions)
+{
+    restored_topic row = {
+        .name = wire_str("restored"), .partition_count = partitions, .first_leader_epoch = 1};
+    struct update_restore_request request = {
+        .topic_row = wire_str(stored_row_encode(STORED_RESTORES, &row, &arena)),
+        .replication_factor = 1,
+        .validate_only = true};
+    struct update_restore_response response;
+    struct api_call own = {.api_key = WIRE_UPDATE_RESTORE,
+                           .request = &request,
+                           .response = &response,
+                           .arena = &arena,
+                           .done = ignore_completion};
+    controller_submit(active(), &own);
+    brokers_run(t, 1000);
+    assert_false(own.submitted);
+    return RESULT(&response);
+}
+
+static void test_capacity_has_a_reserve(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    limit_memory(1);
+    struct create_topics_request *two = creation("first", 600, 1);
+    two->validate_only = true;
+    PASSES(send_creation(two));
+    PASSES(send_creation(two));
+    two->topics.items[two->topics.count++] = *creation("second", 600, 1)->topics.items;
+    REFUSED(send_creation(two));
+    assert_non_null(strstr(message, "node.memory.max.bytes"));
+    struct uuid ids[2];
+    for (int i = 0; i < 2; i++) {
+        const char *name = arena_printf(&arena, "held%d", i);
+        PASSES(create(name, 220));
+        ids[i] = image_topic_by_name(active()->image, name)->id;
+        brokers_delete_topic(t, name);
+    }
+    fill_memory(1, 1);
+    REFUSED(grow("fill0", 3));
+    PASSES(preview_adoption(200));
+    REFUSED(preview_adoption(300));
+    PASSES(preview_restore(200));
+    REFUSED(preview_restore(300));
+    PASSES(undelete(ids[0]));
+    REFUSED(undelete(ids[1]));
+    REFUSED(create(internal_topics[COORDINATOR_TRANSACTION].name, 5000));
+    PASSES(create(internal_topics[COORDINATOR_TRANSACTION].name, 50));
+    PASSES(alter("fill0", SET, "segment.ms", "1000000"));
+    REFUSED(alter("fill0", SET, "segment.ms", padded_number()));
+    brokers_produce(t, "fill0", 1);
+    brokers_delete_topic(t, "held0");
+    for (int i = 0; i < 3; i++) {
+        brokers_delete_topic(t, arena_printf(&arena, "fill%d", i));
+    }
+    PASSES(create("later", 1));
+}
+
+static void test_capacity_of_one_broker(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    limit_memory(3);
+    fill_memory(3, 3);
+    int32_t former = brokers_active_controller(t);
+    brokers_kill(t, former);
+    brokers_run(t, 15000);
+    brokers_start(t, former);
+    brokers_kill(t, 3);
+    brokers_run(t, 15000);
+    REFUSED(send_creation(creation("everywhere", 2, 3)));
+    assert_non_null(strstr(message, "node 3 "));
+    brokers_start(t, 3);
+    brokers_run(t, 5000);
+    PASSES(send_creation(creation("elsewhere", 12, 2)));
+    REFUSED(send_creation(creation("metadata", 2000, 2)));
+    REFUSED(reassign("elsewhere", 1, 3));
+    PASSES(reassign("elsewhere", 2, 2));
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -615,6 +745,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_invalid_rules, stop),
         cmocka_unit_test_teardown(test_creation, stop),
         cmocka_unit_test_teardown(test_violators_may_improve, stop),
+        cmocka_unit_test_teardown(test_capacity_has_a_reserve, stop),
+        cmocka_unit_test_teardown(test_capacity_of_one_broker, stop),
         cmocka_unit_test_teardown(test_totals, stop),
         cmocka_unit_test_teardown(test_topics_are_counted_once, stop),
         cmocka_unit_test_teardown(test_uncommitted_requests_and_failovers, stop),

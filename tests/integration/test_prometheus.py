@@ -77,6 +77,7 @@ FAULTS = {
     'RebuildProposed': {'barnabas_self_healing_goals{trigger="rebuild",state="proposed"}': ('0+0', '1+0')},
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')
                for le in ('0.1', '1', '+Inf')} for alert, metric in (('SlowFsync', 'fsync_duration'), ('EventLoopDelayed', 'event_loop_delay'))},
+    'TopicMemoryLow': {'barnabas_topic_memory_bytes': ('70+0', '90+0'), 'barnabas_topic_memory_limit_bytes': ('100+0', '100+0')},
     'FileDescriptorsLow': {'process_open_fds': ('30+0', '70+0'), 'process_max_fds': ('100+0', '100+0'), 'barnabas_ready': ('1+0', '1+0')},
     'ClientMemoryExhausted': {'barnabas_client_memory_refusals_total{pool="state",use="groups"}': ('1+0', '0+1')},
     'SharedLimitExhausted': {'barnabas_continuous_client_failures{kind="exhausted limit"}': ('0+0', '1+0')},

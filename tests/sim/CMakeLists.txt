@@ -8,7 +8,7 @@ program(sim
     checkers/erasure.c checkers/pipelining.c checkers/decisions.c
     checkers/compaction.c workloads/undelete.c workloads/key_deleter.c checkers/link_faults.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
-    checkers/metadata.c checkers/isr.c checkers/strays.c workloads/client.c workloads/workload_process.c workloads/admin.c
+    checkers/capacity.c checkers/metadata.c checkers/isr.c checkers/strays.c workloads/client.c workloads/workload_process.c workloads/admin.c
     workloads/rebalancer.c workloads/rebalancer_classic.c workloads/rebalancer_streams.c checkers/partition_ownership.c
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c

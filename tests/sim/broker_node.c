@@ -7,6 +7,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "tests/sim/checkers/capacity.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/pipelining.h"
@@ -139,6 +140,13 @@ void server_init(struct server *server, struct simulation *run, int32_t id, bool
     server->node = sim_node_new(run->sim, name, server->host);
     if (run->healing != NULL && run->seed % 3 != 0) {
         sim_disk_set_subvolume(server->node, "/data/b"); /* Only separate disks defer a move. */
+    }
+}
+
+static void set_memory(struct server *server)
+{
+    if (server->id == capacity_small_broker(server->simulation)) {
+        set_number(server, "node.memory.max.bytes", SMALL_BROKER_BYTES);
     }
 }
 
@@ -440,6 +448,7 @@ void server_configure(struct server *server, const char *voters)
     if (server->id % 2 == 0) {
         set(server, "compression.type", "lz4");
     }
+    set_memory(server);
     set_group_writes(server);
     set_log_internals(server);
     set_snapshots(server);

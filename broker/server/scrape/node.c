@@ -379,6 +379,9 @@ bool scrape_node(struct scrape *scrape)
     const struct broker *broker = scrape->broker;
     struct samples *out = scrape->samples;
     add_node(scrape);
+    samples_add(out, METRIC_TOPIC_MEMORY, NULL, topic_memory_used(broker->image, broker->node_id));
+    samples_add(out, METRIC_TOPIC_MEMORY_LIMIT, NULL,
+                (int64_t)memory_plan_topic_mib(broker->settings) << 20);
     add_client_memory(broker->env, out); /* It visits every principal, so the API omits it. */
     if (has_open_dirs(broker) && (broker->settings->roles & BROKER_ROLE_BROKER)) {
         add_compaction(broker, out);

@@ -1014,6 +1014,19 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "accepting connections well before the limit. Look for a client that leaks "
                 "connections with `ss -tn`, and set `max.connections.per.ip`. Otherwise raise "
                 "`LimitNOFILE` in the unit."}},
+    [MODEL_REASON_TOPIC_MEMORY] = {
+        .key = "topic_memory_low", .severity = MODEL_HEALTH_WARNING,
+        .what = "memory for topics low",
+        .cause = "the controller refuses new partitions that do not fit a node's memory",
+        .advice = "delete unused topics, add brokers, or give the node more memory",
+        .alerts[0] = {.name = "BarnabasTopicMemoryLow", .duration = "10m",
+            .expr = "barnabas_topic_memory_bytes / (barnabas_topic_memory_limit_bytes > 0) > "
+                NUMBER(HEALTH_TOPICS_PERCENT) " / 100",
+            .summary = "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its "
+                "memory for topics.",
+            .runbook = "Existing topics keep working, but new ones may be "
+                "[refused](configuration.md#how-many-partitions-fit). Delete unused topics, move "
+                "replicas to other brokers, or restart the node with more memory."}},
     [MODEL_REASON_REMOTE_READS] = {
         .key = "remote_reads_failing", .severity = MODEL_HEALTH_WARNING,
         .what = "remote reads failing",

@@ -6,6 +6,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/mem.h"
 #include "broker/metadata/stored_tables.h"
+#include "tests/sim/checkers/capacity.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/support/metadata_inspect.h"
@@ -46,9 +47,13 @@ void image_history_add(struct image_history *history, struct run_status *status,
                        size_t size)
 {
     struct err_text text = {""};
+    size_t partition_count = image_partition_count(history->now);
     if (image_apply_batches(history->now, NULL, batch, size, &text) != ERR_NONE) {
         report_violation(status, "committed metadata cannot be read: %s", text.text);
         return;
+    }
+    if (image_partition_count(history->now) != partition_count) {
+        capacity_check_metadata(history->now, status);
     }
     isr_check_metadata(history->now, status);
     struct checkpoint *point = MEM_PUSH(history->points, history->count, history->capacity);

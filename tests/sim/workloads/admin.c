@@ -11,6 +11,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/metadata.h"
+#include "tests/sim/checkers/capacity.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
@@ -129,6 +130,40 @@ static void create(struct admin *a, struct managed_topic *managed)
     if (managed->phase != TOPIC_CREATING) {
         enter(a, managed, TOPIC_CREATING);
     }
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(a->actor.simulation->sim));
+}
+
+static void on_oversized(struct call *call, const struct client_result *result)
+{
+    struct admin *a = call->ctx;
+    const struct create_topics_response *response = result->response;
+    a->in_flight = false;
+    if (result->error == ERR_NONE && response->topics.items[0].error_code == KAFKA_NONE) {
+        report_violation(&a->actor.simulation->status,
+                         "capacity: a topic that exceeds a broker's memory was accepted");
+    }
+}
+
+/* The second replica lets the topic have leaders while the small broker is fenced. */
+static void create_oversized(struct admin *a, int32_t small_broker)
+{
+    struct call *call =
+        call_new(a->actor.client, WIRE_CREATE_TOPICS, a->create_version, on_oversized, a);
+    struct create_topics_request *body = call->body;
+    int32_t replicas[] = {small_broker, small_broker - 1};
+    body->timeout_ms = TIMEOUT_MS;
+    body->validate_only = random_chance(a->actor.simulation, 50);
+    struct create_topics_request_topic *topic = ITEMS_NEW(&call->arena, body->topics, 1);
+    topic->name = wire_str("oversized");
+    topic->num_partitions = topic->replication_factor = -1;
+    ITEMS_NEW(&call->arena, topic->assignments, OVERSIZED_PARTITIONS);
+    for (int32_t i = 0; i < OVERSIZED_PARTITIONS; i++) {
+        topic->assignments.items[i].partition_index = i;
+        topic->assignments.items[i].broker_ids.items =
+            arena_dup(&call->arena, replicas, sizeof replicas);
+        topic->assignments.items[i].broker_ids.count = ARRAY_LENGTH(replicas);
+    }
+    a->in_flight = true;
     call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(a->actor.simulation->sim));
 }
 
@@ -322,6 +357,11 @@ static void step(struct actor *actor)
     struct managed_topic *managed = pending(a);
     actor_within(actor, managed != NULL ? 300 : THINK_MS);
     if (a->in_flight) {
+        return;
+    }
+    if (managed == NULL && !run->recovering && capacity_small_broker(run) >= 0 &&
+        random_chance(run, 30)) {
+        create_oversized(a, capacity_small_broker(run));
         return;
     }
     if (managed == NULL && !run->recovering && random_chance(run, 40)) {
