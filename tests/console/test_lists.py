@@ -188,3 +188,25 @@ def test_marked_topics_are_checked_again_before_their_deletion(node):
         terminal.keys(terminal.expect(r'(?i)type.*(2-topics-\w{6})')[1], 'Enter')
         terminal.expect(outcome)
     assert names(node, 'topic', 'tmp') == ['tmp-late']
+
+
+@pytest.mark.slow
+def test_the_settings_of_several_groups_change_and_return(node):
+    def changed():
+        return [group for group in ('an etl 1', 'an-etl', 'billing')
+                if '51234' in node.command('group', 'describe-config', group, '--format', 'json')]
+
+    node.command('topic', 'create', 'etl', '1', '1')
+    node.kcat('-P', '-t', 'etl', data=b'a\n')
+    for group in 'an etl 1', 'an-etl':
+        node.kcat('-G', group, '-X', 'auto.offset.reset=earliest', '-e', 'etl')
+    node.command('group', 'alter-config', '--filter', 'group~etl', 'consumer.session.timeout.ms=51234', 'consumer.heartbeat.interval.ms=6s')
+    assert changed() == ['an etl 1', 'an-etl']
+    node.command('change', 'undo', 'last')
+    assert changed() == []
+    terminal = node.terminal(columns=80, rows=24)
+    terminal.expect('Overview')
+    terminal.keys('5', '/etl', 'Enter')
+    terminal.expect('an-etl')
+    terminal.keys('a', 'mark all', 'Enter', 'a', 'edit', 'Enter', 'consumer.session.timeout.ms=51234', 'Enter')
+    terminal.expect('2 of 2 selected groups')

@@ -2,8 +2,8 @@
  * a pattern, of a group, of a client metrics subscription, of a broker or of the cluster, and a
  * broker's log levels (KIP-412).
  *
- * A row is named after its config, or "TOPIC CONFIG" if the spec has a pattern. A sensitive value
- * is only in the row's data, so that it reaches neither the screen nor the journal. */
+ * A row is named after its config, or "NAME CONFIG" if the spec has a pattern or marks. A sensitive
+ * value is only in the row's data, so that it reaches neither the screen nor the journal. */
 #include "console/actions/kinds/alter_configs.h"
 
 #include "common/wire/messages/incremental_alter_configs.h"
@@ -33,7 +33,7 @@ struct config_spec {
 };
 
 struct config_row {
-    const char *topic; /* NULL unless the resource is a topic. */
+    const char *resource; /* A topic or a marked group. NULL for the spec's own resource. */
     struct config_change change;
     bool is_sensitive;
     /* The values that apply without an override, such as "604800000 (default)", or NULL. */
@@ -92,13 +92,18 @@ static enum config_resource resource_of(const struct action_spec *spec)
                                                       : CONFIG_RESOURCE_BROKER;
 }
 
+static bool has_marked_groups(const struct action_spec *spec)
+{
+    return resource_of(spec) == CONFIG_RESOURCE_GROUP && str_equal(spec->group, MARKED_ARGUMENT);
+}
+
 /* Topic names cannot contain these characters. */
 static bool has_pattern(const struct action_spec *spec)
 {
-    return strpbrk(spec->topic, "*?[") != NULL;
+    return strpbrk(spec->topic, "*?[") != NULL || has_marked_groups(spec);
 }
 
-/* The marked topics are treated as a pattern. An undo has their names in the journal's rows. */
+/* Marked objects are treated as a pattern. An undo has their names in the journal's rows. */
 static int count_marked(const struct action_spec *spec)
 {
     return spec->undo ? spec->entry->row_count : spec->mark_count;
@@ -108,6 +113,14 @@ static int count_marked(const struct action_spec *spec)
 static const char *marked_name(const struct action_spec *spec, int index)
 {
     return spec->undo ? spec->entry->rows[index].topic : spec->marks[index].topic;
+}
+
+/* Returns the name alone. That of a group may contain spaces, but a config cannot. */
+static const char *marked_resource(struct arena *arena, const struct action_spec *spec, int index)
+{
+    const char *name = marked_name(spec, index);
+    const char *end = spec->undo ? strrchr(name, ' ') : NULL;
+    return end == NULL ? name : arena_printf(arena, "%.*s", (int)(end - name), name);
 }
 
 static bool selects_topic(const struct action_spec *spec, const struct model_topic *t)
@@ -141,15 +154,20 @@ static const char *dead_letter_topic(const struct action_spec *spec)
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     const struct config_spec *c = spec->data;
+    LOCAL_ARENA(arena);
     scope->parts |= 1u << MODEL_SETTINGS;
     if (resource_of(spec) == CONFIG_RESOURCE_LOGGERS) {
         poll_scope_add_loggers(scope, spec->broker);
+    } else if (has_marked_groups(spec)) {
+        for (int i = 0; i < count_marked(spec); i++) {
+            poll_scope_add_named_settings(scope, CONFIG_RESOURCE_GROUP,
+                                          marked_resource(&arena, spec, i));
+        }
     } else if (spec->group[0] != '\0') {
         poll_scope_add_named_settings(scope, resource_of(spec), spec->group);
     } else if (str_equal(spec->topic, MARKED_ARGUMENT)) {
         for (int i = 0; i < count_marked(spec); i++) {
-            char *name = TEXT_FORMAT("%s", marked_name(spec, i));
-            poll_scope_add_settings(scope, strsep(&name, " "), MODEL_NO_BROKER);
+            poll_scope_add_settings(scope, marked_resource(&arena, spec, i), MODEL_NO_BROKER);
         }
     } else {
         poll_scope_add_settings(scope, spec->topic, spec->broker);
@@ -172,12 +190,15 @@ static bool is_cluster_wide(const struct action_spec *spec)
     return resource_of(spec) == CONFIG_RESOURCE_BROKER && spec->broker == MODEL_NO_BROKER;
 }
 
-/* Returns the current configs of `topic` or, if that is NULL, of the spec's resource. Returns NULL
- * if they have not been read. The first live broker supplies the cluster-wide defaults. */
-static const struct model_settings *find_settings(const struct action_spec *spec, const char *topic,
+/* Returns the current configs of a topic or marked group or, if `name` is NULL, of the spec's
+ * resource. Returns NULL if they have not been read. The first live broker supplies the
+ * cluster-wide defaults. */
+static const struct model_settings *find_settings(const struct action_spec *spec, const char *name,
                                                   const struct model *m)
 {
-    struct model_settings key = {topic, spec->group[0] != '\0' ? spec->group : NULL, spec->broker,
+    bool is_named = spec->group[0] != '\0';
+    struct model_settings key = {is_named ? NULL : name,
+                                 is_named ? text_or(name, spec->group) : NULL, spec->broker,
                                  .loggers = resource_of(spec) == CONFIG_RESOURCE_LOGGERS,
                                  .subscription = resource_of(spec) == CONFIG_RESOURCE_SUBSCRIPTION};
     for (int i = 0; is_cluster_wide(spec) && key.broker == MODEL_NO_BROKER && i < m->broker_count;
@@ -297,6 +318,7 @@ struct planner {
     const struct action_spec *spec;
     const struct model *model;
     const struct config_list *changes;
+    const char *group;   /* The marked group whose rows are being added, or NULL. */
     const char *blocker; /* Why one of the configs cannot be altered, or NULL. */
     bool removes_unlisted;
     const char *barnabasd_config; /* One that is being set and that Apache Kafka lacks, or NULL. */
@@ -335,14 +357,13 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     const char *from = own_value(pl->spec, now);
     const char *to = change.value = effective_value(s, change.value);
     struct config_row *data = arena_alloc(&plan->arena, sizeof *data);
-    *data = (struct config_row){t == NULL ? NULL : arena_strdup(&plan->arena, t->name), change,
-                                .is_sensitive = now != NULL && now->sensitive};
-    struct action_row *row =
-        action_resource_row(plan,
-                            t != NULL && has_pattern(pl->spec)
-                                ? arena_printf(&plan->arena, "%s %s", t->name, change.key)
-                                : change.key,
-                            from, data->is_sensitive && to != NULL ? HIDDEN : to);
+    *data = (struct config_row){arena_strdup_or_null(&plan->arena, t == NULL ? pl->group : t->name),
+                                change, .is_sensitive = now != NULL && now->sensitive};
+    struct action_row *row = action_resource_row(
+        plan,
+        has_pattern(pl->spec) ? arena_printf(&plan->arena, "%s %s", data->resource, change.key)
+                              : change.key,
+        from, data->is_sensitive && to != NULL ? HIDDEN : to);
     row->data = data;
     row->topic_id = t == NULL ? row->topic_id : t->id;
     /* barnabasd does not list the overrides from Apache Kafka whose names it does not know. */
@@ -378,7 +399,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
             "brokers do not reveal sensitive values, and the journal does not keep them";
     } else if (pl->spec->group[0] == '\0') {
         PLAN_EFFECT(
-            plan, EFFECT_CHANGES_SETTING, .topic = data->topic, .broker = pl->spec->broker,
+            plan, EFFECT_CHANGES_SETTING, .topic = data->resource, .broker = pl->spec->broker,
             .key = change.key, .old_value = value_in_force(s, change.key, now->value, TEXT_BUFFER),
             .new_value = value_in_force(s, change.key, text_or(to, now->fallback), TEXT_BUFFER),
             .removes_override = to == NULL);
@@ -386,13 +407,14 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
 }
 
 /* Returns the configs of `t` or of the spec's resource. If they are unavailable, returns NULL and
- * makes the plan wait, fail, or leave out that one of several topics. */
+ * makes the plan wait, fail, or leave out that one of several resources. */
 static const struct model_settings *require_settings(struct planner *pl,
                                                      const struct model_topic *t)
 {
-    const struct model_settings *s = find_settings(pl->spec, t == NULL ? NULL : t->name, pl->model);
-    if (t != NULL && has_pattern(pl->spec) && s != NULL && s->error != NULL) {
-        action_leave_out(pl->plan, t->name, -1, "%s", s->error);
+    const char *name = t == NULL ? pl->group : t->name;
+    const struct model_settings *s = find_settings(pl->spec, name, pl->model);
+    if (has_pattern(pl->spec) && s != NULL && s->error != NULL) {
+        action_leave_out(pl->plan, name, -1, "%s", s->error);
         return NULL;
     }
     if ((s == NULL || s->read_ms == 0) && pl->plan->notice[0] == '\0') {
@@ -414,8 +436,13 @@ static void add_resource(struct planner *pl, const struct model_topic *t)
 
 static void add_undo_row(struct planner *pl, const struct action_row *original)
 {
-    char *key = arena_strdup(&pl->plan->arena, original->topic);
-    const char *topic = has_pattern(pl->spec) ? strsep(&key, " ") : pl->spec->topic;
+    char *name = arena_strdup(&pl->plan->arena, original->topic);
+    char *key = has_pattern(pl->spec) ? strrchr(name, ' ') : name;
+    if (has_pattern(pl->spec) && key != NULL) {
+        *key++ = '\0';
+    }
+    pl->group = has_marked_groups(pl->spec) ? name : NULL;
+    const char *topic = has_pattern(pl->spec) && pl->group == NULL ? name : pl->spec->topic;
     const struct model_topic *t = model_find_topic(pl->model, topic);
     if (original->skip_reason != NULL || key == NULL) {
         return;
@@ -562,8 +589,40 @@ static void add_warnings(const struct planner *pl, const char *name)
         text_add(plan->notice, "The levels last until the broker restarts.");
     }
     warn_dead_letter_topic(pl);
-    if (has_pattern(pl->spec) && !pl->spec->undo) {
+    if (has_pattern(pl->spec) && pl->group == NULL && !pl->spec->undo) {
         action_warn_hidden_topics(plan, pl->model);
+    }
+}
+
+/* Like name_resource(). A group need not exist to have configs. */
+static const char *name_marked_groups(struct planner *pl, int *count, struct err_text *text)
+{
+    *count = count_marked(pl->spec);
+    text_add(pl->plan->title, "Alter configs of the selected groups");
+    return *count > 0 ? "cluster"
+                      : ERR_FAIL(text, NULL, "no group is selected; mark some, or use --filter");
+}
+
+static void add_resources(struct planner *pl)
+{
+    const struct action_spec *spec = pl->spec;
+    if (spec->undo) {
+        FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
+            add_undo_row(pl, row);
+        }
+    } else if (has_marked_groups(spec)) {
+        FOR_EACH(mark, spec->marks, spec->mark_count) {
+            pl->group = mark->topic;
+            add_resource(pl, NULL);
+        }
+    } else if (spec->topic[0] == '\0') {
+        add_resource(pl, NULL);
+    } else {
+        FOR_EACH(t, pl->model->topics, pl->model->topic_count) {
+            if (selects_topic(spec, t)) {
+                add_resource(pl, t);
+            }
+        }
     }
 }
 
@@ -573,26 +632,17 @@ static bool plan_changes(struct action_plan *plan, const struct action_spec *spe
 {
     struct planner pl = {plan, spec, m, .changes = list};
     int count = 0;
-    const char *name = name_resource(&pl, &count, text);
+    const char *name =
+        (has_marked_groups(spec) ? name_marked_groups : name_resource)(&pl, &count, text);
     if (name == NULL) {
         return false;
     }
     if (spec->marks != NULL) {
-        text_format(plan->title, "Alter configs of %d of %d selected topics", count,
-                    spec->mark_count);
+        text_format(plan->title, "Alter configs of %d of %d selected %s", count, spec->mark_count,
+                    has_marked_groups(spec) ? "groups" : "topics");
     }
     action_resource_begin(plan, (spec->undo ? spec->entry->row_count : count * list->count) + 1);
-    for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
-        add_undo_row(&pl, &spec->entry->rows[i]);
-    }
-    for (int i = 0; !spec->undo && spec->topic[0] != '\0' && i < m->topic_count; i++) {
-        if (selects_topic(spec, &m->topics[i])) {
-            add_resource(&pl, &m->topics[i]);
-        }
-    }
-    if (!spec->undo && spec->topic[0] == '\0') {
-        add_resource(&pl, NULL);
-    }
+    add_resources(&pl);
     if (plan->notice[0] != '\0') {
         plan->row_count = plan->change_count = 0;
     } else if (pl.blocker != NULL) {
@@ -611,12 +661,15 @@ static bool config_fresh(const struct action_spec *spec, const struct model *m, 
 {
     bool is_topic = resource_of(spec) == CONFIG_RESOURCE_TOPIC;
     bool is_fresh = action_cluster_fresh(spec, m, since_ms, why);
-    for (int i = 0; is_fresh && i < (is_topic ? m->topic_count : 1); i++) {
+    int count = is_topic ? m->topic_count : has_marked_groups(spec) ? count_marked(spec) : 1;
+    LOCAL_ARENA(arena);
+    for (int i = 0; is_fresh && i < count; i++) {
         if (is_topic && !selects_topic(spec, &m->topics[i])) {
             continue;
         }
+        const char *group = has_marked_groups(spec) ? marked_resource(&arena, spec, i) : NULL;
         const struct model_settings *s =
-            find_settings(spec, is_topic ? m->topics[i].name : NULL, m);
+            find_settings(spec, is_topic ? m->topics[i].name : group, m);
         bool has_failed = s != NULL && s->error != NULL;
         if (has_failed && !has_pattern(spec)) {
             text_add(why, "%s", s->error);
@@ -703,7 +756,7 @@ static bool verify_config(const struct action *a, const struct model *m, char no
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct config_row *data = row->data;
-        const struct model_settings *s = find_settings(&a->spec, data->topic, m);
+        const struct model_settings *s = find_settings(&a->spec, data->resource, m);
         const char *value =
             s == NULL ? NULL : own_value(&a->spec, model_find_setting(s, data->change.key));
         if (!has_pattern(&a->spec)) {
@@ -788,9 +841,9 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
     return valid;
 }
 
-static const char *topic_of(const struct action_row *row)
+static const char *name_of(const struct action_row *row)
 {
-    return ((const struct config_row *)row->data)->topic;
+    return ((const struct config_row *)row->data)->resource;
 }
 
 /* The consecutive rows of one resource. */
@@ -805,11 +858,11 @@ static struct resource_rows collect_resource(const struct action *a, int first, 
 {
     const struct action_spec *spec = &a->spec;
     const struct action_row *rows = a->plan.rows;
-    struct resource_rows r = {first, .name = topic_of(&rows[first]) != NULL ? topic_of(&rows[first])
+    struct resource_rows r = {first, .name = name_of(&rows[first]) != NULL ? name_of(&rows[first])
                                              : spec->broker != MODEL_NO_BROKER
                                                  ? arena_printf(arena, "%d", (int)spec->broker)
                                                  : spec->group};
-    while (r.end < a->plan.row_count && str_equal(topic_of(&rows[r.end]), topic_of(&rows[first]))) {
+    while (r.end < a->plan.row_count && str_equal(name_of(&rows[r.end]), name_of(&rows[first]))) {
         r.end++;
     }
     r.changes.items = arena_array(arena, (size_t)(r.end - first), sizeof *r.changes.items);
@@ -884,7 +937,7 @@ static void read_response(struct admin_request *r, const void *body)
             &response->responses.items[i];
         for (int k = 0; k < r->plan->row_count; k++) {
             const struct action_row *row = &r->plan->rows[k];
-            if (row->skip_reason == NULL && wire_str_is(result->resource_name, topic_of(row))) {
+            if (row->skip_reason == NULL && wire_str_is(result->resource_name, name_of(row))) {
                 admin_request_add_row_result(r, k, result->error_code, result->error_message);
             }
         }
