@@ -2,12 +2,9 @@
 
 #include "common/wire/messages/list_blocked_principals.h"
 #include "common/wire/messages/list_deleted_topics.h"
-#include "console/app/csv_output.h"
 #include "console/app/list_options.h"
 #include "console/cluster/session.h"
 #include "console/model/snapshot/backup.h"
-#include "console/model/text/gaps.h"
-#include "console/base/json_strings.h"
 #include "console/term/column.h"
 
 struct backup_listing {
@@ -16,7 +13,7 @@ struct backup_listing {
     const void *response;   /* Of a listing that takes one request. */
     int16_t api_key;
     bool continues;
-    struct view view; /* Only its table and its fields are set. */
+    struct table table;
 };
 
 static void on_listed(void *ctx, const struct client_result *result)
@@ -64,28 +61,16 @@ static bool read_listing(struct backup_listing *l, const struct options *o, cons
             .of = fields, .key = f->key, .align = f->unit <= UNIT_FLAG ? TEXT_LEFT : TEXT_RIGHT};
         count += f->heading != NULL;
     }
-    l->view.ops = arena_dup(&l->arena, &(struct view_ops){.fields = fields}, sizeof *l->view.ops);
-    table_init(&l->view.table, columns, count);
-    l->view.table.fields = fields;
-    table_begin(&l->view.table);
+    table_init(&l->table, columns, count);
+    l->table.fields = fields;
+    table_begin(&l->table);
     return true;
 }
 
 /* Also frees the listing. */
 static int print_listing(struct backup_listing *l, const struct options *o, int status)
 {
-    struct table *t = &l->view.table;
-    table_end(t);
-    if (!list_options_apply(o, t)) {
-        status = 2;
-    } else if (o->format == FORMAT_JSON) {
-        json_text_print_new(json_of_view(&l->view), stdout);
-    } else if (o->format == FORMAT_CSV) {
-        csv_print(&l->view, &(struct gaps){0}, stdout);
-    } else {
-        table_print(t, stdout);
-    }
-    table_free(t);
+    status = list_options_print(o, &l->table) ? status : 2;
     arena_free(&l->arena);
     return fflush(stdout) == 0 ? status : 3;
 }
@@ -101,7 +86,7 @@ static void add_topic_row(struct backup_listing *l, const struct catalog_topic *
     if (sum->point_count == 0) {
         sum->point_count = t->is.is_backed_up ? MODEL_UNKNOWN : MODEL_NONE;
     }
-    table_add(&l->view.table, (struct row){{t->name, 0}, &t->is, sum});
+    table_add(&l->table, (struct row){{t->name, 0}, &t->is, sum});
 }
 
 static void add_partition_rows(struct backup_listing *l, const char *topic,
@@ -110,11 +95,11 @@ static void add_partition_rows(struct backup_listing *l, const char *topic,
     struct backup_point_owner *owner = arena_alloc(&l->arena, sizeof *owner);
     *owner = (struct backup_point_owner){topic, p->partition};
     if (!l->catalog.options.lists_points) {
-        table_add(&l->view.table, (struct row){{topic, p->partition}, p, topic});
+        table_add(&l->table, (struct row){{topic, p->partition}, p, topic});
         return;
     }
     FOR_EACH_ITEM(point, p->points) {
-        table_add(&l->view.table, (struct row){{topic, p->partition}, point, owner});
+        table_add(&l->table, (struct row){{topic, p->partition}, point, owner});
     }
 }
 
@@ -191,7 +176,7 @@ int backup_list_deleted_topics(const struct options *o)
     }
     const struct list_deleted_topics_response *held = l.response;
     FOR_EACH_ITEM(t, held->topics) {
-        table_add(&l.view.table, (struct row){{"", 0}, t, NULL});
+        table_add(&l.table, (struct row){{"", 0}, t, NULL});
     }
     return print_listing(&l, o, 0);
 }
@@ -204,7 +189,7 @@ int backup_list_blocked_users(const struct options *o)
     }
     const struct list_blocked_principals_response *list = l.response;
     FOR_EACH_ITEM(p, list->principals) {
-        table_add(&l.view.table, (struct row){{"", 0}, p, NULL});
+        table_add(&l.table, (struct row){{"", 0}, p, NULL});
     }
     FOR_EACH_ITEM(id, list->unconfirmed_nodes) {
         fprintf(stderr, "barnabas: node %d has not confirmed that it enforces this list\n",

@@ -439,7 +439,7 @@ static const struct command commands[] = {
      .view = &view_connector_plugins},
 
     {"subscription list", "", "list the subscriptions to clients' own metrics",
-     .run = subscription_list_run},
+     .run = subscription_list_run, .options = "filter", .formats = "csv"},
     {"subscription alter-config", "NAME KEY[=VALUE]...",
      "create or change a subscription. KEY is metrics, interval.ms or match; without a value it is "
      "removed, and the subscription ends with its last setting",

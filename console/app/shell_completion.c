@@ -4,6 +4,8 @@
 #include "console/app/print_view_once.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/model/text/command_completion.h"
+#include "console/term/filter.h"
+#include "console/ui/views/view.h"
 
 enum { MAX_WORDS = 64, MAX_CONTEXTS = 64, CLUSTER_TIMEOUT_MS = 1000 };
 
@@ -24,7 +26,7 @@ static const char bash_script[] =
 static const char zsh_script[] =
     "#compdef barnabas\n"
     "_barnabas() {\n"
-    "    local found line=\"${words[1,CURRENT-1]} $PREFIX\"\n"
+    "    local found line=\"${words[1,CURRENT-1]} ${compstate[quote]}$PREFIX\"\n"
     "    if found=$(\"${words[1]}\" " SHELL_COMPLETION_ARGUMENT " \"$line\" 2>/dev/null); then\n"
     "        compadd -- ${(f)found}\n"
     "    else\n"
@@ -117,9 +119,57 @@ static void offer_options(const struct completion *c, const struct typed_line *l
     }
 }
 
+/* Completes the last name in the value of --filter, --sort or --columns. */
+static void offer_columns(const char *typed, const struct typed_line *line)
+{
+    struct command_call call;
+    if (!command_resolve(&command_table, line->operands, line->operand_count, &call) ||
+        !option_applies(line->pending, call.command)) {
+        return;
+    }
+    if (command_is_action(call.command)) { /* It filters the list of its noun. */
+        command_resolve(&command_table, (const char *[]){line->operands[0], "list"}, 2, &call);
+    }
+    const struct view_ops *ops = command_view(call.command);
+    if (ops == NULL) {
+        return;
+    }
+    int start = (int)strlen(typed);
+    while (start > 0 && strchr(" ,!", typed[start - 1]) == NULL) {
+        start--;
+    }
+    struct prompt_choices choices = {0};
+    struct table t;
+    table_init(&t, ops->columns, ops->column_count);
+    t.fields = ops->fields;
+    snprintf(choices.word, sizeof choices.word, "%s", typed + start);
+    choices.is_search = true;
+    filter_complete(&t, &choices);
+    FOR_EACH_ITEM(choice, choices) {
+        const char *word = TEXT_FORMAT("%.*s%s", start, typed, choice->name);
+        if (str_equal(line->pending->name, "filter")) {
+            /* After a single candidate, the shell would close the quote before the operator. */
+            printf("%s=\n%s!=\n", word, word);
+        } else {
+            puts(word);
+        }
+    }
+    arena_free(&choices.arena);
+    table_free(&t);
+}
+
+/* Returns the space that ends the first word, which may start with a quote, or NULL. */
+static char *find_word_end(char *text)
+{
+    char *from = *text == '\'' || *text == '"' ? strchr(text + 1, *text) : text;
+    return from == NULL ? NULL : strchr(from, ' ');
+}
+
 static void offer_option_value(const struct completion *c, const struct option_row *row)
 {
-    if (strcmp(row->name, "context") == 0) {
+    if (command_list_contains("filter sort columns", row->name)) {
+        offer_columns(c->prefix + strspn(c->prefix, "'\""), c->ctx);
+    } else if (strcmp(row->name, "context") == 0) {
         char names[MAX_CONTEXTS][CONTEXT_NAME_BYTES];
         for (int i = 0, count = context_names(names, MAX_CONTEXTS); i < count; i++) {
             completion_offer(c, names[i]);
@@ -132,10 +182,11 @@ static void offer_option_value(const struct completion *c, const struct option_r
 int shell_completion_print_candidates(char *text)
 {
     struct typed_line line = {.operands = {"", ""}};
-    while (strchr(text, ' ') != NULL && line.argc < MAX_WORDS - 1) {
-        char *word = strsep(&text, " ");
-        if (word[0] != '\0') {
-            add_word(&line, word);
+    for (char *end; (end = find_word_end(text)) != NULL && line.argc < MAX_WORDS - 1;
+         text = end + 1) {
+        *end = '\0';
+        if (text[0] != '\0') {
+            add_word(&line, text);
         }
     }
     const struct completion c = {text,       &command_table, COMMAND_IN_SHELL,

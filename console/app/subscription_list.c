@@ -2,7 +2,9 @@
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/list_config_resources.h"
 #include "console/app/commands.h"
-#include "console/app/options.h"
+#include "console/app/list_options.h"
+#include "console/base/config_value.h"
+#include "console/ui/views/view.h"
 #include "console/cluster/session.h"
 #include "console/base/json_strings.h"
 
@@ -70,23 +72,38 @@ static void on_names(void *ctx, const struct client_result *result)
     }
 }
 
-static void print_text(const json_t *subscriptions)
+static const char *setting_of(const struct row *row, const char *key)
 {
-    static const char *const SETTINGS[][2] = {
-        {"metrics", "(none)"}, {"interval.ms", ""}, {"match", "(all clients)"}};
-    if (json_array_size(subscriptions) == 0) {
-        puts("There are no subscriptions. Create one with `barnabas subscription alter-config`.");
-    }
+    return text_or(JSON_TEXT(json_object_get(row->item, "settings"), key), "");
+}
+
+DEFINE_CELL(metrics_value, void, cell_text(c, setting_of(row, "metrics")))
+DEFINE_CELL(match_value, void, cell_text(c, setting_of(row, "match")))
+DEFINE_CELL(interval_value, void,
+            cell_number(c, model_or_unknown(config_value_number(setting_of(row, "interval.ms")))))
+
+static const struct column columns[] = {
+    {"name", 4, 0, TEXT_NAME, 0, .value = view_show_name},
+    {"interval.ms", 0, 0, TEXT_RIGHT, 1, .value = interval_value},
+    {"metrics", 0, 0, TEXT_LEFT, 0, .value = metrics_value},
+    {"match", 0, 0, TEXT_LEFT, 0, .value = match_value},
+};
+
+DEFINE_ORDER(by_name, struct row, strcmp(a->id.name, b->id.name));
+
+static int print_rows(const struct options *o, const json_t *subscriptions)
+{
+    struct table t;
+    table_init(&t, columns, ARRAY_LENGTH(columns));
     JSON_FOR_EACH(one, subscriptions) {
-        const char *name = JSON_TEXT(one, "name");
-        puts(TEXT_SAFE(name != NULL ? name : ""));
-        for (size_t k = 0; k < sizeof SETTINGS / sizeof *SETTINGS; k++) {
-            const char *value = json_string_value(
-                json_object_get(json_object_get(one, "settings"), SETTINGS[k][0]));
-            printf("  %-12s %s\n", SETTINGS[k][0],
-                   value == NULL || value[0] == '\0' ? SETTINGS[k][1] : TEXT_SAFE(value));
-        }
+        table_add(&t, (struct row){{text_or(JSON_TEXT(one, "name"), ""), 0}, one, NULL});
     }
+    ARRAY_SORT(t.rows, t.row_count, by_name);
+    if (t.row_count == 0 && o->format == FORMAT_TABLE) {
+        PRINT_ERROR(
+            "there are no subscriptions; create one with `barnabas subscription alter-config`");
+    }
+    return list_options_print(o, &t) ? 0 : USAGE;
 }
 
 int subscription_list_run(const struct options *o)
@@ -110,10 +127,10 @@ int subscription_list_run(const struct options *o)
     session_close(&session);
     if (l.status != 0) {
         PRINT_ERROR("%s", TEXT_SAFE(l.error.text));
-    } else if (o->format == FORMAT_JSON) {
+    } else if (o->format == FORMAT_JSON && !list_options_are_given(o)) {
         json_text_print(l.subscriptions, stdout);
     } else {
-        print_text(l.subscriptions);
+        l.status = print_rows(o, l.subscriptions);
     }
     json_decref(l.subscriptions);
     arena_free(&l.arena);

@@ -41,7 +41,7 @@ static void list_columns(const struct table *t, struct named_columns *out)
 {
     out->count = 0;
     FOR_EACH(c, t->columns, t->column_count) {
-        if (c->title[0] != '\0') {
+        if (c->title[0] != '\0' && !c->is_graph) {
             out->items[out->count++] = *c;
         }
     }

@@ -58,7 +58,7 @@ def test_each_format_has_the_same_rows_and_columns(node):
 
 
 @pytest.mark.parametrize('command', ['topic list --watch', 'group list-members billing', 'client list', 'change list --watch',
-                                     'topic list-deleted', 'cluster list', 'cluster list-events'])
+                                     'topic list-deleted', 'cluster list', 'cluster list-events', 'subscription list'])
 def test_a_mistake_is_shown_at_its_position(node, command):
     status, out, errors = run(node, *command.split(), '--sample', '0', '--format', 'json', '--filter', 'a sise>1')
     assert (status, out) == (2, '')
@@ -210,3 +210,30 @@ def test_the_settings_of_several_groups_change_and_return(node):
     terminal.expect('an-etl')
     terminal.keys('a', 'mark all', 'Enter', 'a', 'edit', 'Enter', 'consumer.session.timeout.ms=51234', 'Enter')
     terminal.expect('2 of 2 selected groups')
+
+
+def test_subscriptions_are_a_list(node):
+    for name, interval in ('a', 1000), ('b', 2000), ('c', 30000):
+        node.command('subscription', 'alter-config', name, 'metrics=*', 'interval.ms=%d' % interval)
+    assert rows(node, 'subscription', 'list', '--filter', 'interval.ms>1k', '--sort', 'interval.ms', '--columns', 'name') == [
+        dict(name='c'), dict(name='b')]
+    assert node.command('subscription', 'list', '--format', 'csv').split()[1] == 'a,1000,*,'
+
+
+def complete(line):
+    return subprocess.check_output([BARNABAS, '__complete', 'barnabas ' + line], text=True).splitlines()
+
+
+def test_every_list_command_has_the_list_options():
+    commands = [noun + ' ' + verb for noun in complete('') for verb in complete(noun + ' list')]
+    assert len(commands) > 30
+    for command in commands:
+        assert {'--filter', '--sort', '--columns', '--watch', '--sample'} <= set(complete(command + ' --')), command
+
+
+@pytest.mark.parametrize('line, expected', [
+    ('topic list --sort idl', ['idle']), ('topic list --columns topic,min', ['topic,min_isr']), ('topic list --sort tren', []),
+    ("topic delete --filter 'size>1GB !idl", ['size>1GB !idle=', 'size>1GB !idle!=']),
+    ("group list --filter 'a b' --sort coord", ['coordinator']), ('topic create --sort ', [])])
+def test_the_shell_completes_column_names(line, expected):
+    assert complete(line) == expected
