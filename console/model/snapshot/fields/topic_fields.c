@@ -172,7 +172,14 @@ struct field_table reassignment_fields = TABLE(
 );
 #undef OWNER
 
-static struct field_table newest_record_fields = OPAQUE(struct newest_record);
+#define OWNER struct newest_record /* Its times are numbers, because an age changes in each poll. */
+static struct field_table newest_record_fields = TABLE(
+    {1, AT(requested_ms), FIELD_QUANTITY},
+    {2, AT(end_offset_sum), FIELD_NUMBER},
+    {3, AT(timestamp_ms), FIELD_QUANTITY},
+    {4, AT(missing_count), FIELD_NUMBER},
+);
+#undef OWNER
 
 #define OWNER struct model_topic /* Its parent is a topic_readers. */
 GETTER(get_topic_partitions,
@@ -250,7 +257,7 @@ struct field_table topic_fields = TABLE(
     {11, AT(unsafe_cleanup), FIELD_NUMBER},
     {0, ARRAY(throttled_replicas), FIELD_TEXT},
     {0, AT(advised_replicas), FIELD_NUMBER},
-    {0, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
+    {14, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
     {0, AT(is_idle), FIELD_FLAG},
     {0, AT(idle_not_preferred), FIELD_NUMBER},
     {0, AT(recent_rates), FIELD_BYTES},
