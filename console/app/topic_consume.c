@@ -325,15 +325,30 @@ static const struct metadata_response_topic *find_topic(const struct metadata_re
                           str_equal(TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data), name));
 }
 
-/* Returns true if `word` names a partition of a topic that another argument selects. */
+static bool parse_partition(const struct metadata_response *response, const char *word,
+                            char topic[TEXT_MAX], int32_t *partition)
+{
+    return find_topic(response, word) == NULL &&
+           text_parse_partition(word, topic, TEXT_MAX, partition);
+}
+
+/* Returns true if `word` names a partition of a topic that another argument selects, or one that an
+ * earlier argument spells differently. */
 static bool is_covered(const struct options *o, const struct metadata_response *response,
                        const char *word)
 {
     char topic[TEXT_MAX];
     int32_t partition;
-    if (o->records.partition != NULL || find_topic(response, word) != NULL ||
-        !text_parse_partition(word, topic, sizeof topic, &partition)) {
+    if (o->records.partition != NULL || !parse_partition(response, word, topic, &partition)) {
         return false;
+    }
+    for (int i = 0; o->words[i] != word; i++) {
+        char other[TEXT_MAX];
+        int32_t index;
+        if (parse_partition(response, o->words[i], other, &index) && index == partition &&
+            str_equal(other, topic)) {
+            return true;
+        }
     }
     const struct metadata_response_topic *t = find_topic(response, topic);
     return t != NULL && partition < t->partitions.count &&

@@ -237,3 +237,7 @@ def test_every_list_command_has_the_list_options():
     ("group list --filter 'a b' --sort coord", ['coordinator']), ('topic create --sort ', [])])
 def test_the_shell_completes_column_names(line, expected):
     assert complete(line) == expected
+
+
+def test_a_partition_is_read_once_however_it_is_spelled(node):
+    assert len(node.command('topic', 'consume', 'old.v2-0', 'old.v2:0', 'old.v2:1', '--format', 'json').splitlines()) == 2
