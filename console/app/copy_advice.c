@@ -46,7 +46,7 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
         UI_WARN(ui, "usage: topic copy TOPIC DESTINATION; add the topic that receives the records");
         return;
     }
-    if (list == NULL || strcmp(list->query.topic, call->words[0]) != 0) {
+    if (list == NULL || list->topic_count > 0 || strcmp(list->query.topic, call->words[0]) != 0) {
         UI_WARN(ui, "press t on the source topic first, or run barnabas topic copy in a shell");
         return;
     }

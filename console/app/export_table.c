@@ -18,7 +18,9 @@ static void print_records(const struct view *v, enum output_format format, FILE 
         record_output_print(&output, v->message);
     }
     for (size_t i = 0; v->records != NULL && i < v->table.shown_count; i++) {
-        record_output_print(&output, v->table.rows[v->table.shown[i]].item);
+        const struct row *row = &v->table.rows[v->table.shown[i]];
+        output.topic = v->records->topic_count > 0 ? row->id.name : NULL;
+        record_output_print(&output, row->item);
     }
     record_output_finish(&output);
 }

@@ -45,12 +45,12 @@ static void on_progress(void *ctx, const struct scan_report *report)
 {
     struct record_session *s = ctx;
     const struct scan_report *before = &s->list->report;
-    if (report->offsets_read == before->offsets_read &&
+    if (s->list->topic_count == 0 && report->offsets_read == before->offsets_read &&
         report->counts.records == before->counts.records && report->finished == before->finished &&
         report->caught_up == before->caught_up && strcmp(report->problem, before->problem) == 0) {
         return;
     }
-    s->list->report = *report;
+    record_list_report(s->list, report);
     /* The rows must be reloaded at once, because they may point to dropped records. */
     if (ui_view(s->ui)->records == s->list) {
         view_reload(ui_view(s->ui));

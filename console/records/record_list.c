@@ -1,5 +1,7 @@
 #include "console/records/record_list.h"
 
+#include "console/base/sentinels.h"
+
 struct record_list *record_list_new(struct query *query)
 {
     return MEM_NEW(struct record_list, .refs = 1, .query = *query, .needs_scan = true);
@@ -17,7 +19,7 @@ void record_list_unref(struct record_list *list)
 
 static void end_transaction(struct record_list *list, const struct message *marker)
 {
-    for (size_t i = list->count; i-- > 0;) {
+    for (size_t i = list->count; i-- > 0 && list->items[i].topic == list->query.topic;) {
         struct message *m = list->items[i].message;
         if (m->partition == marker->partition && m->producer_id == marker->producer_id &&
             m->status == MESSAGE_UNCOMMITTED) {
@@ -35,7 +37,9 @@ void record_list_add(struct record_list *list, const struct message *m)
         }
     }
     struct record_list_item *at = MEM_PUSH(list->items, list->count, list->capacity);
-    for (; at > list->items && at[-1].message->partition != m->partition; at--) {
+    for (; at > list->items && at[-1].topic == list->query.topic &&
+           at[-1].message->partition != m->partition;
+         at--) {
         const struct message *before = at[-1].message;
         if (before->timestamp_ms == m->timestamp_ms ? before->partition < m->partition
                                                     : before->timestamp_ms < m->timestamp_ms) {
@@ -43,8 +47,51 @@ void record_list_add(struct record_list *list, const struct message *m)
         }
         *at = at[-1];
     }
-    *at = (struct record_list_item){list->added++, message_copy(m)};
+    *at = (struct record_list_item){list->added++, message_copy(m), list->query.topic};
     list->bytes += message_bytes(m);
+}
+
+static void keep_first(char first[TEXT_MAX], const char *topic, const char *text)
+{
+    if (first[0] == '\0' && text[0] != '\0') {
+        text_format(first, "%s: %s", topic, text);
+    }
+}
+
+void record_list_report(struct record_list *list, const struct scan_report *report)
+{
+    struct scan_report *sum = &list->report;
+    if (list->topic_count == 0) {
+        *sum = *report;
+        return;
+    }
+    if (list->needs_scan || sum->finished) { /* That scan has been counted or replaced. */
+        return;
+    }
+    *sum = list->earlier;
+    sum->counts.bytes += report->counts.bytes;
+    sum->counts.records += report->counts.records;
+    sum->counts.matches += report->counts.matches;
+    sum->counts.aborted += report->counts.aborted;
+    sum->counts.uncommitted += report->counts.uncommitted;
+    sum->incomplete |= report->incomplete;
+    sum->partitions += report->partitions;
+    sum->partitions_read += report->partitions_read;
+    sum->offsets_total = model_sum(sum->offsets_total, report->offsets_total);
+    sum->offsets_read = model_sum(sum->offsets_read, report->offsets_read);
+    sum->first_offset = MAX(sum->first_offset, report->first_offset);
+    sum->problem_count += report->problem_count;
+    keep_first(sum->problem, list->query.topic, report->problem);
+    for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
+        keep_first(sum->warnings[kind], list->query.topic, report->warnings[kind]);
+    }
+    list->finished_count += report->finished;
+    sum->finished = sum->caught_up = list->finished_count == list->topic_count;
+    if (report->finished && !sum->finished) {
+        list->earlier = *sum;
+        list->query.topic = list->topics[list->finished_count];
+        list->needs_scan = true;
+    }
 }
 
 bool record_list_is_full(const struct record_list *list)
@@ -69,7 +116,12 @@ void record_list_restart(struct record_list *list)
 {
     list->copy_command = NULL;
     record_list_drop_oldest(list, list->count);
-    list->report = (struct scan_report){0};
+    list->report = list->earlier = (struct scan_report){0};
+    list->finished_count = 0;
+    if (list->topic_count > 0) {
+        list->query.topic = list->topics[0];
+        list->query.follow = false; /* The first topic would never end. */
+    }
     list->added = 0;
     list->needs_scan = true;
     list->cancelled = list->paused = false;

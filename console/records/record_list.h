@@ -9,17 +9,23 @@ enum { RECORD_LIST_MAX_RECORDS = 2000, RECORD_LIST_MAX_BYTES = 8 << 20 };
 struct record_list_item {
     int64_t id; /* Unique within the list. */
     struct message *message;
+    const char *topic; /* In the arena of the list's query. */
 };
 
 struct record_list {
     int refs;
     struct query query;
+    /* The topics of a search of several, in the query's arena. They are read in turn. */
+    const char **topics;
+    int topic_count;
+    int finished_count;
+    struct scan_report earlier; /* The sum over the finished topics. */
     struct scan_report report;
     const char *copy_command; /* The shell command that copies these records, or NULL. */
-    bool needs_scan;          /* The application must start a scan from the beginning. */
+    bool needs_scan;          /* The application must start a scan of query.topic. */
     bool cancelled;           /* The application must end the scan. */
     bool paused;              /* The application has paused the scan. */
-    /* Ordered by offset within each partition, and otherwise by timestamp. */
+    /* Ordered by topic, by offset within each partition, and otherwise by timestamp. */
     struct record_list_item *items;
     size_t count;
     size_t capacity;
@@ -33,6 +39,9 @@ void record_list_unref(struct record_list *list); /* Accepts NULL. */
 /* Adds a copy of `m`. A marker also sets the outcome of its transaction's earlier records, and is
  * listed only if the query is not a search. */
 void record_list_add(struct record_list *list, const struct message *m);
+/* Adds the state of the running scan to list->report. If that scan has finished and a topic
+ * remains, requests its scan. */
+void record_list_report(struct record_list *list, const struct scan_report *report);
 bool record_list_is_full(const struct record_list *list);
 void record_list_drop_oldest(struct record_list *list, size_t count);
 /* Empties the list and requests a new scan. */

@@ -1,3 +1,4 @@
+#include "console/actions/engine/marked.h"
 #include "console/term/column.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
@@ -8,6 +9,12 @@ static const struct message *selected_message(const struct view *v)
     return row != NULL ? row->item : v->message;
 }
 
+/* The records of one list may be from several topics. */
+static const char *topic_of_record(const struct view *v)
+{
+    return text_or(object_find(v, OBJECT_RECORD).name, v->scope.topic);
+}
+
 /* Returns the topic of the view or of its selected row, or NULL after showing a message. */
 static const char *require_topic(struct ui *ui)
 {
@@ -15,6 +22,9 @@ static const char *require_topic(struct ui *ui)
     struct object o = object_selected(v, OBJECT_OF_ROW);
     if (o.name != NULL && (o.kind == OBJECT_TOPIC || o.kind == OBJECT_PARTITION)) {
         return o.name;
+    }
+    if (o.kind == OBJECT_TOPIC && o.mark_count > 1) {
+        return MARKED_ARGUMENT;
     }
     if (v->scope.topic == NULL) {
         UI_INFORM(ui, "select a topic first; press 3 for the list of topics");
@@ -86,13 +96,34 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
     }
 }
 
+/* Takes the caller's reference. */
+static void open_list(struct ui *ui, struct record_list *list)
+{
+    const char *topic = list->topic_count > 0 ? MARKED_ARGUMENT : list->query.topic;
+    view_stack_open_target(ui, &VIEW_TARGET(VIEW_MESSAGES, .topic = topic,
+                                            .partition = list->query.partition, .records = list));
+    record_list_unref(list);
+}
+
 void record_commands_open_query(struct ui *ui, struct query *query)
 {
-    struct view_target to =
-        VIEW_TARGET(VIEW_MESSAGES, .topic = query->topic, .partition = query->partition,
-                    .records = record_list_new(query));
-    view_stack_open_target(ui, &to);
-    record_list_unref(to.records);
+    open_list(ui, record_list_new(query));
+}
+
+/* Gives `list` the marked topics of `v`, or those that `v` has searched. */
+static void select_topics(struct record_list *list, const struct view *v)
+{
+    struct arena *arena = &list->query.arena;
+    const struct record_list *before = v->records;
+    size_t count = before != NULL ? (size_t)before->topic_count : v->table.row_count;
+    list->topics = arena_array(arena, count, sizeof *list->topics);
+    for (size_t i = 0; i < count; i++) {
+        const char *name = before != NULL ? before->topics[i] : v->table.rows[i].id.name;
+        if (before != NULL || row_selection_has(&v->table.marks, name, 0)) {
+            list->topics[list->topic_count++] = arena_strdup(arena, name);
+        }
+    }
+    record_list_restart(list);
 }
 
 /* A search covers all partitions unless it names one, because clients hash keys differently. */
@@ -112,10 +143,14 @@ void record_commands_search(struct ui *ui, const struct command_call *call)
         query_free(&query);
         return;
     }
+    struct record_list *list = record_list_new(&query);
+    if (str_equal(topic, MARKED_ARGUMENT)) {
+        select_topics(list, ui_view(ui));
+    }
     if (ui_view(ui)->records != NULL && query_is_search(&ui_view(ui)->records->query)) {
         view_stack_pop(ui);
     }
-    record_commands_open_query(ui, &query);
+    open_list(ui, list);
 }
 
 static bool may_produce(struct ui *ui)
@@ -189,7 +224,7 @@ void record_commands_republish(struct ui *ui, const struct command_call *call)
     struct message copy = *original;
     copy.projection.size = 0;
     if (destination[0] == '\0') {
-        record_commands_preview(ui, ui_view(ui)->scope.topic, &copy);
+        record_commands_preview(ui, topic_of_record(ui_view(ui)), &copy);
     } else if (record_commands_resolve_name(ui, destination, topic, &copy.partition)) {
         record_commands_preview(ui, topic, &copy);
     }
@@ -221,7 +256,7 @@ void record_commands_edit_new(struct ui *ui, const struct object *o)
 void record_commands_edit_copy(struct ui *ui, const struct object *o)
 {
     if (ui->has_editor) {
-        edit(ui, o->view->scope.topic, selected_message(o->view));
+        edit(ui, topic_of_record(o->view), selected_message(o->view));
     } else {
         UI_WARN(ui, "no editor is set; set EDITOR and start the console again");
     }
@@ -277,7 +312,7 @@ void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call
     const struct message *m = require_record(ui);
     if (m != NULL) {
         view_stack_push(ui, &VIEW_TARGET(VIEW_MESSAGE, .shows_schemas = true,
-                                         .topic = ui_view(ui)->scope.topic,
+                                         .topic = topic_of_record(ui_view(ui)),
                                          .partition = m->partition, .message = m));
     }
 }

@@ -241,3 +241,21 @@ def test_the_shell_completes_column_names(line, expected):
 
 def test_a_partition_is_read_once_however_it_is_spelled(node):
     assert len(node.command('topic', 'consume', 'old.v2-0', 'old.v2:0', 'old.v2:1', '--format', 'json').splitlines()) == 2
+
+
+@pytest.mark.slow
+def test_a_search_covers_the_marked_topics(node):
+    for topic in 'step-a', 'step-b', 'step-c', 'unmarked':
+        node.command('topic', 'create', topic, '1', '1')
+        node.kcat('-P', '-t', topic, data=b'order-1\n' + b'order-2\n' * (topic != 'step-b'))
+    terminal = node.terminal(columns=80, rows=24)
+    terminal.expect('Overview')
+    terminal.keys('3', '/step', 'Enter')
+    terminal.expect('step-c')
+    terminal.keys('a', 'mark all', 'Enter', ':search order-1', 'Enter')
+    terminal.expect('Complete: 3 matches in 5 records.*3 of 3 topics')
+    terminal.keys('/order-2', 'Enter')
+    terminal.expect('Complete: 2 matches')
+    terminal.expect('^step-a .*order-2.*\nstep-c .*order-2')
+    terminal.keys('j', ':republish', 'Enter')
+    terminal.expect('step-c-0')

@@ -73,16 +73,20 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
+    static const struct column topic = {"topic", 8, 0, TEXT_NAME, 0, .value = view_show_name};
+    if (v->records->topic_count > 0) {
+        view_insert_columns(v, NULL, &topic, 1);
+    }
     v->table.at_end = v->records->query.follow;
     FOR_EACH(item, v->records->items, v->records->count) {
-        table_add(&v->table, (struct row){{"", item->id}, item->message, v});
+        table_add(&v->table, (struct row){{item->topic, item->id}, item->message, v});
     }
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     to->id = VIEW_MESSAGE;
-    to->topic = v->scope.topic;
+    to->topic = row->id.name;
     to->message = row->item;
     to->partition = to->message->partition;
     return true;
@@ -100,6 +104,9 @@ static void add_state(const struct record_list *list, struct cell *line)
              : query_is_search(&list->query) ? "Searching"
                                              : "Reading");
     scan_report_summary(r, &list->query, line->text);
+    if (list->topic_count > 0) {
+        text_add(line->text, ", %d of %d topics", list->finished_count, list->topic_count);
+    }
     if (list->added > (int64_t)list->count) {
         text_add(line->text, "; last %s shown", TEXT_COUNT(list->count));
     }
@@ -171,7 +178,6 @@ static void head(const struct view *v, struct view_head *h)
 
 static void identify_row(struct object *o)
 {
-    o->name = o->view->scope.topic;
     o->number = ((const struct message *)o->row->item)->partition;
 }
 

@@ -373,7 +373,7 @@ void view_insert_columns(struct view *v, const char *after, const struct column 
         return;
     }
     ASSERT(t->column_count + count <= TABLE_MAX_COLUMNS);
-    while (strcmp(t->columns[at++].title, after) != 0) {
+    while (after != NULL && strcmp(t->columns[at++].title, after) != 0) {
         ASSERT(at < t->column_count);
     }
     memmove(&t->columns[at + count], &t->columns[at],

@@ -353,7 +353,8 @@ const void *view_row_owner(const struct row *row);
 /* Returns a compact copy of a view's column with another rank, so that a panel shows a value
  * exactly as that view does. The column must exist. */
 struct column view_column(const struct view_ops *ops, const char *title, int rank);
-/* Inserts `count` columns after the one with the title `after`, unless the view has them. */
+/* Inserts `count` columns after the title `after`, or first if that is NULL, unless the view has
+ * them. */
 void view_insert_columns(struct view *v, const char *after, const struct column *added, int count);
 /* Returns an up or down arrow for a growing or shrinking value, or "" for a steady one. */
 const char *view_trend_arrow(enum model_trend trend);
