@@ -72,6 +72,7 @@ static const struct key_binding table[] = {
     {INPUT_SORT_NEXT, "sort next", "sort by the next column shown; chart a shorter time", {'>'}, 0},
     {INPUT_SORT_BACK, "sort back", "sort by the previous column; chart a longer time", {'<'}, 0},
     {INPUT_MARK, "mark", "mark or unmark the row and move down", {' '}, 0},
+    {INPUT_MARK_ALL, "mark all", "mark all rows that pass the filter", {KEY_CTRL('a')}, 0},
     {INPUT_UNMARK, "unmark", "unmark all rows", {'U'}, 0},
     {INPUT_COPY, "copy", "copy the names of the selected or marked rows", {'c'}, 0},
     {INPUT_WRITE, "write", "export the rows to a text, .csv or .json file", {'w'}, 0},

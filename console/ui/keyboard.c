@@ -128,6 +128,11 @@ static void prompt_input(struct ui *ui, int key)
             view_filter(v, ui->saved_filter, NULL);
         } else if (event == PROMPT_ACCEPTED && view_filter(v, ui->prompt.text, &why)) {
             UI_WARN(ui, "%s", why.text);
+        } else if (event == PROMPT_ACCEPTED && v->table.filter[0] != '\0' &&
+                   v->table.shown_count > 1 && ui->message[0] == '\0' &&
+                   (v->ops->rows & (OBJECT_TOPIC | OBJECT_GROUP)) != 0) {
+            UI_INFORM(ui, "Ctrl+A marks these %s rows, to change them together",
+                      TEXT_COUNT(v->table.shown_count));
         }
     } else if (event == PROMPT_ACCEPTED) {
         command_run(ui, ui->prompt.text);

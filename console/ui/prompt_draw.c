@@ -88,6 +88,13 @@ static int draw_filter_help(const struct ui *ui, struct screen *s, int row)
         draw_choices(p, s, (struct area){row - rows, 0, rows, columns});
         return row - rows - 1;
     }
+    if (p->text[0] == '\0' && ui_view(ui)->table.fields != NULL) {
+        screen_put(s, row, 2, STYLE_DIM,
+                   TEXT_FORMAT("a pattern, or %s; Tab lists the columns",
+                               ui_view(ui)->ops->rows == OBJECT_TOPIC
+                                   ? "terms such as idle>30d size>1GB"
+                                   : "COLUMN>VALUE"));
+    }
     if (error->text[0] == '\0' || p->text[0] == '\0') {
         return row;
     }

@@ -284,6 +284,9 @@ static void mark_shown(struct ui *ui, UNUSED const struct object *o)
     FOR_EACH(index, t->shown, t->shown_count) {
         row_selection_set(&t->marks, t->rows[*index].id.name, t->rows[*index].id.number, true);
     }
+    UI_INFORM(ui, "press a for the actions on the marked rows%s, or U to unmark",
+              (ui_view(ui)->ops->rows & (OBJECT_TOPIC | OBJECT_GROUP)) != 0 ? ", Ctrl+D to delete"
+                                                                            : "");
 }
 
 static void mark_range(struct ui *ui, UNUSED const struct object *o)
@@ -556,7 +559,8 @@ const struct row_action row_actions[] = {
     {OBJECT_SCREEN, "undo the last change", "change undo last", .input = INPUT_UNDO},
     {OBJECT_SCREEN, "list past changes", .line = "change list"},
     {OBJECT_SCREEN, "mark the rows from the last mark", .run = mark_range},
-    {OBJECT_SCREEN, "mark all rows that pass the filter", .run = mark_shown},
+    {OBJECT_SCREEN, "mark all rows that pass the filter", .input = INPUT_MARK_ALL,
+     .run = mark_shown},
     {OBJECT_SCREEN, "pause or resume refreshing", .line = "pause"},
     {OBJECT_SCREEN, "choose the refresh interval", .run = choose_interval},
     {OBJECT_SCREEN, "show or hide the detail pane", .run = toggle_details},

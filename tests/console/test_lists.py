@@ -259,3 +259,17 @@ def test_a_search_covers_the_marked_topics(node):
     terminal.expect('^step-a .*order-2.*\nstep-c .*order-2')
     terminal.keys('j', ':republish', 'Enter')
     terminal.expect('step-c-0')
+
+
+@pytest.mark.slow
+def test_the_screen_leads_to_the_deletion_of_idle_topics_in_five_keys(node):
+    node.command('topic', 'create', 'ancient', '1', '1', 'retention.ms=-1')
+    node.command('topic', 'produce', 'ancient', '--input-format', 'json', data='{"value": "x", "timestamp_ms": 1000}\n')
+    terminal = node.terminal(columns=80, rows=24)
+    terminal.expect('Overview')
+    terminal.keys('3', '/')
+    terminal.keys(terminal.expect(r'such as (idle>\w+)')[1])
+    terminal.expect('^ancient.*\nold.v2')
+    for key, hint in ('Enter', r'Ctrl\+A marks these 2'), ('C-a', r'Ctrl\+D to delete'), ('C-d', 'ancient +held for'):
+        terminal.keys(key)
+        terminal.expect(hint)
