@@ -20,7 +20,8 @@ bool action_is_running(const struct action *a)
 bool action_supports_resume(const struct action *a)
 {
     return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&
-           a->spec.ops->rest_service == NULL && !action_plan_is_mixed(&a->plan);
+           a->spec.ops->resume != NULL && a->spec.ops->rest_service == NULL &&
+           !action_plan_is_mixed(&a->plan);
 }
 
 bool action_resumable(const struct action *a)

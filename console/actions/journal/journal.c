@@ -527,9 +527,13 @@ static void write_end(const struct journal *l, const struct action *a, const cha
     journal_set(o, "done", json_integer(t.done));
     journal_set(o, "failed", json_integer(t.failed));
     journal_set(o, "not_attempted", json_integer(t.left));
-    /* A plan that can be resumed is renumbered in each run. */
+    /* A plan that can be resumed is renumbered in each run. A row that fails its verification, or
+     * one of several requests, may have been applied, so an undo must not skip it. */
+    bool lists_failures =
+        !a->plan.needs_verification ||
+        (a->spec.ops->resume == NULL && a->sent_count == 1 && a->last_error != KAFKA_NONE);
     json_t *failed_rows = json_array();
-    for (int i = 0; i < a->plan.row_count && !a->plan.needs_verification; i++) {
+    for (int i = 0; i < a->plan.row_count && lists_failures; i++) {
         if (a->plan.rows[i].state == ACTION_ROW_FAILED) {
             json_array_append_new(failed_rows, json_integer(i));
         }

@@ -143,7 +143,7 @@ static bool choose_journaled(struct chosen_topics *chosen, struct action_plan *p
 {
     err_set(text, "the change has deleted no topic");
     FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
-        if (row->skip_reason == NULL &&
+        if (row->skip_reason == NULL && row->state != ACTION_ROW_FAILED &&
             !choose_topics(chosen, spec->queried, UUID_TEXT(&row->topic_id), text)) {
             action_leave_out(plan, row->topic, -1, "the topic is not held");
         }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/actions/kinds/bulk_delete.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/app/command_table.h"
 #include "console/actions/engine/undo.h"
@@ -361,6 +362,37 @@ static void test_undo_restores_a_leader_that_was_not_preferred(void **state)
 }
 
 /* A partial undo is finished, but can be repeated for the partitions that it left out. */
+static bool plan_backed_up_topics(struct action_plan *plan, UNUSED const struct action_spec *spec,
+                                  UNUSED const struct model *m, UNUSED struct err_text *text)
+{
+    action_resource_begin(plan, 2);
+    action_resource_row(plan, "deleted", "held for 1d", NULL);
+    action_resource_row(plan, "denied", "held for 1d", NULL);
+    return plan->possible = plan->needs_verification = true;
+}
+
+static void test_a_partly_failed_deletion_records_its_failed_rows(UNUSED void **state)
+{
+    static struct action_ops ops;
+    ops = bulk_delete_topics;
+    ops.plan = plan_backed_up_topics;
+    ops.is_fresh = NULL;
+    bulk_confirm(&cluster, &action, &(struct action_spec){.ops = &ops, .broker = MODEL_NO_BROKER});
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    action_sent(&action);
+    reply(&(struct action_response){.why = "",
+                                    .code = KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                                    .done = 1,
+                                    .failed = (bool[]){false, true}});
+    assert_false(action_resumable(&action));
+    struct journal_entry *entry = NULL;
+    assert_int_equal(journal_load(journal, "last", &entry, &why), ERR_NONE);
+    assert_string_equal(entry->status, "partly done");
+    assert_int_not_equal(entry->rows[0].state, ACTION_ROW_FAILED);
+    assert_int_equal(entry->rows[1].state, ACTION_ROW_FAILED);
+    journal_entry_free(entry);
+}
+
 static void test_partial_undo_can_be_repeated(void **state)
 {
     char id[ACTION_ENTRY_ID_BYTES];
@@ -425,6 +457,8 @@ static void test_values_are_compared_as_kafka_reports_them(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_partly_failed_deletion_records_its_failed_rows,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_undo_restores_a_leader_that_was_not_preferred, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_partial_undo_can_be_repeated, setup, teardown),
