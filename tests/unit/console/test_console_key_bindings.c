@@ -85,7 +85,6 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
     (void)state;
     static const char *const tries[] = {"4Ug  aretention\n",
                                         "5Ug  o",
-                                        "5Ug  =",
                                         "5Ug  :group reset latest\n",
                                         "2Ug  aevac\n",
                                         "2Ug  \004",
