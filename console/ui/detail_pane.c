@@ -43,11 +43,9 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     if (rows == 0) {
         return 0;
     }
-    struct view *preview = view_new(to);
+    struct view *preview = view_new_pane(v, to);
     bool boxed = body.rows >= VIEW_BOXED_ROWS;
     int visible = rows - 2 - boxed;
-    preview->is_on_screen = true;
-    view_show(preview, v->model);
     if (preview->table.row_count > (size_t)visible) {
         text_add(note, "first %d of %s", visible, TEXT_COUNT(preview->table.row_count));
     }

@@ -113,6 +113,19 @@ struct view *view_new(const struct view_target *to)
     }
     table_init(&v->table, v->ops->columns, v->ops->column_count);
     v->table.fields = v->ops->fields;
+    v->pane_order = mem_zalloc(sizeof *v->pane_order);
+    return v;
+}
+
+struct view *view_new_pane(const struct view *parent, const struct view_target *to)
+{
+    struct view *v = view_new(to);
+    v->is_on_screen = true;
+    v->hide_internal = parent->hide_internal;
+    v->table.order = *parent->pane_order;
+    view_show(v, parent->model);
+    *parent->pane_order = v->table.order;
+    v->table.order = (struct row_order){0};
     return v;
 }
 
@@ -129,6 +142,8 @@ void view_free(struct view *v)
         return;
     }
     table_free(&v->table);
+    row_order_clear(v->pane_order);
+    mem_free(v->pane_order);
     model_unref(v->model);
     free_row_data(v);
     mem_free(v->keys);

@@ -149,6 +149,7 @@ struct view {
     struct view_target scope;
     struct arena scope_arena; /* Holds the strings of `scope`. */
     struct table table;
+    struct row_order *pane_order; /* Owned. Drawing updates it; see view_new_pane(). */
     /* The cluster state that the view displays (reference-counted), or NULL. */
     const struct model *model;
     bool hide_internal;
@@ -313,6 +314,8 @@ bool view_target_has_partition(const struct view_target *t);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);
+/* Creates and loads a view for one frame below `parent`, which keeps the order of its rows. */
+struct view *view_new_pane(const struct view *parent, const struct view_target *to);
 void view_free(struct view *v); /* Accepts NULL. */
 /* Refills the view from cluster state `m`, keeping the cursor, filter and sort order. The view
  * takes its own reference to `m`. */

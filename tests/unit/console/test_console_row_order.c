@@ -99,6 +99,16 @@ static void test_only_a_large_or_lasting_change_moves_a_row(UNUSED void **state)
     expect_first(ui_view(&ui), "t002 t001");
 }
 
+static void test_a_pane_keeps_its_order_between_frames(UNUSED void **state)
+{
+    for (int i = 0; i < 2; i++) {
+        REFRESH(2000 * i, 100 + 20 * i, 110);
+        struct view *pane = view_new_pane(ui_view(&ui), &VIEW_TARGET(VIEW_PARTITIONS));
+        expect_first(pane, "t001 t000");
+        view_free(pane);
+    }
+}
+
 static void test_the_cursor_stays_on_its_row_and_line(UNUSED void **state)
 {
     REFRESH(0, 0);
@@ -176,6 +186,7 @@ static void test_busy_rows_get_a_sparkline_with_their_first_rate(UNUSED void **s
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_pane_keeps_its_order_between_frames, start, stop),
         cmocka_unit_test_setup_teardown(test_only_the_screen_ranks_by_severity_traffic_and_name,
                                         start, stop),
         cmocka_unit_test_setup_teardown(test_only_a_large_or_lasting_change_moves_a_row, start,
