@@ -95,11 +95,16 @@ void acl_index_free(struct acl_index *index)
     mem_free(index);
 }
 
+/* All unknown resource types share row 0 of the index. */
+static int row_of(int resource_type)
+{
+    return resource_type > 0 && resource_type < ACL_RESOURCE_TYPES ? resource_type : 0;
+}
+
 static struct sorted *patterns_of(struct acl_index *index, const struct acl *acl)
 {
-    bool is_known = acl->resource_type > 0 && acl->resource_type < ACL_RESOURCE_TYPES;
     enum kind literal = strcmp(acl->resource_name, "*") == 0 ? WILDCARD : EXACT;
-    return &index->patterns[is_known ? acl->resource_type : 0]
+    return &index->patterns[row_of(acl->resource_type)]
                            [acl->pattern_type == ACL_LITERAL ? literal : PREFIX];
 }
 
@@ -298,13 +303,14 @@ static void apply_kinds(struct search *search, const struct sorted *patterns, in
 struct acl_decision acl_index_decide(const struct acl_index *index, const struct acl_action *action)
 {
     struct search search = {.action = action};
-    apply_kinds(&search, index->patterns[action->resource_type], EXACT, action->resource_name);
+    apply_kinds(&search, index->patterns[row_of((int)action->resource_type)], EXACT,
+                action->resource_name);
     return search.decision;
 }
 
 bool acl_index_allows_any(const struct acl_index *index, const struct acl_action *action)
 {
-    const struct sorted *patterns = index->patterns[action->resource_type];
+    const struct sorted *patterns = index->patterns[row_of((int)action->resource_type)];
     for (int kind = WILDCARD; kind >= EXACT; kind--) {
         FOR_EACH(slot, patterns[kind].slots, patterns[kind].count) {
             struct search search = {.action = action};

@@ -43,6 +43,7 @@ struct wire_field {
     int16_t tag_min, tag_max;   /* versions in which the field is a tagged field */
     /* For an array field, the smallest encoded size of one element in any version. */
     uint16_t min_element_bytes;
+    uint8_t enum_count;    /* If it is not 0, an int8 outside [0, enum_count) is decoded as 0. */
     uint32_t offset;       /* byte offset in the C struct */
     int64_t default_value; /* default value of a boolean or numeric field */
     const struct wire_struct *type;

@@ -103,9 +103,11 @@ static ALWAYS_INLINE void get_value(struct decoder *d, const struct wire_field *
     case WIRE_KIND_BOOL:
         *(bool *)at = wire_get_i8(d->in) != 0;
         break;
-    case WIRE_KIND_I8:
-        *(uint8_t *)at = (uint8_t)wire_get_be(d->in, 1);
+    case WIRE_KIND_I8: {
+        uint8_t value = (uint8_t)wire_get_be(d->in, 1);
+        *(uint8_t *)at = f->enum_count == 0 || value < f->enum_count ? value : 0;
         break;
+    }
     case WIRE_KIND_I16:
     case WIRE_KIND_U16:
         *(uint16_t *)at = (uint16_t)wire_get_be(d->in, 2);

@@ -106,6 +106,7 @@ def emit_fields(out, message, owner, fields, label):
                ('min', f.range[0]), ('max', f.range[1]), ('null_min', f.null[0]),
                ('null_max', f.null[1]), ('tag', f.tag), ('tag_min', f.tag_range[0]),
                ('tag_max', f.tag_range[1]), ('min_element_bytes', min_element_bytes(message, f)),
+               ('enum_count', f.enum_count),
                ('offset', 'offsetof(struct %s, %s)' % (owner, f.name)),
                ('default_value', default_number(f)),
                ('type', '&wire_struct_%s_%s' % (message.name, f.type) if f.is_struct() else 'NULL'))

@@ -50,6 +50,7 @@ class Field:
         self.range = versions(tokens.take('the versions of %s' % self.name))
         self.null, self.tag, self.tag_range = NONE, -1, NONE
         self.default, self.ignorable, self.flexible = None, False, None
+        self.enum_count = 0
         self.kafka = pascal(self.name)
         while tokens.left:
             word = tokens.take('')
@@ -60,6 +61,11 @@ class Field:
                 self.tag_range = versions(tokens.take('the range of the tag'))
             elif word == 'default':
                 self.default = tokens.take('the default')
+            elif word == 'enum':
+                first, last = versions(tokens.take('the values of the enum'))
+                if self.type != 'int8' or first != 0 or last > 127:
+                    raise SchemaError('%s: an enum must be an int8 with values such as 0-7' % self.name)
+                self.enum_count = last + 1
             elif word == 'ignorable':
                 self.ignorable = True
             elif word == 'kafka':
@@ -129,6 +135,8 @@ class Message:
                 for item in seen:
                     if seen.count(item) > 1:
                         raise SchemaError('%s %s: %s %s is defined twice' % (self.name, name, what, item))
+            if self.kind != 'response' and any(f.enum_count for f in fields):
+                raise SchemaError('%s: only a response can have an enum' % self.name)
             if name and not fields:
                 raise SchemaError('%s: type %s is not defined' % (self.name, name))
         self.struct_order()

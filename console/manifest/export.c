@@ -68,7 +68,7 @@ static json_t *encode_subject(const struct security_entry *e)
     if (e->kind == SECURITY_ACL) {
         set_text(o, "principal", e->acl.principal);
         set_text(o, "resource", security_resource_word(&arena, &e->acl));
-        set_text(o, "permission", e->acl.permission_type == ACL_ALLOW ? "allow" : "deny");
+        set_text(o, "permission", security_permission_word(e->acl.permission_type));
         set_text(o, "host", e->acl.host);
     } else if (e->kind == SECURITY_POLICY) {
         set_text(o, "prefix", e->prefix);

@@ -50,7 +50,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     group_count int32 0-
     acl_count int32 0-
     quota_count int32 0-
-    default_access int8 0- tag 10000 0-  # enum backup_access. If it is unknown, so are the rows and defaults.
+    default_access int8 0- tag 10000 0- enum 0-3  # enum backup_access. If it is unknown, so are the rows and defaults.
   # Includes the topics that are newer than the cluster's description. A name can occur with several ids.
   topics []topic 0-
     name string 0-
@@ -64,7 +64,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     configs []config 0-
       name string 0-
       value string 0-
-      origin int8 0- tag 10000 0-  # enum backup_config_origin
+      origin int8 0- tag 10000 0- enum 0-2  # enum backup_config_origin
   partitions []partition 0-
     partition int32 0-
     time_ms int64 0-  # Of its description, or -1 if none is intact. The other fields are then 0.
@@ -105,13 +105,13 @@ response describe_backup_response versions 0 flexible 0- key 20005
       offset int64 0-  # As committed. It can be beyond the backed-up end.
       metadata string 0-
   acls []acl 0-
-    resource_type int8 0-
+    resource_type int8 0- enum 0-7
     resource_name string 0-
-    pattern_type int8 0-
+    pattern_type int8 0- enum 0-4
     principal string 0-
     host string 0-
-    operation int8 0-
-    permission_type int8 0-
+    operation int8 0- enum 0-15
+    permission_type int8 0- enum 0-3
   quotas []quota 0-
     entity []entity 0-
       entity_type string 0-
@@ -125,7 +125,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
   dynamic_defaults []dynamic_default 0- tag 10001 0-
     name string 0-
     value string 0-
-  default_access int8 0- tag 10002 0-  # enum backup_access, of the cluster that answers.
+  default_access int8 0- tag 10002 0- enum 0-3  # enum backup_access, of the cluster that answers.
   # The inherited settings that a restore would turn into overrides. For BACKUP_TOPICS, those of a topic
   # without configs.
   overrides []override 0- tag 10003 0-

@@ -23,5 +23,5 @@ response inspect_stray_response versions 0 flexible 0- key 20024
     first_offset int64 0-
     last_timestamp_ms int64 0-  # That of the producer's last batch.
   outcomes []outcome 0-  # One for each transaction of the request.
-    outcome int8 0-  # enum adoption_outcome
+    outcome int8 0- enum 0-2  # enum adoption_outcome
     transactional_id string 0-  # Empty if the log does not name the producer.

@@ -47,6 +47,11 @@ const char *security_resource_type_word(int type)
     return type >= ACL_TOPIC && type < ACL_RESOURCE_TYPES ? words[type] : "unknown";
 }
 
+const char *security_permission_word(int type)
+{
+    return type == ACL_ALLOW ? "allow" : type == ACL_DENY ? "deny" : "unknown";
+}
+
 const char *security_resource_word(struct arena *arena, const struct acl *acl)
 {
     const char *type = security_resource_type_word(acl->resource_type);
@@ -88,7 +93,7 @@ void security_name_entry(struct arena *arena, struct security_entry *e)
         bool any_host = strcmp(e->acl.host, "*") == 0;
         e->principal = e->acl.principal;
         e->name = arena_printf(
-            arena, "acl %s %s %s %s%s%s", e->acl.permission_type == ACL_ALLOW ? "allow" : "deny",
+            arena, "acl %s %s %s %s%s%s", security_permission_word(e->acl.permission_type),
             security_escape_only(arena, e->principal, "%"), acl_operation_name(e->acl.operation),
             security_resource_word(arena, &e->acl),
             any_host ? "" : " host=", any_host ? "" : security_escape(arena, e->acl.host));

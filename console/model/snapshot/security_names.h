@@ -21,6 +21,8 @@ const char *security_unescape(struct arena *arena, const char *word);
 const char *security_escape_only(struct arena *arena, const char *name, const char *special);
 /* Returns the word for a resource type, which is also the option of kafka-acls.sh. */
 const char *security_resource_type_word(int type);
+/* Returns "allow", "deny" or "unknown". */
+const char *security_permission_word(int type);
 /* Formats a resource pattern, as in "topic:orders", "group:billing-*" or "cluster". */
 const char *security_resource_word(struct arena *arena, const struct acl *acl);
 /* Sets the part of e->entity that has this type in requests. A NULL name is the default. */

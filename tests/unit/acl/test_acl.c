@@ -96,10 +96,24 @@ static void test_any_resource(void **state)
     acl_index_free(index);
 }
 
+static void test_unknown_resource_types(UNUSED void **state)
+{
+    struct acl_index *index = acl_index_new();
+    add(index, ACL_ALLOW, ACL_WRITE, ACL_LITERAL, "*", "*");
+    struct acl_action action = *ACTION(ACL_WRITE, "a");
+    for (int type = INT8_MIN; type <= INT8_MAX; type++) {
+        action.resource_type = (enum acl_resource_type)type;
+        assert_int_equal(acl_index_decide(index, &action).outcome,
+                         type == ACL_TOPIC ? ACL_ALLOWED : ACL_NO_ACL_FOUND);
+        assert_int_equal(acl_index_allows_any(index, &action), type == ACL_TOPIC);
+    }
+    acl_index_free(index);
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_networks),
-                                       cmocka_unit_test(test_decisions),
-                                       cmocka_unit_test(test_any_resource)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_networks), cmocka_unit_test(test_decisions),
+        cmocka_unit_test(test_any_resource), cmocka_unit_test(test_unknown_resource_types)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

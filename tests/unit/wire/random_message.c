@@ -67,7 +67,7 @@ static void fill_value(struct filler *f, const struct wire_field *field, void *a
     default:
         for (size_t done = 0; done < wire_element_size(field); done += sizeof number) {
             size_t rest = wire_element_size(field) - done;
-            number = draw_number(f);
+            number = field->enum_count > 0 ? rng_below(f->rng, field->enum_count) : draw_number(f);
             memcpy((uint8_t *)at + done, &number, rest < sizeof number ? rest : sizeof number);
         }
         break;

@@ -63,18 +63,20 @@ static struct field_table credential_fields = TABLE(
     {DERIVED(get_credential_iterations), JSON("iterations", COUNT, "Its iteration count")},
 );
 
-GETTER(get_rule_permission, it->acl.permission_type == ACL_ALLOW ? "allow" : "deny")
+GETTER(get_rule_permission, security_permission_word(it->acl.permission_type))
 GETTER(get_rule_operation, acl_operation_name(it->acl.operation))
 GETTER(get_rule_resource_type, acl_resource_type_name(it->acl.resource_type))
-GETTER(get_rule_pattern, it->acl.pattern_type == ACL_PREFIXED ? "prefixed" : "literal")
+GETTER(get_rule_pattern, it->acl.pattern_type == ACL_PREFIXED ? "prefixed"
+    : it->acl.pattern_type == ACL_LITERAL ? "literal" : "unknown")
 GETTER(get_rule_resource_word, security_resource_word(at->arena, &it->acl))
 struct field_table rule_fields = TABLE(
     {MEMBER(acl.principal), JSON("principal", TEXT, "Such as `User:alice`")},
-    {DERIVED(get_rule_permission), OUTPUT("permission", TEXT, "rule", "`allow` or `deny`")},
+    {DERIVED(get_rule_permission),
+        OUTPUT("permission", TEXT, "rule", "`allow`, `deny` or `unknown`")},
     {DERIVED(get_rule_operation), OUTPUT("operation", TEXT, "operation", "The operation")},
     {DERIVED(get_rule_resource_type), JSON("resource_type", TEXT, "The resource's type")},
     {MEMBER(acl.resource_name), JSON("resource", TEXT, "Its name or prefix")},
-    {DERIVED(get_rule_pattern), JSON("pattern", TEXT, "`literal` or `prefixed`")},
+    {DERIVED(get_rule_pattern), JSON("pattern", TEXT, "`literal`, `prefixed` or `unknown`")},
     {MEMBER(acl.host), JSON("host", TEXT, "The client's host, or `*`")},
     {DERIVED(get_rule_resource_word), COLUMN("resource_word", TEXT, "resource")},
 );
