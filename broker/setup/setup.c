@@ -141,7 +141,7 @@ static enum err configure_unit(struct setup *setup)
     }
     LOCAL_BYTES(drop_in);
     bool is_changed = false;
-    systemd_unit_format_drop_in(paths, count, &drop_in);
+    systemd_unit_format_drop_in(paths, count, setup->files[SETUP_CONFIG].contents, &drop_in);
     RETURN_IF_ERROR(file_make_directory(dirname(arena_strdup(&setup->arena, SYSTEMD_UNIT_DROP_IN)),
                                         file_access_own(0755), &setup->error));
     RETURN_IF_ERROR(file_update(SYSTEMD_UNIT_DROP_IN, (const char *)drop_in.data,

@@ -103,7 +103,15 @@ static void append_mount_unit(struct bytes *out, const char *path, size_t size)
     bytes_printf(out, ".mount");
 }
 
-void systemd_unit_format_drop_in(const char *const *dirs, size_t count, struct bytes *out)
+/* These are the directories of ProtectHome= (systemd.exec(5)). */
+static bool mentions_home(const char *text)
+{
+    static const char *const homes[] = {"/home", "/root", "/run/user"};
+    return ARRAY_ANY(home, homes, ARRAY_LENGTH(homes), strstr(text, *home) != NULL);
+}
+
+void systemd_unit_format_drop_in(const char *const *dirs, size_t count, const char *config,
+                                 struct bytes *out)
 {
     LOCAL_BYTES(mounts);
     LOCAL_BYTES(paths);
@@ -126,4 +134,8 @@ void systemd_unit_format_drop_in(const char *const *dirs, size_t count, struct b
                  "[Unit]\nWants=%s\nAfter=%s\n\n[Service]\nReadWritePaths=%s\n",
                  (const char *)mounts.data + (mounts.size > 0),
                  (const char *)mounts.data + (mounts.size > 0), (const char *)paths.data + 1);
+    bytes_printf(out, "NoExecPaths=%s\n", (const char *)paths.data + 1);
+    if (!mentions_home((const char *)paths.data) && !mentions_home(config)) {
+        bytes_printf(out, "ProtectHome=yes\n");
+    }
 }

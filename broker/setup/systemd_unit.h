@@ -29,5 +29,7 @@ enum err systemd_unit_control(const char *command, struct err_text *text);
 /* Waits briefly until a starting node has opened its files and ports, and updates `unit`. Returns
  * ERR_CLOSED if the node has exited instead. */
 enum err systemd_unit_await_start(struct systemd_unit *unit, struct err_text *text);
-/* Appends the drop-in file for these absolute paths, which consist of NODE_PATH_CHARACTERS. */
-void systemd_unit_format_drop_in(const char *const *dirs, size_t count, struct bytes *out);
+/* Appends the drop-in file for these absolute paths, which consist of NODE_PATH_CHARACTERS. It
+ * hides the home directories, unless a path or the text `config` of broker.ini mentions one. */
+void systemd_unit_format_drop_in(const char *const *dirs, size_t count, const char *config,
+                                 struct bytes *out);

@@ -64,6 +64,10 @@ check_sandbox() {
     cat >/run/probe.pl <<'END'
 print syscall($_ + 0, 0, 0, 0, 0) < 0 ? "$_: $!\n" : "$_: ok\n" for @ARGV;
 open(my $groups, '<', '/proc/self/cgroup') && (() = glob('/sys/fs/cgroup/*')) or die 'cannot read the cgroup files';
+for my $dir (split /:/, $ENV{STATE_DIRECTORY} // '') {
+    system('cp', '/bin/true', $dir) == 0 or die "cannot write to $dir";
+    system("$dir/true") != 0 or die "can run a program in $dir";
+}
 END
     printf '[Service]\nType=oneshot\nRestart=no\nExecStart=\nExecStart=perl /run/probe.pl %s\nStandardOutput=file:/run/probe.out\n' "$numbers" |
         override barnabasd@probe

@@ -103,6 +103,8 @@ def test_disks_of_a_host(archive):
     host.run('systemctl daemon-reload && mount -a && barnabasd setup host1')
     site.shell(step(3)[0])
     site.shell('barnabas topic create orders 2')
+    assert host.unit_property('ProtectHome') == 'yes'
+    assert 'noexec' in host.run('findmnt --task %s --output OPTIONS /srv/1/barnabas' % host.unit_property('MainPID'))
 
     host.power_off()
     (host.tree / 'etc/fstab').write_text('/var/disk1 /srv/1 none bind,nofail\n/dev/null /srv/2 ext4 nofail\n')
