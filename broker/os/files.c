@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
+#include "common/base/uninitialized.h"
 
 enum { IOVS = 256, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
 
@@ -319,7 +320,7 @@ static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const 
     enum err e = ERR_NONE;
     int i = 0;
     while (e == ERR_NONE && i < iov_count) {
-        struct iovec chunk[IOVS];
+        UNINITIALIZED struct iovec chunk[IOVS];
         int count = 0;
         for (; i < iov_count && count < IOVS; i++) {
             if (iov[i].size > 0) {

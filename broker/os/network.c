@@ -4,6 +4,7 @@
  * closes. A call with a stale handle has no effect. */
 #include "broker/os/os.h"
 #include "broker/os/os_internal.h"
+#include "common/base/uninitialized.h"
 
 _Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,
                "net and env must use the same output queue threshold");
@@ -272,7 +273,7 @@ void os_send(struct env *env, env_conn handle, const struct env_send_part *piece
     }
     int i = 0;
     while (i < count) {
-        struct net_piece batch[SEND_BATCH];
+        UNINITIALIZED struct net_piece batch[SEND_BATCH];
         int n = 0;
         for (; i < count && n < SEND_BATCH; i++) {
             batch[n++] = os_net_piece(&pieces[i]);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
+#include "common/base/uninitialized.h"
 
 enum { MINCORE_PAGES = 1024, CACHESTAT = 451 };
 
@@ -27,7 +28,7 @@ struct cache_count {
 
 static bool all_in_core(int fd, int64_t from, size_t pages, size_t page_bytes)
 {
-    unsigned char residency[MINCORE_PAGES];
+    UNINITIALIZED unsigned char residency[MINCORE_PAGES];
     void *map = mmap(NULL, pages * page_bytes, PROT_READ, MAP_SHARED, fd, from);
     if (map == MAP_FAILED) {
         return false;

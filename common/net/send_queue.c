@@ -10,6 +10,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "common/base/uninitialized.h"
 #include "common/net/net_internal.h"
 
 enum { IOVS = 256, MAX_IDLE_RING_CAPACITY = 64, TLS_RECORD_BYTES = 16 * 1024 };
@@ -106,7 +107,7 @@ void net_output_drop(struct net_conn *c)
 /* Sends the in-memory buffers at the head of the send queue, stopping at the first file range. */
 static ssize_t send_bytes(struct net_conn *c, size_t budget)
 {
-    struct iovec iov[IOVS];
+    UNINITIALIZED struct iovec iov[IOVS];
     struct msghdr msg = {.msg_iov = iov};
     size_t total = 0;
     uint32_t i = 0;

@@ -1,6 +1,7 @@
 /* The table-driven encoder. Fields that the version lacks are omitted. If such a field is not
  * ignorable and has a non-default value, encoding fails with ERR_UNSUPPORTED. */
 #include "common/wire/codec_table.h"
+#include "common/base/uninitialized.h"
 #include "common/base/utf8.h"
 
 struct encoder {
@@ -241,7 +242,7 @@ static void add_tagged_field(struct tagged_fields *tagged, const struct wire_fie
 static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from)
 {
     const uint8_t *base = from;
-    struct tagged_fields tagged;
+    UNINITIALIZED struct tagged_fields tagged;
     tagged.count = 0;
     ASSERT(from != NULL);
     FOR_EACH(f, type->fields, type->count) {

@@ -12,6 +12,7 @@
 #include "broker/log/dir/group_write.h"
 
 #include "broker/log/log_internal.h"
+#include "common/base/uninitialized.h"
 
 enum {
     BATCHES_PER_CALL = 256,
@@ -145,7 +146,7 @@ static enum err write_and_relink(struct segment_write *write, struct env_fs *fs,
 {
     struct list *node = write->batches.next;
     while (node != &write->batches) {
-        struct env_iov iov[BATCHES_PER_CALL];
+        UNINITIALIZED struct env_iov iov[BATCHES_PER_CALL];
         int count = 0;
         int64_t position = CONTAINER_OF(node, struct pending_batch, node)->position;
         for (; count < BATCHES_PER_CALL && node != &write->batches; node = node->next) {
