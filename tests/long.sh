@@ -3,7 +3,8 @@
 #
 #   tests/long.sh [SUITE...]
 #
-#   fuzz         every fuzzer, at a minimum rate of inputs per CPU second; failing inputs are saved in build/fuzz/found
+#   fuzz         every fuzzer, at a minimum rate of inputs per CPU second; failing inputs are saved in build/fuzz/found,
+#                and the next run continues with build/fuzz/corpus
 #   sim          many simulator seeds
 #   mutants      every deliberate fault in tests/mutants must be caught
 #   exhaustive   the C tests labelled "exhaustive" and the simulator under sanitizers, and test_request_work under Valgrind

@@ -1,7 +1,9 @@
 """The parts of tests/long.sh that run C programs and scripts. That script makes the builds and describes the variables."""
 import os
 import re
+import shutil
 import subprocess
+import tempfile
 
 import pytest
 
@@ -17,7 +19,8 @@ FUZZ_SECONDS = int(os.environ.get('FUZZ_SECONDS') or 600)
 FUZZERS = sorted(path.stem for path in (ROOT / 'tests/fuzz').rglob('fuzz_*.c'))
 MIN_INPUTS_PER_CPU_SECOND = 100
 # The minimum for the fuzzers whose input drives a whole broker, log or console: about a third of their measured rate.
-LARGE_FUZZERS = {'fuzz_adopt': 7, 'fuzz_block_principal': 25, 'fuzz_console_responses': 6, 'fuzz_handlers': 3, 'fuzz_ini': 15,
+LARGE_FUZZERS = {'fuzz_adopt': 7, 'fuzz_block_principal': 25, 'fuzz_console_responses': 6, 'fuzz_handler_sequences': 3,
+                 'fuzz_handlers': 200, 'fuzz_ini': 15, 'fuzz_login': 200,
                  'fuzz_log_recover': 60, 'fuzz_policies': 25, 'fuzz_relay': 25, 'fuzz_restore': 12, 'fuzz_self_healing': 5, 'fuzz_undelete': 12}
 # The number of seeds for each mode of the simulator.
 SIM_MODES = {'--phases': SIM_SEEDS, '--quorum': SIM_SEEDS // 3, '--hung-disk': SIM_SEEDS // 10,
@@ -26,6 +29,14 @@ SIM_MODES = {'--phases': SIM_SEEDS, '--quorum': SIM_SEEDS // 3, '--hung-disk': S
 
 def run(*command, **options):
     subprocess.run(list(map(str, command)), cwd=ROOT, check=True, **options)
+
+
+def minimize_corpus(name, corpus, options):
+    """Each run adds to the corpus, whose replay would eventually take all of the time."""
+    with tempfile.TemporaryDirectory() as minimized:
+        run(built('tests/fuzz/' + name), '-merge=1', *options, minimized, corpus)
+        shutil.rmtree(corpus)
+        shutil.copytree(minimized, corpus)
 
 
 @pytest.mark.fuzz
@@ -37,10 +48,14 @@ def test_fuzzer(name):
     print('The output is in', log)
     # The entropic schedule takes quadratic time in the covered edges. With hit counts, nearly every input would join the corpus.
     options = ['-entropic=0', '-use_counters=0'] if name in LARGE_FUZZERS else []
+    if name == 'fuzz_handlers':
+        options.append('-shrink=1')  # Short inputs then take the place of the long seeds.
+    environment = dict(os.environ, FUZZ_HISTORY=str(found / (name + '-history')))
     before = os.times()
     with open(log, 'w') as output:
         run(built('tests/fuzz/' + name), '-max_total_time=%d' % FUZZ_SECONDS, '-print_final_stats=1', '-rss_limit_mb=1024', '-timeout=60',
-            *options, '-artifact_prefix=%s/%s-' % (found, name), corpus, *ROOT.glob('tests/fuzz/corpus/' + name), stdout=output, stderr=output)
+            *options, '-artifact_prefix=%s/%s-' % (found, name), corpus, *ROOT.glob('tests/fuzz/corpus/' + name), stdout=output, stderr=output,
+            env=environment)
     after = os.times()
     cpu_seconds = after.children_user + after.children_system - before.children_user - before.children_system
     replayed, executed = map(int, re.findall(rb'^#(\d+)\t(?:INITED|DONE)', log.read_bytes(), re.MULTILINE))
@@ -48,11 +63,13 @@ def test_fuzzer(name):
     print('%s ran %d inputs in %.0f CPU seconds' % (name, executed, cpu_seconds))
     assert executed >= minimum * cpu_seconds, '%s ran fewer than %d inputs per CPU second; profile it with perf' % (name, minimum)
     assert executed > replayed, '%s only replayed its corpus; raise FUZZ_SECONDS or remove %s' % (name, corpus)
+    if replayed > executed / 4:
+        minimize_corpus(name, corpus, options)
 
 
 @pytest.mark.fuzz
 def test_request_sequences_with_new_seeds():
-    """These sequences are longer than those of fuzz_handlers, and change more fields at once."""
+    """These sequences are longer than those of fuzz_handler_sequences, and change more fields at once."""
     run(built('tests/broker/test_request_sequences'), LONG_SEED, FUZZ_SECONDS)
 
 

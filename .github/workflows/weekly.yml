@@ -57,8 +57,11 @@ jobs:
 
   fuzzers:
     name: Fuzzers
+    permissions:
+      contents: read
+      actions: read
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 340
     container:
       image: debian:12
       options: --privileged --init
@@ -68,7 +71,29 @@ jobs:
       - uses: actions/checkout@v4
       - name: Narrow the address randomization to what the sanitizers of Debian 12 support
         run: echo 28 >/proc/sys/vm/mmap_rnd_bits
+      # An artifact keeps the corpus, because an entry of the cache expires after a week without use.
+      - name: Find the last run that saved its corpus
+        id: last
+        uses: actions/github-script@v7
+        with:
+          result-encoding: string
+          script: |
+            const found = await github.rest.actions.listArtifactsForRepo({...context.repo, name: 'fuzzer-corpus'});
+            const isOwn = run => run.head_repository_id === run.repository_id;
+            return found.data.artifacts.find(a => !a.expired && isOwn(a.workflow_run))?.workflow_run.id ?? '';
+      - if: steps.last.outputs.result != ''
+        uses: actions/download-artifact@v4
+        with:
+          name: fuzzer-corpus
+          path: build/fuzz/corpus
+          run-id: ${{ steps.last.outputs.result }}
+          github-token: ${{ github.token }}
       - run: tests/long.sh fuzz
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: fuzzer-corpus
+          path: build/fuzz/corpus
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -75,7 +75,12 @@ fuzz_target(fuzz_regex SOURCES fuzz_regex.c USES regex)
 fuzz_target(fuzz_telemetry SOURCES fuzz_telemetry.c USES telemetry)
 fuzz_target(fuzz_policy_rule SOURCES fuzz_policy_rule.c USES controller)
 fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_cluster PkgConfig::JANSSON)
-fuzz_target(fuzz_handlers SOURCES fuzz_handlers.c client_requests.c message_edits.c step_mutator.c ../broker/generated_requests.c
-            ../broker/populated_broker_fixture.c ../broker/single_broker_fixture.c USES fuzz_forked server simenv PkgConfig::CMOCKA)
-fuzz_target(fuzz_console_responses SOURCES fuzz_console_responses.c message_edits.c step_mutator.c ../console/simulation/environment.c
-            USES fuzz_untraced console_cluster console_recording console_environment test_rng)
+set(handler_steps handler_steps.c client_requests.c message_edits.c step_mutator.c ../broker/generated_requests.c
+    ../broker/populated_broker_fixture.c ../broker/single_broker_fixture.c)
+fuzz_target(fuzz_handler_sequences SOURCES fuzz_handler_sequences.c ${handler_steps} USES fuzz_forked server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_handlers SOURCES fuzz_handlers.c other_tenant.c ${handler_steps} USES fuzz_untraced server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_login SOURCES fuzz_login.c ../broker/single_broker_fixture.c USES fuzz_untraced server simenv PkgConfig::CMOCKA)
+target_link_options(fuzz_login PRIVATE -Wl,--wrap=request_dispatch)
+fuzz_target(fuzz_console_responses SOURCES fuzz_console_responses.c console_commands.c message_edits.c step_mutator.c
+            ../console/simulation/environment.c USES fuzz_untraced console_app build_version console_environment test_rng)
+target_link_options(fuzz_console_responses PRIVATE -Wl,--wrap=fsync,--wrap=session_open,--wrap=session_close)

@@ -1,6 +1,7 @@
 /* Fuzzes the console's parsers of Kafka responses, through its real poller and client on a
  * simulated network. The responses are generated from their schemas, and then edited. Each snapshot
- * must survive a recording.
+ * must survive a recording. Other inputs run a shell command, such as an action, on those
+ * responses.
  *
  * The input is a series of rules of STEP_BYTES. A rule has an API, the brokers and
  * polls that it spares, flags (of which only the first rule's count), and edits (see
@@ -8,20 +9,25 @@
 #include "common/wire/batch.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/list_offsets.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/session.h"
 #include "console/model/text/causes.h"
 #include "console/model/recording/codec.h"
 #include "tests/console/simulation/environment.h"
+#include "tests/fuzz/console_commands.h"
 #include "tests/fuzz/message_edits.h"
 #include "tests/fuzz/step_mutator.h"
 
+/* The responses never show the effect of a change, so a command is interrupted soon after it. */
+enum { COMMAND_MAX_MS = 8000, AFTER_CHANGE_MS = 1500 };
 enum { BROKERS = 2, POLLS = 3, INTERVAL_MS = 5000, APIS_MAX = 512, EDITED_PAGES_MAX = 6 };
 enum {
     IS_KAFKA = 1,
     POLLS_EVERYTHING = 2,
     HAS_NO_DETAILS = 4,
     FLAG_SETS = 8,
+    FIRST_COMMAND_FLAGS = 64,
     FIRST_CONTROLLER_FLAGS = 240
 };
 
@@ -81,6 +87,15 @@ static const struct sample {
      "incarnation member_count connections entry_id client_entry_id config_source ",
      .numbers = {1, 1}},
     {" partition partition_index partitions slot client_slot ", .numbers = {0, 1}},
+    {" pattern_type operation permission_type default_access ", .numbers = {3, 3}},
+    {" principal ", .texts = {"User:t0"}},
+    {" acls.host ", .texts = {"*"}},
+    {" values.key quotas.key ", .texts = {"producer_byte_rate"}},
+    {" log_dir ", .texts = {"/d0", "/d1"}},
+    {" mechanism is_backed_up is_owner knows_points topic_count group_count acl_count quota_count "
+     "replication_factor ",
+     .numbers = {1, 1}},
+    {" partition_count ", .numbers = {2, 2}},
     {" resource_type ", .numbers = {2, 4}},
     {" resource_name ", .texts = {"t0", "1"}},
     {" bucket_bounds_us ", .numbers = {100, 1000}},
@@ -98,6 +113,7 @@ static struct wire_in rules;
 static int ended_polls;
 static int statistics_pages; /* In this poll. */
 static bool is_controller;
+static int64_t interrupt_ms;
 
 /* The APIs that the poller uses, in the order in which it first does so, and their usual responses.
  */
@@ -108,6 +124,13 @@ static struct polled_api {
 } apis[APIS_MAX];
 static int api_count;
 static int selectable_count; /* The APIs that are used without any edits. */
+
+/* The APIs that each command uses without any edits, in order. */
+static struct command_apis {
+    int16_t keys[64];
+    int count;
+    bool is_complete;
+} command_apis[FIRST_CONTROLLER_FLAGS - FIRST_COMMAND_FLAGS], *command;
 
 static const struct sample *find_sample(const char *parent, const struct wire_field *f)
 {
@@ -181,7 +204,7 @@ static int32_t usual_count(const char *array)
                     word) != NULL
                ? 2
            : str_equal(array, "buckets") ? 3
-                                         : !str_equal(array, "offline_replicas");
+                                         : strstr(" offline_replicas problems ", word) == NULL;
 }
 
 static void fill_struct(struct wire_value v, int index, struct arena *arena)
@@ -246,12 +269,21 @@ static const struct bytes *get_usual_response(int16_t key, int16_t version)
     return &kept->bytes;
 }
 
-/* The largest response gets an eighth of all rules. */
+/* Of a poll's responses, the largest gets an eighth of all rules. Of a command's, the last two get
+ * half, because the earlier ones are mostly those of a poll. */
+static int16_t choose_key(uint8_t choice)
+{
+    if (command != NULL) {
+        return command
+            ->keys[command->count - 1 - choice % MIN(command->count, choice < 128 ? 128 : 2)];
+    }
+    return choice >= 224 ? WIRE_DESCRIBE_STATISTICS : apis[choice % selectable_count].key;
+}
+
 static bool rule_applies(const uint8_t *rule, int16_t key, int32_t broker)
 {
-    return key ==
-               (rule[0] >= 224 ? WIRE_DESCRIBE_STATISTICS : apis[rule[0] % selectable_count].key) &&
-           rule[1] % 4 != broker && rule[1] / 4 % 4 != ended_polls + 1;
+    return key == choose_key(rule[0]) && rule[1] % 4 != broker &&
+           rule[1] / 4 % 4 != ended_polls + 1;
 }
 
 /* Edits the assignment that is embedded in the first member of a DescribeGroups response. */
@@ -268,6 +300,25 @@ static void edit_assignment(struct message_editor *e, struct wire_value response
     }
 }
 
+/* Nearly every int8 is an enum, to which a later release may add values. */
+static void set_enums(struct wire_value v, int8_t code)
+{
+    if (v.is_array) {
+        for (int32_t i = 0; i < wire_value_count(v); i++) {
+            set_enums(wire_value_item(v, i), code);
+        }
+    } else if (v.type != NULL) {
+        v.at = v.field != NULL && (v.field->flags & WIRE_POINTER) ? *(void **)v.at : v.at;
+        FOR_EACH(f, v.type->fields, v.at != NULL ? v.type->count : 0) {
+            if (wire_field_exists(f, v.version)) {
+                set_enums(wire_value_field(v, f->name), code);
+            }
+        }
+    } else if (v.field->kind == WIRE_KIND_I8) {
+        *(int8_t *)v.at = code;
+    }
+}
+
 static void apply_rule(const uint8_t *rule, int16_t key, struct wire_value response,
                        struct arena *arena)
 {
@@ -278,7 +329,9 @@ static void apply_rule(const uint8_t *rule, int16_t key, struct wire_value respo
                                ids,
                                ARRAY_LENGTH(ids)};
     int kind = rule[1] / 64;
-    if (kind == 3) {
+    if (rule[1] >= 240) {
+        set_enums(response, wire_get_i8(&e.in));
+    } else if (kind == 3) {
         message_edits_scatter_numbers(&e, response);
     } else if (kind == 2 && key == WIRE_DESCRIBE_GROUPS) {
         edit_assignment(&e, response);
@@ -296,6 +349,57 @@ static void respond_as_controller(int16_t key, struct wire_value response)
     }
 }
 
+static void set_path(struct wire_value v, const char *path, struct arena *arena)
+{
+    if (v.at == NULL) {
+        return;
+    }
+    if (path[0] == '=' && v.is_array) {
+        ((struct wire_array *)v.at)->count =
+            MIN(wire_value_count(v), (int32_t)strtol(path + 1, NULL, 10));
+    } else if (v.is_array) {
+        for (int32_t i = 0; i < wire_value_count(v); i++) {
+            set_path(wire_value_item(v, i), path, arena);
+        }
+    } else if (path[0] == '.') {
+        struct wire_str name = {path + 1, (int32_t)strcspn(path + 1, ".=")};
+        v.at = v.field != NULL && (v.field->flags & WIRE_POINTER) ? *(void **)v.at : v.at;
+        set_path(wire_value_field(v, wire_str_dup(arena, name)), name.data + name.size, arena);
+    } else if (v.field->kind == WIRE_KIND_STR) {
+        *(struct wire_str *)v.at = wire_str(path + 1);
+    } else {
+        message_edits_set(v, strtol(path + 1, NULL, 10));
+    }
+}
+
+static void respond_to_command(int16_t key, struct wire_in request, struct wire_value response,
+                               struct arena *arena)
+{
+    const struct wire_api *api = wire_api_of(key);
+    if (!command->is_complete && !ARRAY_CONTAINS(command->keys, command->count, key)) {
+        ASSERT(command->count < (int)ARRAY_LENGTH(command->keys));
+        command->keys[command->count++] = key;
+    }
+    const struct console_command *row = &console_commands[command - command_apis];
+    if (key == (int16_t)row->key) {
+        interrupt_ms = MIN(world.now_ms + AFTER_CHANGE_MS, COMMAND_MAX_MS);
+    }
+    if (key == WIRE_LIST_OFFSETS) { /* A log must not be empty. */
+        enum { EARLIEST = -2 };
+        struct list_offsets_request r;
+        ASSERT(wire_decode(api->request, response.version, &request, &r, arena) == ERR_NONE);
+        if (r.topics.count > 0 && r.topics.items->partitions.items->timestamp == EARLIEST) {
+            set_path(response, ".topics.partitions.offset=5", arena);
+        }
+    }
+    char *rest = arena_strdup_or_null(arena, row->conditions);
+    for (const char *word; (word = strsep(&rest, " ")) != NULL;) {
+        if (starts_with(word, api->name) && word[strlen(api->name)] == '.') {
+            set_path(response, word + strlen(api->name), arena);
+        }
+    }
+}
+
 struct buf *world_respond(UNUSED struct world *w, int32_t broker, const struct buf *frame)
 {
     LOCAL_ARENA(arena);
@@ -307,8 +411,12 @@ struct buf *world_respond(UNUSED struct world *w, int32_t broker, const struct b
     const struct bytes *usual = get_usual_response(h.api_key, h.api_version);
     struct wire_value response =
         wire_value_of(schema, h.api_version, arena_alloc(&arena, wire_message_size(schema)));
+    const struct wire_in request = in;
     in = wire_in_of(usual->data, usual->size);
     ASSERT(wire_decode(schema, h.api_version, &in, response.at, &arena) == ERR_NONE);
+    if (command != NULL) {
+        respond_to_command(h.api_key, request, response, &arena);
+    }
     if (is_controller) {
         respond_as_controller(h.api_key, response);
     }
@@ -339,6 +447,9 @@ void world_step(struct world *w)
 static void check_progress(void)
 {
     ASSERT(world.steps < WORLD_MAX_STEPS);
+    if (command != NULL && world.now_ms >= interrupt_ms) {
+        console_commands_interrupt();
+    }
 }
 
 static void on_poll_ended(UNUSED void *ctx, UNUSED const char *why)
@@ -394,6 +505,30 @@ static void run_polls(int flags)
     session_close(&session);
 }
 
+static void run_command(size_t number, struct wire_in edits)
+{
+    rules = edits;
+    command = &command_apis[number];
+    world.now_ms = world.steps = ended_polls = statistics_pages = 0;
+    is_controller = false;
+    interrupt_ms = COMMAND_MAX_MS;
+    environment_start(&world, check_progress);
+    console_commands_run(number);
+    const struct console_command *row = &console_commands[number];
+    if (!ARRAY_CONTAINS(command->keys, command->count, (int16_t)row->key)) {
+        fprintf(stderr, "`%s` sent no %s; run with FUZZ_TRACE=1, and correct its conditions\n",
+                row->line, wire_api_of((int16_t)row->key)->name);
+        abort();
+    }
+    command->is_complete = true;
+    command = NULL;
+}
+
+struct step_limits step_mutator_limits(void)
+{
+    return (struct step_limits){.steps = STEPS_MAX, .mutations = 6};
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (selectable_count == 0) {
@@ -401,8 +536,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             run_polls(flags);
         }
         selectable_count = api_count;
+        for (size_t i = 0; i < console_commands_count; i++) {
+            run_command(i, wire_in_of(data, 0));
+        }
     }
-    rules = wire_in_of(data, MIN(size, (size_t)STEPS_MAX * STEP_BYTES));
-    run_polls(size >= STEP_BYTES ? data[2] : 0);
+    struct wire_in edits = wire_in_of(data, MIN(size, (size_t)STEPS_MAX * STEP_BYTES));
+    int flags = size >= STEP_BYTES ? data[2] : 0;
+    if (flags < FIRST_COMMAND_FLAGS || flags >= FIRST_CONTROLLER_FLAGS) {
+        rules = edits;
+        run_polls(flags);
+        return 0;
+    }
+    size_t number = (size_t)(flags - FIRST_COMMAND_FLAGS) % console_commands_count;
+    run_command(number, edits);
     return 0;
 }

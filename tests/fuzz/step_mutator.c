@@ -3,12 +3,16 @@
 #include "common/base/prelude.h"
 #include "tests/support/rng.h"
 
-enum { MUTATIONS_MAX = 48 };
 enum mutation { INSERT, INSERT_VARIANT, REPEAT, REMOVE, CHANGE_BYTE, CHANGE_BODY, MUTATIONS };
 
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned seed);
 size_t LLVMFuzzerCustomCrossOver(const uint8_t *a, size_t a_size, const uint8_t *b, size_t b_size,
                                  uint8_t *out, size_t max_size, unsigned seed);
+
+__attribute__((weak)) struct step_limits step_mutator_limits(void)
+{
+    return (struct step_limits){.steps = STEPS_MAX, .mutations = 48};
+}
 
 static void randomize(struct rng *rng, uint8_t *at, size_t size)
 {
@@ -56,9 +60,13 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
 {
     struct rng rng;
     rng_seed(&rng, seed);
-    max_size = MIN(max_size, (size_t)STEPS_MAX * STEP_BYTES);
+    struct step_limits limits = step_mutator_limits();
+    max_size = MIN(max_size, limits.steps * STEP_BYTES);
+    if (size > max_size) {
+        memmove(data, data + choose_boundary(&rng, size - max_size), max_size);
+    }
     size = MIN(size, max_size) / STEP_BYTES * STEP_BYTES;
-    for (uint64_t i = 1 + rng_below(&rng, MUTATIONS_MAX); i > 0 && max_size >= STEP_BYTES; i--) {
+    for (uint64_t i = 1 + rng_below(&rng, limits.mutations); i > 0 && max_size >= STEP_BYTES; i--) {
         size = mutate(&rng, data, size, max_size);
     }
     return size;
