@@ -1,5 +1,6 @@
 #include "broker/reload.h"
 
+#include "broker/config/sasl_config.h"
 #include "broker/configuration.h"
 
 /* Returns NULL if the setting has its default value implicitly. That differs from setting the
@@ -36,15 +37,43 @@ static void copy_setting(struct settings *to, const struct settings *from, const
     ASSERT(error == ERR_NONE);
 }
 
+static void list_changes(const struct settings *running, const struct settings *loaded,
+                         struct bytes *names)
+{
+    bytes_printf(names, "%s", "");
+    list_differences(loaded, running, true, names);
+    list_differences(running, loaded, false, names);
+}
+
 void reload_list_restart_settings(struct broker_settings *running,
                                   const struct broker_settings *loaded)
 {
     LOCAL_BYTES(names);
-    list_differences(loaded->values, running->values, true, &names);
-    list_differences(running->values, loaded->values, false, &names);
+    list_changes(running->values, loaded->values, &names);
     mem_free(running->restart_settings);
     running->restart_settings =
         names.size > 0 ? mem_strdup((const char *)names.data + strlen(", ")) : NULL;
+}
+
+/* The passwords apply only together with the other security settings, which may need a restart. */
+static void apply_passwords(struct settings *running, const struct settings *loaded)
+{
+    LOCAL_BYTES(names);
+    list_changes(running, loaded, &names);
+    for (char *rest = (char *)names.data; rest != NULL;) {
+        const char *name = strsep(&rest, ", ");
+        if (!sasl_is_reloadable(name) &&
+            (strstr(name, "ssl.") != NULL || strstr(name, "sasl.") != NULL)) {
+            return;
+        }
+    }
+    for (size_t i = 0; i < settings_count(loaded); i++) {
+        const char *name = settings_info(loaded, i).name;
+        if (sasl_is_reloadable(name) && configured_text(loaded, name) != NULL &&
+            configured_text(running, name) != NULL) {
+            copy_setting(running, loaded, name);
+        }
+    }
 }
 
 const char *reload_configuration(struct os *os, const struct options *options,
@@ -59,6 +88,7 @@ const char *reload_configuration(struct os *os, const struct options *options,
     }
     copy_setting(running->values, loaded->values, "logger.level");
     copy_setting(running->values, loaded->values, "logger.format");
+    apply_passwords(running->values, loaded->values);
     configuration_apply_logging(running, options, logger);
     logger_info(logger, "reloaded the configuration; the log level is %s",
                 logger_level_name(logger->level));

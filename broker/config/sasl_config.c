@@ -550,3 +550,8 @@ void sasl_check_settings(const struct broker_settings *bs, struct config_report 
     config_report_check(report, check_channel(&bs->inter_broker_channel, &text), &text);
     config_report_check(report, check_channel(&bs->controller_channel, &text), &text);
 }
+
+bool sasl_is_reloadable(const char *name)
+{
+    return ends_with(name, ".plain.sasl.jaas.config") || strcmp(name, "credentials.version") == 0;
+}

@@ -58,3 +58,6 @@ struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const ch
  * value of a setting that has no rule here. */
 enum err sasl_check_value(const struct setting_def *def, const char *name,
                           const struct setting_value *value, bool dynamic, struct err_text *text);
+
+/* Returns true if a reload applies a changed value of the setting `name` from the file. */
+bool sasl_is_reloadable(const char *name);

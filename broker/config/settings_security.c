@@ -14,6 +14,10 @@ const struct setting_def table_security[] = {
     NUMBER("connections.max.reauth.ms", LONG, "0", 0, 0, "ms", IMPLEMENTED, LISTENER,
            "The maximum lifetime of a SASL session before the client must re-authenticate. A value "
            "of 0 disables re-authentication."),
+    NUMBER(
+        "credentials.version", INT, "0", 0, INT32_MAX, "", IMPLEMENTED, OURS | UNLISTED,
+        "A number that the node reports once it uses the TLS and SASL settings of the same file. "
+        "barnabas cluster init raises it for each stage of a rotation."),
     NUMBER("delegation.token.expiry.check.interval.ms", LONG, "3600000", 1, INT64_MAX, "ms",
            IMPLEMENTED, 0, "Specifies how often expired delegation tokens are removed."),
     NUMBER("delegation.token.expiry.time.ms", LONG, "86400000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
@@ -92,6 +96,11 @@ const struct setting_def table_security[] = {
     TEXT("sasl.mechanism.inter.broker.protocol", STRING, "GSSAPI", IMPLEMENTED,
          PER_BROKER | LISTENER,
          "The SASL mechanism that this broker uses when it connects to another broker."),
+    TEXT(
+        "sasl.node.user", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
+        "A user that can log in only on the controller and inter-broker listeners, and only with a "
+        "client certificate that ssl.principal.mapping.rules map to it, or with its recovery "
+        "password."),
     TEXT("sasl.oauthbearer.allow.unverified.audience", BOOL, "false", IMPLEMENTED, LISTENER,
          "Controls whether OAuth tokens are accepted without checking their audience."),
     TEXT("sasl.oauthbearer.allow.unverified.issuer", BOOL, "false", IMPLEMENTED, LISTENER,

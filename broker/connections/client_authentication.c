@@ -239,6 +239,16 @@ bool authentication_is_blocked(const struct conn *conn, struct err_text *why)
     return true;
 }
 
+/* This covers every mechanism and listener, so that neither the password on a removed host nor a
+ * SCRAM user or a token of the same name has the nodes' rights. */
+static bool poses_as_node(const struct authentication *auth)
+{
+    const struct conn *conn = auth->conn;
+    return !conn->has_node_certificate && !auth->exchange.is_recovery &&
+           str_equal(auth->exchange.user,
+                     settings_string(conn->server->settings->values, "sasl.node.user"));
+}
+
 static void begin_session(struct authentication *auth)
 {
     struct conn *conn = auth->conn;
@@ -347,6 +357,11 @@ static void handle_message(struct authentication *auth, bool keys_refreshed)
     enum sasl_outcome outcome = run_mechanism(auth);
     if (outcome == SASL_CONTINUE) {
         respond(auth);
+    } else if (outcome == SASL_SUCCESS && poses_as_node(auth)) {
+        err_set(&auth->exchange.why,
+                "the user is sasl.node.user, but the client has no node's certificate; "
+                "for a node, check the listener's ssl.client.auth and ssl.principal.mapping.rules");
+        fail_after_delay(auth);
     } else if (outcome == SASL_SUCCESS) {
         begin_session(auth);
     } else if (outcome == SASL_NEEDS_WORKER) {

@@ -47,7 +47,8 @@ struct conn {
     int inspections; /* What a network thread does with its requests: a mask of enum inspection. */
     bool held;       /* A handler has paused reading until it finishes its request. */
     bool in_tls_handshake;
-    bool thread_is_chosen; /* num.network.threads has been applied to the connection. */
+    bool has_node_certificate; /* The client certificate maps to sasl.node.user. */
+    bool thread_is_chosen;     /* num.network.threads has been applied to the connection. */
     bool paused;
     bool closing; /* One of `requests` has ends_connection set. */
     bool closed;

@@ -91,7 +91,12 @@ void listener_tls_reload_all(struct socket_server *server)
 
 void listener_tls_init(struct node_listener *listener)
 {
-    if (listener->protocol == SECURITY_SSL) {
+    const struct broker_settings *settings = listener->server->settings;
+    bool connects_nodes = broker_settings_is_controller_listener(settings, listener->name) ||
+                          strcasecmp(listener->name, settings->inter_broker_listener) == 0;
+    if (listener->protocol == SECURITY_SSL ||
+        (listener->protocol == SECURITY_SASL_SSL && connects_nodes &&
+         settings_string(settings->values, "sasl.node.user") != NULL)) {
         listener->principal_mapper =
             compile_mapping_rules(listener->server->settings, listener->name, NULL);
         ASSERT(listener->principal_mapper !=
@@ -115,6 +120,14 @@ bool listener_tls_authenticate(struct conn *conn)
     struct principal *principal =
         ssl_principal_mapper_apply(mapper, (const char *)subject.data, &why);
     bytes_free(&subject);
+    if (conn->listener->protocol == SECURITY_SASL_SSL) { /* The login sets the principal. */
+        conn->has_node_certificate =
+            principal != NULL &&
+            str_equal(principal->name,
+                      settings_string(conn->server->settings->values, "sasl.node.user"));
+        principal_unref(principal);
+        return true;
+    }
     if (principal == NULL) {
         listener_tls_log_failure(conn, why.text);
         return false;

@@ -33,3 +33,8 @@ bool env_tls_own_subject(struct env *env, const char *listener, struct bytes *ou
 {
     return env->ops->tls->own_subject(env, listener, out);
 }
+
+int64_t env_tls_crl_number(struct env *env, const char *listener)
+{
+    return env->ops->tls != NULL ? env->ops->tls->crl_number(env, listener) : -1;
+}

@@ -44,6 +44,10 @@ void env_tls_start(struct env *env, env_conn conn, const char *listener, const c
 bool env_tls_peer_subject(struct env *env, env_conn conn, struct bytes *out);
 /* Does the same for this node's own certificate on `listener`, at any time. */
 bool env_tls_own_subject(struct env *env, const char *listener, struct bytes *out);
+/* Returns the number of the revocation list that is in use on `listener`, or the lowest one if
+ * other listeners have the same file. It is 0 without a numbered list, and -1 without a TLS
+ * context. */
+int64_t env_tls_crl_number(struct env *env, const char *listener);
 
 struct env_tls_ops {
     enum err (*load)(struct env *env, const struct env_tls_config *config, struct err_text *text);
@@ -53,4 +57,5 @@ struct env_tls_ops {
     void (*start)(struct env *env, env_conn conn, const char *listener, const char *host);
     bool (*peer_subject)(struct env *env, env_conn conn, struct bytes *out);
     bool (*own_subject)(struct env *env, const char *listener, struct bytes *out);
+    int64_t (*crl_number)(struct env *env, const char *listener);
 };

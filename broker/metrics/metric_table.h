@@ -29,6 +29,10 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "1 while the node has the health condition that the label names.")                           \
     X(METRIC_UNACKNOWLEDGED_LOSSES, "barnabas_unacknowledged_losses", "gauge", "",                 \
       "Reports of lost records in this broker's history that no operator has acknowledged.")       \
+    X(METRIC_CRL_NUMBER, "barnabas_revocation_list_number", "gauge", "",                           \
+      "The CRL number of the controller listener's revocation list, or 0.", API_ONLY)              \
+    X(METRIC_CREDENTIALS_VERSION, "barnabas_credentials_version", "gauge", "",                     \
+      "The value of credentials.version that is in effect.", API_ONLY)                             \
     X(METRIC_BROKER_STATE, "kafka_server_kafkaserver_brokerstate", "gauge", "",                    \
       "1: starting, 2: recovering, 3: running, 6: in controlled shutdown, 7: stopping.")           \
     X(METRIC_LOOP_DELAY, "barnabas_event_loop_delay_seconds", "histogram", "",                     \

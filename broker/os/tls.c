@@ -374,11 +374,28 @@ static bool tls_own_subject(struct env *env, const char *listener, struct bytes 
     return context != NULL && net_tls_describe_own(context->tls, &(struct net_tls_expiry){0}, out);
 }
 
+static int64_t tls_crl_number(struct env *env, const char *listener)
+{
+    const struct os *os = (struct os *)env;
+    const struct os_tls_context *context = os_tls_find_context(os, listener);
+    if (context == NULL) {
+        return -1;
+    }
+    int64_t lowest = INT64_MAX;
+    for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
+        if (at == context || str_equal(at->config.tls.crl_path, context->config.tls.crl_path)) {
+            lowest = MIN(lowest, net_tls_crl_number(at->tls));
+        }
+    }
+    return lowest;
+}
+
 const struct env_tls_ops os_tls_ops = {.load = tls_load,
                                        .reload = tls_reload,
                                        .start = tls_start,
                                        .peer_subject = tls_peer_subject,
-                                       .own_subject = tls_own_subject};
+                                       .own_subject = tls_own_subject,
+                                       .crl_number = tls_crl_number};
 
 void os_tls_free(struct os *os)
 {

@@ -28,6 +28,7 @@ struct sasl_exchange {
     bool is_user_unknown;  /* `user` matches no credential, so it may be a misplaced password. */
     int64_t lifetime_ms;   /* the time until the credential expires, or 0 if it does not */
     bool is_from_token;    /* The credential was a delegation token of `user`. */
+    bool is_recovery;      /* The credential was a recovery password, which needs no certificate. */
     char *token_requester; /* the principal that created that token, or NULL */
     struct err_text why;   /* the cause of a failure, for the log; it contains no secret */
     bool may_disclose;     /* `why` reveals nothing about the users, so the client may see it. */

@@ -6,15 +6,16 @@
 #include "common/sasl/scram.h"
 #include "common/sasl/secret_text.h"
 #include "common/wire/messages/alter_user_scram_credentials.h"
+#include "common/wire/messages/user_scram_credential_record.h"
 
-enum field { NAME, PASSWORD, SALT, SALTED_PASSWORD, ITERATIONS, FIELDS };
+enum field { NAME, PASSWORD, SALT, SALTED_PASSWORD, ITERATIONS, STORED_KEY, SERVER_KEY, FIELDS };
 enum { GENERATED_SALT_BYTES = 24, NAME_MAX_BYTES = 1024 };
 
 /* Splits KEY=VALUE,... in place. A value in double quotes may contain commas. */
 static bool split_fields(char *rest, const char *values[FIELDS])
 {
-    static const char *const keys[FIELDS] = {"name", "password", "salt", "saltedpassword",
-                                             "iterations"};
+    static const char *const keys[FIELDS] = {
+        "name", "password", "salt", "saltedpassword", "iterations", "storedkey", "serverkey"};
     while (rest != NULL) {
         const char *key = strsep(&rest, "=");
         int field = FIND_INDEX(i, FIELDS, strcmp(key + strspn(key, " "), keys[i]) == 0);
@@ -35,6 +36,33 @@ static struct wire_bytes decode_field(const char *text, uint8_t *to, size_t capa
 {
     struct slice encoded = {.data = (const uint8_t *)text, .size = strlen(text)};
     return (struct wire_bytes){to, (int32_t)scram_decode_base64(encoded, to, capacity)};
+}
+
+/* Kafka lacks this form. Unlike a salted password, the two keys do not suffice to log in. */
+static const char *add_keys(const struct alter_user_scram_credentials_request_upsertion *user,
+                            const char *values[FIELDS], struct record_list *records)
+{
+    if (values[STORED_KEY] == NULL || values[SERVER_KEY] == NULL || values[SALT] == NULL ||
+        values[PASSWORD] != NULL || values[SALTED_PASSWORD] != NULL) {
+        return "give storedkey and serverkey together with salt, and without a password";
+    }
+    struct scram_keys keys;
+    struct user_scram_credential_record record = {
+        .name = user->name,
+        .mechanism = user->mechanism,
+        .salt = user->salt,
+        .stored_key = decode_field(values[STORED_KEY], keys.stored, sizeof keys.stored),
+        .server_key = decode_field(values[SERVER_KEY], keys.server, sizeof keys.server),
+        .iterations = user->iterations};
+    if (record.stored_key.size != user->salted_password.size ||
+        record.server_key.size != user->salted_password.size) {
+        return "storedkey and serverkey must be base64, with the size of the mechanism's hash";
+    }
+    const char *problem = scram_upsertion_problem(user);
+    if (problem == NULL) {
+        record_list_add(records, RECORD_USER_SCRAM_CREDENTIAL, 0, &record);
+    }
+    return problem;
 }
 
 /* Returns NULL on success, or else the problem. */
@@ -65,6 +93,9 @@ static const char *add_credential(struct env *env, enum sasl_mechanism mechanism
         user.salt = decode_field(values[SALT], salt, sizeof salt);
     } else {
         env_random_bytes(env, salt, GENERATED_SALT_BYTES);
+    }
+    if (values[STORED_KEY] != NULL || values[SERVER_KEY] != NULL) {
+        return add_keys(&user, values, records);
     }
     if (values[PASSWORD] == NULL && values[SALTED_PASSWORD] != NULL && values[SALT] != NULL) {
         user.salted_password = decode_field(values[SALTED_PASSWORD], salted, sizeof salted);

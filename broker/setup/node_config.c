@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "broker/config/config_report.h"
+#include "broker/config/sasl_config.h"
 #include "broker/security/tls_settings.h"
 #include "broker/setup/setup_internal.h"
 #include "common/base/ini_merge.h"
@@ -24,27 +25,49 @@ static enum err read_text(struct setup *setup, const char *dir, const char *name
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
+static bool is_truststore(int id)
+{
+    return id == SETUP_TRUSTSTORE || id == SETUP_PEER_TRUSTSTORE;
+}
+
+/* Only the settings of a cluster with a generated revocation list have credentials.version. */
+static bool has_generated_crl(const char *config)
+{
+    return config != NULL && strstr(config, "\ncredentials.version") != NULL;
+}
+
 static enum err read_source(struct setup *setup)
 {
     static const char *const names[SETUP_FILES] = {[SETUP_TRUSTSTORE] = NODE_FILE_TRUSTSTORE,
                                                    [SETUP_KEYSTORE] = NODE_FILE_KEYSTORE,
+                                                   [SETUP_PEER_TRUSTSTORE] =
+                                                       NODE_FILE_PEER_TRUSTSTORE,
+                                                   [SETUP_PEER_KEYSTORE] = NODE_FILE_PEER_KEYSTORE,
+                                                   [SETUP_CRL] = NODE_FILE_CRL,
                                                    [SETUP_CONFIG] = NODE_FILE_CONFIG};
     const char *source = protected_path_resolve(&setup->arena, setup->options->source);
     for (int i = SETUP_FILES; i-- > 0;) {
         struct setup_file *file = &setup->files[i];
         file->path = arena_printf(&setup->arena, "%s/%s", setup->config_dir, names[i]);
         RETURN_IF_ERROR(read_text(setup, source, names[i], &file->contents));
-        if (file->contents == NULL) {
+        const char *config = setup->files[SETUP_CONFIG].contents;
+        bool is_needed =
+            i == SETUP_CONFIG || i == SETUP_KEYSTORE || i == SETUP_TRUSTSTORE ||
+            (has_generated_crl(config) &&
+             strstr(config, arena_printf(&setup->arena, NODE_CONFIG_DIR "/%s", names[i])) != NULL);
+        if (file->contents == NULL && is_needed) {
             return SETUP_FAIL(setup, ERR_NOT_FOUND,
                               "%s/%s does not exist: give the directory DIR/HOST that `barnabas "
                               "cluster init --out DIR` has written for this host",
                               source, names[i]);
         }
+        if (file->contents != NULL &&
+            is_truststore(i)) { /* Every user can read the installed file. */
+            RETURN_IF_ERROR(
+                tls_extract_certificates(arena_printf(&setup->arena, "%s/%s", source, names[i]),
+                                         &file->contents, &setup->arena, &setup->error));
+        }
     }
-    /* Every user can read the installed file. */
-    RETURN_IF_ERROR(tls_extract_certificates(
-        arena_printf(&setup->arena, "%s/" NODE_FILE_TRUSTSTORE, source),
-        &setup->files[SETUP_TRUSTSTORE].contents, &setup->arena, &setup->error));
     RETURN_IF_ERROR(read_text(setup, source, NODE_FILE_VOTERS, &setup->initial_voters));
     RETURN_IF_ERROR(read_text(setup, source, NODE_FILE_ADMIN, &setup->initial_admin));
     if ((setup->initial_voters == NULL) != (setup->initial_admin == NULL)) {
@@ -90,6 +113,7 @@ static enum err plan_config(struct setup *setup)
     const char *previous = NULL;
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, NODE_FILE_CONFIG, &current));
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, copy_name, &previous));
+    setup->installed_config = current;
     setup->replaces_foreign_files =
         previous == NULL || (current != NULL && strstr(current, "\ncluster.id") == NULL);
     if (current == NULL || setup->replaces_foreign_files) {
@@ -109,7 +133,7 @@ static enum err read_planned(void *ctx, const char *path, struct bytes *out, str
     const struct setup *setup = ctx;
     const struct setup_file *file =
         ARRAY_FIND(item, setup->files, SETUP_FILES, strcmp(item->path, path) == 0);
-    if (file == NULL) {
+    if (file == NULL || file->contents == NULL) {
         return file_read_into(NULL, path, out, text);
     }
     bytes_append(out, file->contents, strlen(file->contents));
@@ -234,11 +258,63 @@ enum broker_exit node_config_load(struct setup *setup)
     return load(setup) == ERR_NONE ? BROKER_EXIT_OK : BROKER_EXIT_USAGE;
 }
 
+enum broker_exit node_config_check_age(struct setup *setup)
+{
+    const struct setup_file *list = &setup->files[SETUP_CRL];
+    const struct tls_config config = {.crl_path = list->path, .enable_tls13 = true};
+    struct net_tls *installed = NULL;
+    struct net_tls *planned = NULL;
+    const char *settings = setup->installed_config;
+    if (settings == NULL || strstr(settings, setup->settings->cluster_id) == NULL) {
+        return BROKER_EXIT_OK;
+    }
+    if (!has_generated_crl(settings) && list->contents != NULL &&
+        strstr(settings, list->path) != NULL) {
+        return SETUP_FAIL(setup, BROKER_EXIT_REFUSED,
+                          "the cluster's revocation list would replace your own in %s: rename "
+                          "yours, and change ssl.crl.location on this host and with `barnabas "
+                          "cluster init --config`",
+                          list->path);
+    }
+    /* A damaged list may be replaced by any. */
+    bool is_older =
+        has_generated_crl(settings) &&
+        net_tls_open(&config, file_read_into, NULL, &installed, &setup->error) == ERR_NONE &&
+        (list->contents == NULL ||
+         net_tls_open(&config, read_planned, setup, &planned, &setup->error) != ERR_NONE ||
+         net_tls_crl_number(planned) < net_tls_crl_number(installed) ||
+         !net_tls_keeps_revocations(installed, planned));
+    net_tls_free(installed);
+    net_tls_free(planned);
+    if (is_older) {
+        return SETUP_FAIL(
+            setup, BROKER_EXIT_REFUSED,
+            "the files in %s are older than the revocation list %s: copy the current ones. If the "
+            "cluster's directory is from a backup, see \"An outdated directory\" in credentials.md",
+            setup->options->source, list->path);
+    }
+    return BROKER_EXIT_OK;
+}
+
+/* Returns a settings file without the values that a reload applies. */
+static const char *omit_reloadable(struct arena *arena, const char *config)
+{
+    LOCAL_BYTES(out);
+    bool is_omitted = false;
+    for (char *rest = arena_strdup(arena, config != NULL ? config : ""); rest != NULL;) {
+        const char *line = strsep(&rest, "\n");
+        const char *key = arena_printf(arena, "%.*s", (int)strcspn(line, "= \t"), line);
+        is_omitted = key[0] != '\0' ? sasl_is_reloadable(key) : is_omitted;
+        bytes_printf(&out, "%s", is_omitted ? key : line);
+    }
+    return arena_strdup(arena, (const char *)out.data);
+}
+
 static enum err keep_foreign_file(struct setup *setup, const struct setup_file *file)
 {
     const char *current = NULL;
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, strrchr(file->path, '/') + 1, &current));
-    if (current == NULL || strcmp(current, file->contents) == 0) {
+    if (current == NULL || file->contents == NULL || strcmp(current, file->contents) == 0) {
         return ERR_NONE;
     }
     const char *path = arena_printf(&setup->arena, "%s.before-setup", file->path);
@@ -262,16 +338,21 @@ static enum err install(struct setup *setup)
     struct file_access secret = file_access_own(setup->is_service ? 0640 : 0600);
     secret.group = setup->user.group;
     for (int i = 0; i < SETUP_FILES; i++) {
+        if (setup->files[i].contents == NULL) {
+            continue;
+        }
         bool is_changed = false;
         RETURN_IF_ERROR(file_update(setup->files[i].path, setup->files[i].contents,
-                                    i == SETUP_TRUSTSTORE ? file_access_own(0644) : secret,
-                                    &is_changed, &setup->error));
+                                    is_truststore(i) ? file_access_own(0644) : secret, &is_changed,
+                                    &setup->error));
         if (is_changed) {
             printf("installed %s\n", setup->files[i].path);
             setup->is_changed = setup->needs_reload = true;
-            setup->restart_reason =
-                i == SETUP_CONFIG ? "its settings have changed" : setup->restart_reason;
         }
+    }
+    if (strcmp(omit_reloadable(&setup->arena, setup->installed_config),
+               omit_reloadable(&setup->arena, setup->files[SETUP_CONFIG].contents)) != 0) {
+        setup->restart_reason = "its settings have changed";
     }
     if (setup->has_older_certificate) {
         SETUP_WARN("the certificate in %s expires before the one that it has replaced; check that "

@@ -220,8 +220,9 @@ static enum broker_exit report_result(struct setup *setup)
 enum broker_exit setup_run(struct env_fs *fs, const struct setup_options *options)
 {
     typedef enum broker_exit step_fn(struct setup * setup);
-    static step_fn *const checks[] = {choose_paths,    node_config_load, check_name,
-                                      data_dirs_check, check_store_dir,  check_ports_and_limits};
+    static step_fn *const checks[] = {choose_paths,          node_config_load,      check_name,
+                                      data_dirs_check,       node_config_check_age, check_store_dir,
+                                      check_ports_and_limits};
     static step_fn *const changes[] = {end_restarts, node_config_install, data_dirs_format,
                                        start_node, report_result};
     struct setup setup = {.options = options, .fs = fs};

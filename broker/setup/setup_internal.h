@@ -6,11 +6,21 @@
 #include "broker/setup/setup.h"
 #include "broker/setup/systemd_unit.h"
 
-enum setup_file_id { SETUP_TRUSTSTORE, SETUP_KEYSTORE, SETUP_CONFIG, SETUP_FILES };
+/* In the order of installation: a node that reports the list's number also has the stores, and the
+ * settings refer to no missing file. */
+enum setup_file_id {
+    SETUP_TRUSTSTORE,
+    SETUP_PEER_TRUSTSTORE,
+    SETUP_KEYSTORE,
+    SETUP_PEER_KEYSTORE,
+    SETUP_CRL,
+    SETUP_CONFIG,
+    SETUP_FILES
+};
 
 struct setup_file {
     const char *path;     /* where it is installed */
-    const char *contents; /* what it will hold */
+    const char *contents; /* what it will hold, or NULL if the node does not need it */
 };
 
 struct setup_dir {
@@ -38,10 +48,11 @@ struct setup {
     /* The node directory's broker.ini with this host's paths, and where a copy of it is kept. It
      * lets the next run tell the edits on this host from the changes of that file. */
     struct setup_file generated;
-    bool replaces_foreign_files; /* The installed files, if any, are not from an earlier run. */
-    bool has_older_certificate;  /* It expires before the installed one. */
-    const char *overridden_keys; /* ", KEY" for each edit on this host that is replaced */
-    const char *initial_voters;  /* NULL unless the node helps to create the cluster */
+    const char *installed_config; /* NULL if there is none */
+    bool replaces_foreign_files;  /* The installed files, if any, are not from an earlier run. */
+    bool has_older_certificate;   /* It expires before the installed one. */
+    const char *overridden_keys;  /* ", KEY" for each edit on this host that is replaced */
+    const char *initial_voters;   /* NULL unless the node helps to create the cluster */
     const char *initial_admin;
     struct broker_settings *settings;
     const char *host; /* as the node advertises it */
@@ -57,6 +68,8 @@ struct setup {
 
 /* node_config.c: reads the node's files and settings, and checks its certificates. */
 enum broker_exit node_config_load(struct setup *setup);
+/* Refuses files that would undo a revocation or a stage of a rotation. */
+enum broker_exit node_config_check_age(struct setup *setup);
 enum broker_exit node_config_install(struct setup *setup);
 
 /* data_dirs.c: surveys and judges the log directories, and formats the new ones. */

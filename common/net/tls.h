@@ -44,6 +44,14 @@ bool net_tls_chain_is_revoked(const struct net_tls *tls, const net_tls_chain *ch
                               struct err_text *why);
 /* Returns true, and names the list in `why`, if a revocation list is past its next update. */
 bool net_tls_has_expired_crl(const struct net_tls *tls, struct err_text *why);
+/* Adds the lists of a file to a context that has none, before its first use. Errors are as for
+ * net_tls_open(), and may leave some lists there. */
+enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_file read_file,
+                           void *ctx, struct err_text *text);
+/* Returns the highest CRL number (RFC 5280, section 5.2.3) that fits the result, or 0. */
+int64_t net_tls_crl_number(const struct net_tls *tls);
+/* Returns true if the lists of `next` have every serial number that those of `current` have. */
+bool net_tls_keeps_revocations(const struct net_tls *current, const struct net_tls *next);
 
 struct net_tls_validity {
     bool is_valid; /* The certificate is within its validity period, and not revoked. */
@@ -88,7 +96,8 @@ struct net_tls_allowed_changes {
     bool loss_of_trust; /* The truststore may stop accepting the keystore's own certificate. */
 };
 
-/* Returns true if `next` has a currently valid certificate and differs from `current` only as
- * allowed. Otherwise explains the problem in `why`. Source: KIP-226, KIP-978. */
+/* Returns true if `next` has a currently valid certificate, no older revocation list, and differs
+ * from `current` only as allowed. Otherwise explains the problem in `why`. Source: KIP-226,
+ * KIP-978. */
 bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *next,
                          struct net_tls_allowed_changes allowed, struct err_text *why);

@@ -267,6 +267,9 @@ bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *ne
     const X509 *before = SSL_CTX_get0_certificate(current->ctx);
     const X509 *after = SSL_CTX_get0_certificate(next->ctx);
     struct net_tls_validity validity;
+    if (net_tls_has_older_crl(current, next, why)) {
+        return false;
+    }
     if (!net_tls_validity(next, &validity)) {
         err_set(why, "the keystore cannot be removed without a restart");
         return before == NULL;

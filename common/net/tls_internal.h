@@ -22,9 +22,9 @@ struct net_tls {
 enum err net_tls_use_keys(const struct net_tls *tls, struct tls_store *store,
                           struct err_text *text);
 
-/* Reads tls->crls from a file. Errors are as for net_tls_open(), and may leave some lists there. */
-enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_file read_file,
-                           void *ctx, struct err_text *text);
+/* Returns true, and says so in `why`, if a CA's list has a lower number in `next`. */
+bool net_tls_has_older_crl(const struct net_tls *current, const struct net_tls *next,
+                           struct err_text *why);
 /* Returns true, and says so in `why`, which may be NULL, if a list revokes the certificate. */
 bool net_tls_is_revoked(const struct net_tls *tls, X509 *certificate, struct err_text *why);
 

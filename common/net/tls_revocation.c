@@ -92,3 +92,67 @@ bool net_tls_has_expired_crl(const struct net_tls *tls, struct err_text *why)
     }
     return false;
 }
+
+/* A NULL `issuer` stands for any. */
+static int64_t find_highest_number(const struct net_tls *tls, const X509_NAME *issuer)
+{
+    int64_t highest = 0;
+    for (int i = 0; i < sk_X509_CRL_num(tls->crls); i++) {
+        const X509_CRL *crl = sk_X509_CRL_value(tls->crls, i);
+        ASN1_INTEGER *field = X509_CRL_get_ext_d2i(crl, NID_crl_number, NULL, NULL);
+        int64_t number = 0;
+        if (field != NULL && ASN1_INTEGER_get_int64(&number, field) == 1 &&
+            (issuer == NULL || X509_NAME_cmp(issuer, X509_CRL_get_issuer(crl)) == 0)) {
+            highest = MAX(highest, number);
+        }
+        ASN1_INTEGER_free(field);
+    }
+    ERR_clear_error();
+    return highest;
+}
+
+int64_t net_tls_crl_number(const struct net_tls *tls)
+{
+    return find_highest_number(tls, NULL);
+}
+
+bool net_tls_has_older_crl(const struct net_tls *current, const struct net_tls *next,
+                           struct err_text *why)
+{
+    for (int i = 0; i < sk_X509_CRL_num(next->crls); i++) {
+        const X509_NAME *issuer = X509_CRL_get_issuer(sk_X509_CRL_value(next->crls, i));
+        int64_t before = find_highest_number(current, issuer);
+        int64_t after = find_highest_number(next, issuer);
+        if (after > 0 && after < before) {
+            err_set(
+                why,
+                "ssl.crl.location has revocation list %" PRId64 ", but list %" PRId64
+                " of that CA is in use: install the newest list, or restart the node to go back",
+                after, before);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool lists_serial(const struct net_tls *tls, const X509_REVOKED *entry)
+{
+    /* The lists are sorted by serial number, so the search changes neither them nor `entry`. */
+    return FIND_INDEX(i, sk_X509_CRL_num(tls->crls),
+                      OPENSSL_sk_find(
+                          (OPENSSL_STACK *)X509_CRL_get_REVOKED(sk_X509_CRL_value(tls->crls, i)),
+                          entry) >= 0) >= 0;
+}
+
+bool net_tls_keeps_revocations(const struct net_tls *current, const struct net_tls *next)
+{
+    for (int i = 0; i < sk_X509_CRL_num(current->crls); i++) {
+        const STACK_OF(X509_REVOKED) *entries =
+            X509_CRL_get_REVOKED(sk_X509_CRL_value(current->crls, i));
+        if (FIND_INDEX(k, sk_X509_REVOKED_num(entries),
+                       !lists_serial(next, sk_X509_REVOKED_value(entries, k))) >= 0) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,5 +1,7 @@
 /* `cluster init`: writes the cluster's directory and its context, and prints what to do next. */
 #include "common/base/node_files.h"
+#include "common/base/runbooks.h"
+#include "console/app/cluster_rotation.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/base/advice.h"
@@ -42,12 +44,15 @@ static bool has_changed_file(const struct cluster_dir *dir, const struct layout_
 static const char *describe_change(const struct cluster_dir *dir, const struct layout_node *node)
 {
     bool has_settings = has_changed_file(dir, node, "/" NODE_FILE_CONFIG);
-    bool has_certificate = has_changed_file(dir, node, ".pem");
-    return node->is_new                      ? "new"
-           : has_settings && has_certificate ? "new settings and certificates"
-           : has_settings                    ? "new settings"
-           : has_certificate                 ? "new certificates"
-                                             : "unchanged";
+    bool has_certificate = has_changed_file(dir, node, NODE_FILE_KEYSTORE) ||
+                           has_changed_file(dir, node, NODE_FILE_PEER_KEYSTORE) ||
+                           has_changed_file(dir, node, NODE_FILE_TRUSTSTORE);
+    return node->is_new                                 ? "new"
+           : has_settings && has_certificate            ? "new settings and certificates"
+           : has_settings                               ? "new settings"
+           : has_certificate                            ? "new certificates"
+           : has_changed_file(dir, node, NODE_FILE_CRL) ? "new revocation list"
+                                                        : "unchanged";
 }
 
 static void print_nodes(const struct cluster_dir *dir)
@@ -115,8 +120,9 @@ static void print_next_steps(const struct cluster_dir *dir, const char *context)
         printf("  barnabas -c %s cluster alter-config min.insync.replicas=2\n", context);
     }
     if (is_new) {
-        printf("\nKeep %s secret, and back it up: it has the passwords%s.\n", TEXT_SAFE(dir->path),
-               layout->has_own_ca ? " and the key of the CA" : "");
+        printf("\nKeep %s secret, and back it up: it has the passwords and the key of the nodes' "
+               "CA.\n",
+               TEXT_SAFE(dir->path));
     }
 }
 
@@ -141,7 +147,7 @@ static void print_metrics_and_backup(const struct options *o, const struct clust
 {
     const struct cluster_layout *layout = &dir->after;
     bool is_new = dir->before.cluster_id == NULL;
-    if (layout->metrics_password == NULL &&
+    if (layout->credentials.passwords[PASSWORD_METRICS].current == NULL &&
         cluster_layout_setting(layout, "metrics.security.protocol") == NULL) {
         puts("\nThe cluster has no metrics with TLS and a password: add them with --metrics.");
     } else if (ARRAY_ANY(file, dir->files, dir->file_count,
@@ -175,6 +181,16 @@ static void print_warnings(const struct cluster_dir *dir, const struct file_cont
         PRINT_ERROR("warning: with fewer than three brokers or controllers, the failure of one "
                     "host can stop the cluster");
     }
+    if (!layout->credentials.requires_certificates) {
+        PRINT_ERROR(
+            "warning: every host that this cluster has ever had is a super user until --rotate all "
+            "is complete; see \"A cluster that 0.11.0 created\" in credentials.md");
+    } else if (dir->before.cluster_id != NULL &&
+               layout->credentials.stage == dir->before.credentials.stage &&
+               layout->credentials.crl_number != dir->before.credentials.crl_number) {
+        PRINT_ERROR("warning: each node accepts the revoked certificates until its host is set up "
+                    "again; if they were stolen, see " RUNBOOK_LEAK);
+    }
     if (context->former_default[0] != '\0') {
         PRINT_ERROR("warning: console.ini now has several contexts, so open %s with -c %s",
                     TEXT_SAFE(context->former_default), TEXT_SAFE(context->former_default));
@@ -195,6 +211,7 @@ static void print_result(const struct options *o, const struct cluster_dir *dir,
         print_next_steps(dir, context->name);
         print_metrics_and_backup(o, dir, context->name);
     }
+    cluster_rotation_print(o, dir, context->name);
     fflush(stdout);
     print_warnings(dir, context);
 }
@@ -207,10 +224,17 @@ enum err cluster_init_prepare(struct options *o, struct err_text *text)
                         "cluster init needs --out DIR, the directory for the cluster's files and "
                         "secrets");
     }
+    if (o->init.layout.rotated != NULL &&
+        (o->word_count > 0 || removed != NULL || o->init.layout.replaced_host != NULL ||
+         o->init.layout.controllers != NULL)) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "--rotate applies to the whole cluster: add, replace or remove hosts with "
+                        "a separate command");
+    }
     if (removed != NULL && !str_equal(o->confirm[0], removed)) {
         return ERR_FAIL(
             text, ERR_INVALID,
-            "--remove-host deletes the key and the id of %.100s for good: run `barnabas "
+            "--remove-host revokes the certificates and the id of %.100s for good: run `barnabas "
             "broker retire` first, and then add --confirm %.100s",
             removed, removed);
     }
@@ -233,6 +257,11 @@ int cluster_init_run(const struct options *o)
     struct err_text text;
     enum err e = cluster_dir_prepare(&dir, &request, &text);
     e = e == ERR_NONE ? name_context(o, &dir, &context, &text) : e;
+    if (dir.was_interrupted) {
+        PRINT_ERROR("warning: an earlier command was interrupted, and its files are now complete: "
+                    "run `barnabasd setup` on every host");
+    }
+    e = e == ERR_NONE ? cluster_rotation_admit(o, &dir, &context, &text) : e;
     if (e != ERR_NONE) {
         PRINT_ERROR("nothing was changed: %s", TEXT_SAFE(text.text));
     } else if ((e = cluster_dir_write(&dir, &text)) != ERR_NONE) {

@@ -64,10 +64,10 @@ static const struct command commands[] = {
      .example = "--exec 'ssh {host} sudo systemctl restart barnabasd'"},
     {"cluster init", "[HOST]...",
      "write the settings, certificates and passwords of a secure cluster, for `barnabasd setup` on "
-     "each host; repeat it to add or replace a host, or to renew the certificates",
+     "each host; repeat it to add or replace a host, or to renew or rotate credentials",
      .run = cluster_init_run, .prepare = cluster_init_prepare, .access = COMMAND_STANDALONE,
      .options = "out racks data-dirs controllers port certificates renew replace-host remove-host "
-                "promote external backup metrics name config confirm",
+                "rotate promote external backup metrics name config confirm",
      .example = "host1 host2 host3 --out prod"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},

@@ -45,7 +45,7 @@ int cluster_bundle_run(const struct options *o);
 /* Returns the exit status: 0 for a complete export, 2 for an invalid address, and otherwise 3. */
 int cluster_export_run(const struct options *o);
 
-/* `cluster init`: prepares the files of a cluster, without connecting to it. */
+/* `cluster init`: prepares the files of a cluster. Only a rotation connects to it. */
 enum err cluster_init_prepare(struct options *o, struct err_text *text);
 /* Returns the exit status: 0, 1 if a file could not be read or written, or 2 for a wrong request.
  */

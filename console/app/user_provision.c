@@ -130,7 +130,7 @@ static enum err read_connection(struct provision *p)
         return ERR_FAIL(
             &p->message, ERR_INVALID,
             "%s is an administrator, and --new-password would leave its other files outdated: see "
-            "`barnabas cluster init --help`, or use `barnabas user set-password`",
+            "`barnabas cluster init --rotate admin`, or use `barnabas user set-password`",
             p->login.user);
     }
     bool uses_256 = str_equal(settings_string(settings, "sasl.mechanism"), "SCRAM-SHA-256");
@@ -307,6 +307,41 @@ static enum err write_files(struct provision *p)
     return p->login.ca_path != NULL ? write_file(p, p->login.ca_path, "", format_ca) : ERR_NONE;
 }
 
+/* Carries a rotation of the CA into the existing files, unless the application has chosen its own
+ * truststore. The recovery login uses PLAIN, and may trust another CA than the clients do. */
+static enum err update_ca(struct provision *p)
+{
+    const char *mechanism = settings_string(p->options->target.settings, "sasl.mechanism");
+    if (!p->has_file || p->options->dry_run || p->login.ca_pem == NULL ||
+        !starts_with(mechanism, "SCRAM")) {
+        return ERR_NONE;
+    }
+    struct client_login before = p->login;
+    before.ca_pem = "";
+    char *current = NULL;
+    size_t size = 0;
+    bool is_changed = false;
+    LOCAL_BYTES(merged);
+    LOCAL_BYTES(overridden);
+    RETURN_IF_ERROR(file_read(p->java_path, &current, &size, &p->message));
+    ini_merge(current, client_files_format_java(&before, &p->arena),
+              client_files_format_java(&p->login, &p->arena), &merged, &overridden);
+    bool is_outdated =
+        overridden.size > 0 && strstr(current, "\nssl.truststore.certificates=") != NULL;
+    file_wipe(current, size);
+    if (is_outdated) {
+        RETURN_IF_ERROR(file_update(p->java_path, (const char *)merged.data, file_access_own(0600),
+                                    &is_changed, &p->message));
+    }
+    RETURN_IF_ERROR(file_update(p->login.ca_path, p->login.ca_pem, file_access_own(0644),
+                                &is_changed, &p->message));
+    if (is_changed) {
+        fprintf(action_steps_output(p->options), "Updated the CAs in the files of %s\n",
+                p->login.user);
+    }
+    return ERR_NONE;
+}
+
 /* Connects with the application's file, through the console's proxy and address map. */
 static bool can_log_in(struct provision *p)
 {
@@ -381,9 +416,12 @@ static int provision(struct provision *p)
         return RUN_ACTION_USAGE;
     }
     int status = read_cluster(p);
+    if (status == RUN_ACTION_DONE && update_ca(p) != ERR_NONE) {
+        return RUN_ACTION_FAILED;
+    }
     if (status == RUN_ACTION_DONE && !sets_password(p) && !can_log_in(p)) {
         err_wrap(&p->message,
-                 "nothing was changed: without --new-password, the login with %s must work",
+                 "the user is unchanged: without --new-password, the login with %s must work",
                  p->java_path);
         return RUN_ACTION_FAILED;
     }

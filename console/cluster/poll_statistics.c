@@ -11,6 +11,7 @@
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/broker_statistics.h"
+#include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/groups.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/base/clock.h"
@@ -154,6 +155,19 @@ static void note_voters(struct poll *p, const struct describe_statistics_respons
     }
 }
 
+static void compare_crl(struct poll *p, int32_t node, struct wire_bytes numbers)
+{
+    double number = numbers_find(numbers, NUMBERS_CRL_NUMBER);
+    if (number > p->newest_crl_number || node == p->newest_crl_node) {
+        p->newest_crl_number = number;
+        p->newest_crl_node = node;
+    }
+    double newest = MAX(p->newest_crl_number, (double)connection_options_crl_number(p->connection));
+    if (number >= 0 && number < newest && !p->scope.ignore_certificates) {
+        apply_outdated_crl(p->draft, node, number, newest, clock_ms());
+    }
+}
+
 static void on_conditions(struct call *c, const void *response)
 {
     const struct describe_statistics_response *r = response;
@@ -163,6 +177,7 @@ static void on_conditions(struct call *c, const void *response)
                                     : clock_ms() + connection_options_warning_ms(p->connection);
     if (r->broker != NULL) {
         apply_node_conditions(p->draft, c->broker, r, expires_before_ms, clock_ms());
+        compare_crl(c->poll, c->broker, r->broker->numbers);
     }
 }
 

@@ -133,6 +133,8 @@ struct poll {
      * needs no quorum. poll_call_new() accepts them as `broker`; see cluster_node(). */
     int32_t controller_only_ids[16];
     int controller_only_count;
+    double newest_crl_number; /* The highest that a node currently reports, and that node. */
+    int32_t newest_crl_node;
     uint64_t metadata_sent_ms;
     bool skipped_metadata;   /* This poll did so because the brokers had reported no change. */
     uint64_t metadata_round; /* The last poll that received Metadata. */

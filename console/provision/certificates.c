@@ -10,6 +10,8 @@
 /* A certificate starts a day early, so that a host whose clock is behind accepts it. */
 enum { CA_DAYS = 7305, BACKDATED_DAYS = 1, SERIAL_BITS = 127 };
 
+#define CA_NAME_PREFIX "Barnabas CA "
+
 struct extension {
     int nid;
     const char *value; /* in the syntax of x509v3_config(5) */
@@ -88,16 +90,73 @@ static enum err issue(const struct certificate_request *request, struct arena *a
     return ERR_NONE;
 }
 
-enum err certificates_create_authority(const char *cluster_id, struct arena *arena,
+enum err certificates_create_authority(const char *name, struct arena *arena,
                                        struct certificate_authority *out, struct err_text *text)
 {
     struct certificate_request request = {
-        .common_name = arena_printf(arena, "Barnabas CA %s", cluster_id),
+        .common_name = arena_printf(arena, CA_NAME_PREFIX "%s", name),
         .days = CA_DAYS,
         .extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                        {NID_key_usage, "critical,keyCertSign,cRLSign"},
                        {NID_subject_key_identifier, "hash"}}};
     return issue(&request, arena, &out->key, &out->certificate, text);
+}
+
+/* Both return NULL if `pem` has none. Without the empty password, OpenSSL would ask for one. */
+static X509 *parse_certificate(const char *pem)
+{
+    BIO *input = BIO_new_mem_buf(pem, -1);
+    X509 *certificate = PEM_read_bio_X509(input, NULL, NULL, (char[]){""});
+    BIO_free(input);
+    return certificate;
+}
+
+static EVP_PKEY *parse_key(const char *pem)
+{
+    BIO *input = BIO_new_mem_buf(pem, -1);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(input, NULL, NULL, (char[]){""});
+    BIO_free(input);
+    return key;
+}
+
+bool certificates_next(const char **rest, const char *key, struct arena *arena,
+                       struct bundled_certificate *out)
+{
+    static const char last_line[] = "-----END CERTIFICATE-----\n";
+    const char *end = strstr(*rest, last_line);
+    X509 *certificate = end != NULL ? parse_certificate(*rest) : NULL;
+    if (certificate == NULL) {
+        return false;
+    }
+    EVP_PKEY *parsed_key = parse_key(key);
+    char name[sizeof CA_NAME_PREFIX] = "";
+    X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name,
+                              sizeof name);
+    out->pem = arena_printf(arena, "%.*s%s", (int)(end - *rest), *rest, last_line);
+    out->has_key = parsed_key != NULL && X509_check_private_key(certificate, parsed_key) == 1;
+    out->is_generated = strcmp(name, CA_NAME_PREFIX) == 0;
+    *rest += strlen(out->pem);
+    EVP_PKEY_free(parsed_key);
+    X509_free(certificate);
+    ERR_clear_error();
+    return true;
+}
+
+/* On success, the caller frees both results. */
+static enum err open_authority(const struct certificate_authority *ca, struct arena *arena,
+                               X509 **certificate, EVP_PKEY **key, struct err_text *text)
+{
+    struct bundled_certificate found;
+    for (const char *rest = ca->certificate; certificates_next(&rest, ca->key, arena, &found);) {
+        if (found.has_key) {
+            *certificate = parse_certificate(found.pem);
+            *key = parse_key(ca->key);
+            return ERR_NONE;
+        }
+    }
+    return ERR_FAIL(
+        text, ERR_INVALID,
+        "the CA's key is encrypted, or is not that of its certificate: restore both from a backup");
 }
 
 static const char *format_alt_name(const char *host, struct arena *arena)
@@ -113,9 +172,6 @@ enum err certificates_issue(const struct certificate_authority *ca, int32_t node
     if (external_host != NULL) {
         names = arena_printf(arena, "%s,%s", names, format_alt_name(external_host, arena));
     }
-    BIO *certificate_input = BIO_new_mem_buf(ca->certificate, -1);
-    BIO *key_input = BIO_new_mem_buf(ca->key, -1);
-    char no_password[] = ""; /* OpenSSL would otherwise ask for one. */
     struct certificate_request request = {
         .common_name = arena_printf(arena, "node %d", node_id),
         .days = CERTIFICATE_NODE_DAYS,
@@ -124,25 +180,122 @@ enum err certificates_issue(const struct certificate_authority *ca, int32_t node
                        {NID_ext_key_usage, "serverAuth,clientAuth"},
                        {NID_subject_alt_name, names},
                        {NID_subject_key_identifier, "hash"},
-                       {NID_authority_key_identifier, "keyid"}},
-        .issuer = PEM_read_bio_X509(certificate_input, NULL, NULL, NULL),
-        .issuer_key = PEM_read_bio_PrivateKey(key_input, NULL, NULL, no_password)};
+                       {NID_authority_key_identifier, "keyid"}}};
     const char *key = "";
     const char *certificate = "";
-    enum err e = ERR_INVALID;
-    if (request.issuer != NULL && request.issuer_key != NULL &&
-        X509_check_private_key(request.issuer, request.issuer_key) == 1) {
-        e = issue(&request, arena, &key, &certificate, text);
-    } else {
-        err_set(text, "ca.key is not the unencrypted key of ca.pem: restore both from a backup");
-    }
+    RETURN_IF_ERROR(open_authority(ca, arena, &request.issuer, &request.issuer_key, text));
+    enum err e = issue(&request, arena, &key, &certificate, text);
     *keystore = arena_printf(arena, "%s%s", key, certificate);
     X509_free(request.issuer);
     EVP_PKEY_free(request.issuer_key);
-    BIO_free(certificate_input);
-    BIO_free(key_input);
     ERR_clear_error();
     return e;
+}
+
+const char *certificates_identify(const char *pem, struct arena *arena)
+{
+    X509 *certificate = pem != NULL ? parse_certificate(pem) : NULL;
+    if (certificate == NULL) {
+        return NULL;
+    }
+    BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), NULL);
+    char *serial = BN_bn2hex(number);
+    const unsigned char *issuer = NULL;
+    size_t size = 0;
+    LOCAL_BYTES(id);
+    X509_NAME_get0_der(X509_get_issuer_name(certificate), &issuer, &size);
+    bytes_printf(&id, "%s/", serial);
+    FOR_EACH(byte, issuer, size) {
+        bytes_printf(&id, "%02X", *byte);
+    }
+    OPENSSL_free(serial);
+    BN_free(number);
+    X509_free(certificate);
+    return arena_strdup(arena, (const char *)id.data);
+}
+
+static bool set_entry_issuer(X509_REVOKED *entry, const char *hex)
+{
+    long size = 0;
+    unsigned char *der = OPENSSL_hexstr2buf(hex, &size);
+    X509_NAME *issuer =
+        der != NULL ? d2i_X509_NAME(NULL, &(const unsigned char *){der}, size) : NULL;
+    GENERAL_NAME name = {.type = GEN_DIRNAME, .d.directoryName = issuer};
+    GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
+    bool is_set = issuer != NULL && sk_GENERAL_NAME_push(names, &name) > 0 &&
+                  X509_REVOKED_add1_ext_i2d(entry, NID_certificate_issuer, names, true, 0) == 1;
+    sk_GENERAL_NAME_free(names);
+    X509_NAME_free(issuer);
+    OPENSSL_free(der);
+    return is_set;
+}
+
+static bool add_entry(X509_CRL *crl, const char *id, ASN1_TIME *now)
+{
+    BIGNUM *number = NULL;
+    int digits = BN_hex2bn(&number, id);
+    ASN1_INTEGER *serial = digits > 0 ? BN_to_ASN1_INTEGER(number, NULL) : NULL;
+    X509_REVOKED *entry = X509_REVOKED_new();
+    bool is_added = serial != NULL && entry != NULL && id[digits] == '/' &&
+                    set_entry_issuer(entry, id + digits + 1) &&
+                    X509_REVOKED_set_serialNumber(entry, serial) == 1 &&
+                    X509_REVOKED_set_revocationDate(entry, now) == 1 &&
+                    X509_CRL_add0_revoked(crl, entry) == 1;
+    X509_REVOKED_free(is_added ? NULL : entry);
+    ASN1_INTEGER_free(serial);
+    BN_free(number);
+    return is_added;
+}
+
+/* The list is indirect (RFC 5280, section 5.3.3), so that it can name the certificates of former
+ * CAs and of the operator's. It lasts as long as the CA, because nothing renews it on a schedule.
+ */
+static bool fill_crl(X509_CRL *crl, const X509 *issuer, const struct credentials *credentials)
+{
+    ASN1_TIME *now = X509_gmtime_adj(NULL, 0);
+    ASN1_INTEGER *number = ASN1_INTEGER_new();
+    ISSUING_DIST_POINT scope = {.indirectCRL = 0xff};
+    bool is_filled =
+        now != NULL && number != NULL && ASN1_INTEGER_set(number, credentials->crl_number) == 1 &&
+        X509_CRL_set_version(crl, X509_CRL_VERSION_2) == 1 &&
+        X509_CRL_set_issuer_name(crl, X509_get_subject_name(issuer)) == 1 &&
+        X509_CRL_set1_lastUpdate(crl, now) == 1 &&
+        X509_CRL_set1_nextUpdate(crl, X509_get0_notAfter(issuer)) == 1 &&
+        X509_CRL_add1_ext_i2d(crl, NID_crl_number, number, false, 0) == 1 &&
+        X509_CRL_add1_ext_i2d(crl, NID_issuing_distribution_point, &scope, true, 0) == 1;
+    FOR_EACH(record, credentials->records, credentials->record_count) {
+        is_filled =
+            is_filled && (record->state != CERTIFICATE_REVOKED || add_entry(crl, record->id, now));
+    }
+    ASN1_INTEGER_free(number);
+    ASN1_TIME_free(now);
+    return is_filled;
+}
+
+enum err certificates_write_crl(const struct certificate_authority *ca,
+                                const struct credentials *credentials, struct arena *arena,
+                                const char **crl, struct err_text *text)
+{
+    X509 *issuer = NULL;
+    EVP_PKEY *key = NULL;
+    RETURN_IF_ERROR(open_authority(ca, arena, &issuer, &key, text));
+    X509_CRL *list = X509_CRL_new();
+    BIO *buffer = BIO_new(BIO_s_mem());
+    bool is_written = list != NULL && buffer != NULL && fill_crl(list, issuer, credentials) &&
+                      X509_CRL_sign(list, key, EVP_sha256()) > 0 &&
+                      PEM_write_bio_X509_CRL(buffer, list) == 1;
+    *crl = is_written ? take_text(buffer, arena) : NULL;
+    BIO_free(buffer);
+    X509_CRL_free(list);
+    X509_free(issuer);
+    EVP_PKEY_free(key);
+    if (!is_written) {
+        return ERR_FAIL(
+            text, ERR_IO,
+            "OpenSSL cannot write the revocation list (%s): check the certificates in cluster.json",
+            ERR_error_string(ERR_get_error(), (char[256]){""}));
+    }
+    return ERR_NONE;
 }
 
 /* The "paths" of the stores are their names in messages. */

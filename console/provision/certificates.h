@@ -2,17 +2,17 @@
  * the results are in `arena`. */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "console/provision/credentials.h"
 
 enum { CERTIFICATE_NODE_DAYS = 730 };
 
 struct certificate_authority {
-    const char *certificate;
+    const char *certificate; /* Other certificates may surround it. */
     const char *key;
 };
 
-/* Creates a CA that is valid for twenty years. */
-enum err certificates_create_authority(const char *cluster_id, struct arena *arena,
+/* Creates a CA that is valid for twenty years. `name` tells it from any other. */
+enum err certificates_create_authority(const char *name, struct arena *arena,
                                        struct certificate_authority *out, struct err_text *text);
 /* Sets *keystore to a new key and its certificate for `host` and, unless it is NULL,
  * `external_host`. Each is a name or an IP address. The subject depends only on the node's id, so a
@@ -21,6 +21,24 @@ enum err certificates_create_authority(const char *cluster_id, struct arena *are
 enum err certificates_issue(const struct certificate_authority *ca, int32_t node_id,
                             const char *host, const char *external_host, struct arena *arena,
                             const char **keystore, struct err_text *text);
+/* Sets *crl to the revocation list of `credentials`, with the errors of certificates_issue(). */
+enum err certificates_write_crl(const struct certificate_authority *ca,
+                                const struct credentials *credentials, struct arena *arena,
+                                const char **crl, struct err_text *text);
+
+/* Returns "SERIAL/ISSUER" of the first certificate in `pem`, in hexadecimal, or NULL if there is
+ * none. `pem` may be NULL. */
+const char *certificates_identify(const char *pem, struct arena *arena);
+
+struct bundled_certificate {
+    const char *pem;
+    bool has_key;
+    bool is_generated; /* It is from certificates_create_authority(). */
+};
+/* Reads the certificate at *rest, compares it with `key`, and advances. Returns false at the end.
+ */
+bool certificates_next(const char **rest, const char *key, struct arena *arena,
+                       struct bundled_certificate *out);
 
 struct checked_certificates {
     /* Both stores without anything but their certificates and the node's key. */

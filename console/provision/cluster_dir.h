@@ -1,18 +1,17 @@
 /* The directory of `cluster init` (broker/docs/setup.md lists its files).
  *
  * Happy path: lock the directory -> read cluster.json -> apply the request -> prepare every file in
- * memory -> write those that differ, and cluster.json last.
+ * memory -> write them all into one journal -> write those that differ -> remove the journal.
  *
- * Failure modes: an error before the writing changes nothing. An interrupted change of an existing
- * cluster can be repeated. A first run that was interrupted leaves a directory without
- * cluster.json, which is refused, because that is also how a directory with a lost cluster.json
- * looks. */
+ * Failure modes: an error before the writing changes nothing. The next command completes an
+ * interrupted one from its journal, so no host gets a secret that cluster.json lacks. */
 #pragma once
 
 #include "console/provision/cluster_layout.h"
 
-#define CLUSTER_DIR_ADMIN_FILE  "admin.properties"
-#define CLUSTER_DIR_SCRAPE_FILE "prometheus.yml"
+#define CLUSTER_DIR_ADMIN_FILE    "admin.properties"
+#define CLUSTER_DIR_RECOVERY_FILE "node.properties"
+#define CLUSTER_DIR_SCRAPE_FILE   "prometheus.yml"
 
 struct cluster_dir_request {
     const char *path;
@@ -40,11 +39,13 @@ struct cluster_dir {
     size_t file_capacity;
     struct bytes warnings;  /* lines for the operator */
     const char *truststore; /* the text of ca.pem after the change */
+    bool was_interrupted;   /* The files of an earlier command have been completed. */
     bool is_locked;
     int lock_fd;
 };
 
-/* Prepares the files, and changes nothing. Returns ERR_INVALID for a wrong request. */
+/* Prepares the files, and changes nothing, except to complete an interrupted command. Returns
+ * ERR_INVALID for a wrong request. */
 enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_request *request,
                              struct err_text *text);
 /* Writes the prepared files, and sets their `is_changed`. */

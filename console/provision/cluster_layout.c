@@ -52,6 +52,12 @@ bool cluster_layout_has_listener(const struct layout_node *node, enum layout_lis
                                          : listener == LAYOUT_METRICS || node->is_broker;
 }
 
+bool cluster_layout_has_peer_keystores(const struct cluster_layout *layout)
+{
+    return !layout->has_own_ca && (layout->credentials.requires_certificates ||
+                                   layout->credentials.stage == ROTATION_USE_NEW);
+}
+
 const char *cluster_layout_address(const struct cluster_layout *layout,
                                    const struct layout_node *node, enum layout_listener listener,
                                    struct arena *arena)
@@ -425,8 +431,7 @@ static enum err check_nodes(const struct change *c)
 static void create_cluster(struct cluster_layout *layout, struct arena *arena)
 {
     layout->cluster_id = random_text_uuid(arena);
-    layout->admin_password = random_text_password(arena);
-    layout->node_password = random_text_password(arena);
+    layout->credentials = credentials_create(arena);
     LOCAL_BYTES(voters);
     FOR_EACH_MUTABLE(node, layout->nodes, layout->node_count) {
         node->creates_cluster = node->is_controller;
@@ -494,11 +499,14 @@ enum err cluster_layout_apply(const struct cluster_layout *before,
         after->has_own_ca = request->has_own_ca;
     }
     RETURN_IF_ERROR(change_nodes(&c, data_dirs));
-    if ((is_new || request->enables_metrics) && after->metrics_password == NULL) {
-        after->metrics_password = random_text_password(arena);
+    if (request->enables_metrics &&
+        after->credentials.passwords[PASSWORD_METRICS].current == NULL) {
+        after->credentials.passwords[PASSWORD_METRICS].current = random_text_password(arena);
     }
     if (is_new) {
         create_cluster(after, arena);
     }
-    return ERR_NONE;
+    return request->rotated != NULL
+               ? credentials_advance(&after->credentials, request->rotated, arena, text)
+               : ERR_NONE;
 }

@@ -2,7 +2,7 @@
  * them. Nothing here does I/O, except for drawing random numbers. */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "console/provision/credentials.h"
 
 #define LAYOUT_ADMIN_USER   "admin"
 #define LAYOUT_METRICS_USER "prometheus"
@@ -39,11 +39,9 @@ struct cluster_layout {
     const char *cluster_id;
     int32_t port;
     int32_t next_node_id; /* The id of a removed node is not used again. */
-    const char *admin_password;
-    const char *node_password;
-    const char *metrics_password; /* NULL in a cluster of 0.11.0, until --metrics is given */
-    const char *initial_voters;   /* as for `barnabasd format --initial-controllers` */
-    const char *data_dirs;        /* the default for new brokers */
+    struct credentials credentials;
+    const char *initial_voters; /* as for `barnabasd format --initial-controllers` */
+    const char *data_dirs;      /* the default for new brokers */
     bool has_own_ca;
     const char **settings; /* "KEY=VALUE" for every node */
     size_t setting_count;
@@ -65,6 +63,7 @@ struct layout_request {
     const char *promoted_host;
     const char *backup_url;
     bool enables_metrics;
+    const char *rotated; /* --rotate */
     const char *const *settings;
     int setting_count;
     bool has_own_ca; /* Only a new cluster uses this. */
@@ -89,6 +88,9 @@ const char *cluster_layout_address(const struct cluster_layout *layout,
 const char *cluster_layout_addresses(const struct cluster_layout *layout,
                                      enum layout_listener listener, struct arena *arena);
 bool cluster_layout_has_listener(const struct layout_node *node, enum layout_listener listener);
+/* Returns true if the nodes have a second keystore for each other, because the first is from the
+ * operator's CA, which signs for others too. */
+bool cluster_layout_has_peer_keystores(const struct cluster_layout *layout);
 
 /* Converts to and from the text of cluster.json. Decoding returns ERR_CORRUPT for a damaged file.
  */

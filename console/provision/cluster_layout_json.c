@@ -24,12 +24,11 @@ const char *cluster_layout_encode(const struct cluster_layout *layout, struct ar
         json_array_append_new(settings, json_string(*setting));
     }
     json_auto_t *document =
-        json_pack("{si ss si si ss ss ss ss sb ss* so so}", "version", FORMAT_VERSION, "cluster_id",
+        json_pack("{si ss si si ss ss sb so so}", "version", FORMAT_VERSION, "cluster_id",
                   layout->cluster_id, "port", layout->port, "next_node_id", layout->next_node_id,
-                  "admin_password", layout->admin_password, "node_password", layout->node_password,
                   "initial_voters", layout->initial_voters, "data_dirs", layout->data_dirs,
-                  "own_ca", layout->has_own_ca, "metrics_password", layout->metrics_password,
-                  "settings", settings, "nodes", nodes);
+                  "own_ca", layout->has_own_ca, "settings", settings, "nodes", nodes);
+    credentials_encode(&layout->credentials, document);
     char *text = json_dumps(document, JSON_INDENT(2));
     ASSERT(text != NULL);
     const char *copy = arena_printf(arena, "%s\n", text);
@@ -94,18 +93,16 @@ enum err cluster_layout_decode(const char *json, struct arena *arena, struct clu
         return ERR_FAIL(text, ERR_CORRUPT, "a later release has written it: upgrade barnabas");
     }
     if (document == NULL ||
-        json_unpack(document, "{ss si si ss ss ss ss sb s?s so so}", "cluster_id", &out->cluster_id,
-                    "port", &out->port, "next_node_id", &out->next_node_id, "admin_password",
-                    &out->admin_password, "node_password", &out->node_password, "initial_voters",
+        json_unpack(document, "{ss si si ss ss sb so so}", "cluster_id", &out->cluster_id, "port",
+                    &out->port, "next_node_id", &out->next_node_id, "initial_voters",
                     &out->initial_voters, "data_dirs", &out->data_dirs, "own_ca", &has_own_ca,
-                    "metrics_password", &out->metrics_password, "settings", &settings, "nodes",
-                    &nodes) != 0 ||
+                    "settings", &settings, "nodes", &nodes) != 0 ||
         !uuid_parse(out->cluster_id, &(struct uuid){{0}}) ||
+        !credentials_decode(document, arena, &out->credentials) ||
         !decode_lists(settings, nodes, arena, out)) {
         return ERR_FAIL(text, ERR_CORRUPT, "the file is damaged: restore it from a backup");
     }
-    const char **texts[] = {&out->cluster_id,     &out->admin_password, &out->node_password,
-                            &out->initial_voters, &out->data_dirs,      &out->metrics_password};
+    const char **texts[] = {&out->cluster_id, &out->initial_voters, &out->data_dirs};
     for (size_t i = 0; i < ARRAY_LENGTH(texts); i++) {
         *texts[i] = arena_strdup_or_null(arena, *texts[i]);
     }

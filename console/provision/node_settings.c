@@ -1,6 +1,7 @@
 /* Clients log in with SCRAM. Nodes use PLAIN inside TLS, on listeners of their own, because that
  * login does not depend on the metadata: it works before a quorum exists and after its loss, no
- * admin request can break it, and Apache Kafka's controllers support it too. */
+ * admin request can break it, and Apache Kafka's controllers support it too. The password
+ * counts only together with a node's own certificate, which can be revoked. */
 #include "console/provision/node_settings.h"
 
 #include "common/base/node_files.h"
@@ -25,6 +26,7 @@ struct writer {
 bool node_settings_is_reserved(const char *setting)
 {
     static const char *const reserved[] = {"cluster.id=",
+                                           "credentials.version=",
                                            "node.id=",
                                            "broker.id=",
                                            "process.roles=",
@@ -135,28 +137,88 @@ static void put_replication(const struct writer *w)
     }
 }
 
+/* Returns the hashes of the accepted passwords, for a JAAS option. */
+static const char *format_hashes(const struct writer *w, enum password_id id)
+{
+    const struct password *password = &w->layout->credentials.passwords[id];
+    const char *hash = arena_strdup(w->arena, password_hash_of(password->current).hex);
+    return password->other == NULL
+               ? hash
+               : arena_printf(w->arena, "%s,%s", hash, password_hash_of(password->other).hex);
+}
+
+static const char *format_node_login(const struct writer *w)
+{
+    const struct password *password = &w->layout->credentials.passwords[PASSWORD_NODE];
+    LOCAL_BYTES(login);
+    bytes_printf(&login,
+                 "%s required\n    username=\"" LAYOUT_NODE_USER
+                 "\" password=\"%s\"\n    user_" LAYOUT_NODE_USER "=\"%s\"",
+                 sasl_mechanisms[SASL_PLAIN].module_class, password->current, password->current);
+    if (password->other != NULL) {
+        bytes_printf(&login, "\n    " PASSWORD_HASH_OPTION LAYOUT_NODE_USER "=\"%s\"",
+                     format_hashes(w, PASSWORD_NODE));
+    }
+    if (w->layout->credentials.crl_number > 0) {
+        bytes_printf(&login, "\n    " PASSWORD_HASH_RECOVERY_OPTION LAYOUT_NODE_USER "=\"%s\"",
+                     format_hashes(w, PASSWORD_RECOVERY));
+    }
+    return arena_printf(w->arena, "%s;", (const char *)login.data);
+}
+
+static void put_for_peers(const struct writer *w, const char *key, const char *value)
+{
+    put(w, arena_printf(w->arena, "listener.name.controller.%s", key), value);
+    if (w->node->is_broker) {
+        put(w, arena_printf(w->arena, "listener.name.brokers.%s", key), value);
+    }
+}
+
+static void put_node_certificates(const struct writer *w)
+{
+    bytes_printf(w->out,
+                 "\n# That password counts only with a node's certificate that is not revoked.\n");
+    put_number(w, "credentials.version", w->layout->credentials.version);
+    put(w, "ssl.crl.location", NODE_CONFIG_DIR "/" NODE_FILE_CRL);
+    if (cluster_layout_setting(w->layout, "ssl.crl.location") != NULL) {
+        put_for_peers(w, "ssl.crl.location", NODE_CONFIG_DIR "/" NODE_FILE_CRL);
+    }
+    put_for_peers(w, "ssl.truststore.location", NODE_CONFIG_DIR "/" NODE_FILE_PEER_TRUSTSTORE);
+    if (cluster_layout_has_peer_keystores(w->layout)) {
+        put_for_peers(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_PEER_KEYSTORE);
+    }
+    if (w->layout->credentials.requires_certificates) {
+        put(w, "sasl.node.user", LAYOUT_NODE_USER);
+        put_for_peers(w, "ssl.client.auth", "requested"); /* An administrator has no certificate. */
+        put_for_peers(w, "ssl.principal.mapping.rules",
+                      "RULE:^CN=node [0-9]+$/" LAYOUT_NODE_USER "/");
+    }
+}
+
 static void put_security(const struct writer *w)
 {
-    const char *password = w->layout->node_password;
-    const char *login = arena_printf(w->arena,
-                                     "%s required\n    username=\"" LAYOUT_NODE_USER
-                                     "\" password=\"%s\"\n    user_" LAYOUT_NODE_USER "=\"%s\";",
-                                     sasl_mechanisms[SASL_PLAIN].module_class, password, password);
+    bool can_rotate = w->layout->credentials.crl_number > 0;
+    const char *scram = can_rotate ? "SCRAM-SHA-512,SCRAM-SHA-256" : "SCRAM-SHA-512";
+    const char *login = format_node_login(w);
     bytes_printf(w->out, "\n# Clients log in with SCRAM, and may do only what an ACL allows.\n");
     put(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_KEYSTORE);
     put(w, "ssl.truststore.location", NODE_CONFIG_DIR "/" NODE_FILE_TRUSTSTORE);
-    put(w, "sasl.enabled.mechanisms", "SCRAM-SHA-512");
+    put(w, "sasl.enabled.mechanisms", scram);
     put(w, "authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     put(w, "super.users", "User:" LAYOUT_ADMIN_USER ";User:" LAYOUT_NODE_USER);
     bytes_printf(w->out,
                  "\n# The nodes' password is not in the metadata, so it works without a quorum.\n");
     put(w, "sasl.mechanism.controller.protocol", "PLAIN");
-    put(w, "listener.name.controller.sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512");
+    put(w, "listener.name.controller.sasl.enabled.mechanisms",
+        arena_printf(w->arena, "PLAIN,%s", scram));
     put(w, "listener.name.controller.plain.sasl.jaas.config", login);
     if (w->node->is_broker) {
         put(w, "sasl.mechanism.inter.broker.protocol", "PLAIN");
         put(w, "listener.name.brokers.sasl.enabled.mechanisms", "PLAIN");
         put(w, "listener.name.brokers.plain.sasl.jaas.config", login);
+    }
+    if (can_rotate) {
+        put_node_certificates(w);
     }
 }
 
@@ -164,7 +226,7 @@ static void put_security(const struct writer *w)
 static bool has_metrics_login(const struct cluster_layout *layout)
 {
     const char *protocol = cluster_layout_setting(layout, "metrics.security.protocol");
-    return layout->metrics_password != NULL &&
+    return layout->credentials.passwords[PASSWORD_METRICS].current != NULL &&
            (protocol == NULL || strcasecmp(protocol, "SASL_SSL") == 0) &&
            cluster_layout_setting(layout, METRICS_USERS_KEY) == NULL;
 }
@@ -176,10 +238,9 @@ static void put_metrics(const struct writer *w)
     put(w, "metrics.security.protocol", "SASL_SSL");
     if (has_metrics_login(w->layout)) {
         put(w, METRICS_USERS_KEY,
-            arena_printf(w->arena,
-                         "%s required\n    " PASSWORD_HASH_OPTION LAYOUT_METRICS_USER "=\"%s\";",
-                         sasl_mechanisms[SASL_PLAIN].module_class,
-                         password_hash_of(w->layout->metrics_password).hex));
+            arena_printf(
+                w->arena, "%s required\n    " PASSWORD_HASH_OPTION LAYOUT_METRICS_USER "=\"%s\";",
+                sasl_mechanisms[SASL_PLAIN].module_class, format_hashes(w, PASSWORD_METRICS)));
     }
 }
 
@@ -203,7 +264,7 @@ const char *node_settings_format_scrape(const struct cluster_layout *layout, str
         "    basic_auth: {username: " LAYOUT_METRICS_USER ", password: \"%s\"}\n"
         "    static_configs:\n"
         "      - targets:\n",
-        layout->cluster_id, layout->metrics_password);
+        layout->cluster_id, layout->credentials.passwords[PASSWORD_METRICS].current);
     FOR_EACH(node, layout->nodes, layout->node_count) {
         bytes_printf(&text, "          - \"%s\"\n", host_name_with_port(node->host, port, arena));
     }
@@ -221,7 +282,7 @@ const char *node_settings_format(const struct cluster_layout *layout,
     put_network(&w);
     put_replication(&w);
     put_security(&w);
-    if (layout->metrics_password != NULL) {
+    if (layout->credentials.passwords[PASSWORD_METRICS].current != NULL) {
         put_metrics(&w);
     }
     FOR_EACH(setting, layout->settings, layout->setting_count) {
@@ -235,17 +296,27 @@ const char *node_settings_format(const struct cluster_layout *layout,
 /* The cluster id is random and unique, which is all that a salt has to be. */
 const char *node_settings_admin_credential(const struct cluster_layout *layout, struct arena *arena)
 {
-    const enum sasl_mechanism mechanism = SASL_SCRAM_SHA_512;
+    const enum sasl_mechanism mechanism = layout->credentials.admin_mechanism;
     struct slice salt = {.data = (const uint8_t *)layout->cluster_id,
                          .size = strlen(layout->cluster_id)};
     uint8_t salted[SCRAM_KEY_BYTES];
     LOCAL_BYTES(text);
-    scram_salt_password(mechanism, layout->admin_password, salt, SCRAM_MIN_ITERATIONS, salted);
+    scram_salt_password(mechanism, layout->credentials.passwords[PASSWORD_ADMIN].current, salt,
+                        SCRAM_MIN_ITERATIONS, salted);
     bytes_printf(&text, "%s=[name=" LAYOUT_ADMIN_USER ",iterations=%d,salt=\"",
                  sasl_mechanism_name(mechanism), SCRAM_MIN_ITERATIONS);
     scram_append_base64(&text, salt.data, salt.size);
-    bytes_printf(&text, "\",saltedpassword=\"");
-    scram_append_base64(&text, salted, scram_key_size(mechanism));
+    if (layout->credentials.crl_number == 0) { /* The host may still run 0.11.0. */
+        bytes_printf(&text, "\",saltedpassword=\"");
+        scram_append_base64(&text, salted, scram_key_size(mechanism));
+    } else {
+        struct scram_keys keys;
+        scram_derive_keys(mechanism, salted, &keys);
+        bytes_printf(&text, "\",storedkey=\"");
+        scram_append_base64(&text, keys.stored, scram_key_size(mechanism));
+        bytes_printf(&text, "\",serverkey=\"");
+        scram_append_base64(&text, keys.server, scram_key_size(mechanism));
+    }
     bytes_printf(&text, "\"]\n");
     return arena_strdup(arena, (const char *)text.data);
 }

@@ -63,6 +63,17 @@ class Site:
             self.nodes[number].wait_ready()
         self.await_health()
 
+    def reload(self, *numbers):
+        """Gives running nodes their current files, and returns whether `setup` has asked for a restart."""
+        output = ''
+        for number in numbers:
+            output += self.setup(number)
+            node = self.nodes[number]
+            reloads = node.log().count('reloaded the configuration')
+            node.process.send_signal(signal.SIGHUP)
+            wait_for('the reload', lambda: node.log().count('reloaded the configuration') > reloads)
+        return 'needs a restart' in output
+
     def await_health(self):
         self.console('cluster', 'check', '--wait')
 
@@ -312,6 +323,7 @@ def test_nodes_are_added_replaced_and_retired(site, request):
     site.init(12, '--replace-host', 2)
     site.setup(12)
     site.start(12)
+    site.reload(1, 3)
     assert site.host(12) in site.console('quorum', 'describe', '--format', 'json')
     site.expect_health(load)
     site.init(4)
@@ -337,6 +349,7 @@ def test_nodes_are_added_replaced_and_retired(site, request):
     assert 'add --confirm' in site.init('--remove-host', 3, status=2)
     site.init('--remove-host', 3, '--confirm', 3)
     assert not Path(site.root, 'prod', site.host(3)).exists()
+    site.reload(1, 12, 4)
     site.expect_health(load)
     load.stop_and_verify()
     assert site.read() == 'one\n'

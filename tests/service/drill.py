@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.console.incident_fixture import advised_commands
 from tests.incidents.clients import Clients
-from tests.service.debian_hosts import Site
+from tests.service.debian_hosts import PACKAGES, Site
 from tests.support import guide_steps
 from tests.support.cluster import wait_for
 from tests.support.hosts import Clock, SmallDisk
@@ -39,14 +39,14 @@ class Drill:
     With two disks, the metadata is on the system disk.
     """
 
-    def __init__(self, archive, runbook, brokers=3, controllers=0, spares=0, disks=2, settings=()):
+    def __init__(self, archive, runbook, brokers=3, controllers=0, spares=0, disks=2, settings=(), packages=PACKAGES):
         self.runbook, self.disk_numbers = runbook, range(1, disks + 1)
         self.store = SmallDisk(DISK_BYTES)
         Path(self.store.path).chmod(0o755)
         Path(self.store.path, 'barnabas').mkdir()
         Path(self.store.path, 'barnabas').chmod(0o777)
         self.disks = {}  # By the host's name and the disk's number.
-        self.site = Site(archive, brokers + controllers + spares, self.equip)
+        self.site = Site(archive, brokers + controllers + spares, self.equip, packages)
         self.hosts = self.site.hosts
         names = [host.name for host in self.hosts.values()][:brokers + controllers]
         self.site.run('barnabas', 'cluster', 'init', *names[:brokers], '--out', 'prod',
@@ -125,6 +125,11 @@ class Drill:
     def replace_host(self, number):
         name = self.hosts[number].name
         return self.follow(1, 2, runbook='Dead host', names={'init host4': 'init', 'host2': name, 'host4': name})
+
+    def set_up_hosts(self):
+        """Gives every host of the cluster its current files."""
+        nodes = json.loads((self.site.root / 'prod/cluster.json').read_text())['nodes']
+        return self.follow(4, runbook='Dead host', names={'host1 host3': ' '.join(node['host'] for node in nodes)})
 
     def check_advice(self, output):
         """Returns whether `output` names the runbook. It must then advise no command that the runbook lacks, except to look at something."""

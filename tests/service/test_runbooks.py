@@ -9,10 +9,12 @@ import pytest
 
 from tests.service import debian_hosts
 from tests.service.drill import PATIENCE_S, PROVISION, TOPICS, Drill
+from tests.support import guide_steps
 from tests.support.cluster import wait_for
 from tests.support.downloads import confluent_kafka
 from tests.support.hosts import Clock
 from tests.support.programs import CLOCK_SHIFTER
+from tests.support.stolen_files import StolenFiles, log_in
 
 pytestmark = [pytest.mark.long, pytest.mark.drills, pytest.mark.root, pytest.mark.needs('kcat')]
 DAY_S = 86400
@@ -41,9 +43,10 @@ def test_dead_host_that_returns_after_its_replacement(archive):
     drill.hosts[2].power_off(is_clean=False)
     drill.expect_advice('is down')
     drill.wait_for_clients()
-    drill.follow(1, 2, 3, 4)
+    drill.follow(1, 2, 3)
     drill.hosts[2].boot()
     stop_duplicate(drill, drill.hosts[2])
+    drill.set_up_hosts()
     assert count_voter_removals(drill) == 1
     drill.verify()
 
@@ -54,6 +57,7 @@ def test_dead_host_without_a_successor(archive):
     drill.site.network.isolate(4, range(4))
     drill.expect_advice('not responding')
     drill.follow(5, names={'2': '4'})  # The subsection's step is the fifth of the runbook.
+    drill.set_up_hosts()
     drill.shell('barnabas topic undelete held && barnabas broker drain 4')
     assert 'kept' in drill.shell('barnabas topic consume held')
     drill.verify(has_held_topic=False)
@@ -155,6 +159,7 @@ def test_lost_quorum(archive, brokers):
     assert 'Partition ' not in drill.follow(1, 2, 3, 4, 5, names=names)
     drill.replace_host(2)
     drill.replace_host(3)
+    drill.set_up_hosts()
     drill.follow(7)
     drill.verify()
 
@@ -170,6 +175,7 @@ def test_lost_quorum_without_any_controller(archive, controllers):
     drill.follow(1, 2, 3, 4, 5, names=names)
     for number in others:
         drill.replace_host(number)
+    drill.set_up_hosts()
     drill.follow(7, names=names)
     drill.verify()
 
@@ -253,7 +259,7 @@ def test_expired_certificates(archive):
     # The CA must be valid at the time at which the certificates are issued.
     clock.set_offset(-731 * DAY_S)
     shifted = 'LD_PRELOAD=%s CLOCK_OFFSET_FILE=%s ' % (CLOCK_SHIFTER, clock.file)
-    drill.shell(shifted + 'openssl x509 -in prod/ca.pem -signkey prod/ca.key -days 2000 -out ca.pem && cp ca.pem prod')
+    drill.shell(shifted + 'openssl x509 -in prod/ca.pem -signkey prod/ca.key -days 2000 -out ca.pem && cp ca.pem prod && cp ca.pem prod/peer-ca.pem')
     clock.set_offset(45 - 730 * DAY_S)  # A certificate lasts two years.
     drill.shell(shifted + 'barnabas cluster init --renew --out prod')
     drill.follow(2)
@@ -275,4 +281,25 @@ def test_locked_out_administrator(archive):
         drill.expect_advice('authentication failed for user admin')
         drill.follow(step, names={'create': mistake} if mistake == 'set-password' else {})
         wait_for('the login', lambda: 'orders' in drill.shell('barnabas topic list', status=None))
+    drill.verify()
+
+
+def test_leaked_credentials(archive):
+    drill = Drill(archive, 'A credential has leaked')
+    root = drill.site.root
+    logins = [('host1', 9092, user, re.search('sasl.password=(.*)', (root / file).read_text())[1], None, 'SCRAM-SHA-512')
+              for user, file in (('shop', 'shop.kcat'), ('admin', 'prod/admin.kcat'))]
+    stolen = StolenFiles(root / 'prod', drill.hosts[2].tree / 'etc/barnabas')
+    for step, login in enumerate(logins, 1):
+        session = log_in(*login)
+        drill.follow(step)
+        with pytest.raises(ConnectionError):
+            session.receive(1)
+        assert not log_in(*login)
+        drill.restart_clients()
+    for step in range(1, 6):
+        drill.shell(guide_steps.block('credentials.md', 'Rotation', step))
+        drill.restart_clients()
+    drill.follow(5, 6)
+    assert stolen.open_ports('host1', 9092) == set()
     drill.verify()

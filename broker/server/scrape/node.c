@@ -1,5 +1,6 @@
 /* The metrics whose number does not grow with topics or groups. */
 #include "broker/api/fetch_session.h"
+#include "broker/env/tls.h"
 #include "broker/env/trusted_clock.h"
 #include "broker/history/node_history.h"
 #include "broker/log/cleaner/backlog.h"
@@ -338,6 +339,13 @@ static void add_node(struct scrape *scrape)
                     states != NULL && states[id].phase == CONDITION_REPORTED);
     }
     samples_add(out, METRIC_UNACKNOWLEDGED_LOSSES, NULL, node_history_loss_count(broker->history));
+    int64_t crl_number =
+        env_tls_crl_number(broker->env, broker->settings->controller_channel.listener);
+    if (crl_number >= 0) {
+        samples_add(out, METRIC_CRL_NUMBER, NULL, crl_number);
+        samples_add(out, METRIC_CREDENTIALS_VERSION, NULL,
+                    settings_int(broker->settings->values, "credentials.version"));
+    }
     bool is_open = has_open_dirs(broker);
     if (is_open) {
         samples_add(out, METRIC_OFFLINE_DIRS, NULL,

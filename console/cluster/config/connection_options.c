@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/base/node_files.h"
 #include "common/client/client_tls.h"
 #include "common/client/oauth_login.h"
 #include "common/client/sasl_client.h"
@@ -66,6 +67,22 @@ void connection_options_free(struct connection_options *c)
     }
 }
 
+/* A client file in the directory of `cluster init` implies the revocation list there, so that no
+ * password goes to a removed host. The file cannot name the list, because Java reads copies of it.
+ */
+static enum err read_cluster_crl(struct connection_options *c, const char *client_file,
+                                 struct err_text *text)
+{
+    const char *slash = strrchr(client_file, '/');
+    int size = slash != NULL ? (int)(slash + 1 - client_file) : 0;
+    const char *path = arena_printf(&c->arena, "%.*s" NODE_FILE_CRL, size, client_file);
+    const char *marker =
+        arena_printf(&c->arena, "%.*s" NODE_FILE_PEER_TRUSTSTORE, size, client_file);
+    return access(marker, F_OK) == 0 && access(path, F_OK) == 0
+               ? net_tls_load_crls(c->tls, path, file_read_into, NULL, text)
+               : ERR_NONE;
+}
+
 static enum err read_tls(struct connection_options *c, const struct settings *s,
                          struct err_text *text)
 {
@@ -74,7 +91,8 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
     if (e == ERR_NONE && net_tls_describe_own(c->tls, &c->own_expiry, &subject)) {
         c->user = arena_strdup(&c->arena, (const char *)subject.data);
     }
-    return e;
+    const char *client_file = settings_string(s, "command.config");
+    return e == ERR_NONE && client_file != NULL ? read_cluster_crl(c, client_file, text) : e;
 }
 
 static void random_bytes(UNUSED void *ctx, uint8_t *to, size_t size)
@@ -404,4 +422,9 @@ const struct net_tls_expiry *connection_options_certificate(const struct connect
 int64_t connection_options_warning_ms(const struct connection_options *c)
 {
     return (c == NULL ? HEALTH_CERTIFICATE_DAYS : c->warning_days) * INT64_C(86400000);
+}
+
+int64_t connection_options_crl_number(const struct connection_options *c)
+{
+    return c != NULL && c->tls != NULL ? net_tls_crl_number(c->tls) : 0;
 }

@@ -41,3 +41,5 @@ const struct net_tls_expiry *connection_options_certificate(const struct connect
                                                             const char *host, uint16_t port);
 /* Returns how long before its expiry a certificate is reported. */
 int64_t connection_options_warning_ms(const struct connection_options *c);
+/* Returns the number of the revocation list in the cluster's directory, or 0. */
+int64_t connection_options_crl_number(const struct connection_options *c);

@@ -2,6 +2,7 @@
 
 #include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/history.h"
+#include "common/wire/node_conditions.h"
 #include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/health/broker_pauses.h"
@@ -280,4 +281,19 @@ void apply_node_conditions(struct model *draft, int32_t node,
     }
     draft->reports = reports;
     draft->report_count = count;
+}
+
+void apply_outdated_crl(struct model *draft, int32_t node, double number, double newest,
+                        int64_t now_ms)
+{
+    int count = MIN(draft->report_count, HEALTH_MAX_REPORTS - 1);
+    struct health_report *reports = arena_array(&draft->arena, (size_t)count + 1, sizeof *reports);
+    for (int i = 0; i < count; i++) {
+        reports[i] = draft->reports[i];
+    }
+    reports[count] = (struct health_report){
+        node, node_condition_rules[NODE_OLD_CRL].key,
+        arena_printf(&draft->arena, "it uses list %.19g instead of %.19g", number, newest), now_ms};
+    draft->reports = reports;
+    draft->report_count = count + 1;
 }

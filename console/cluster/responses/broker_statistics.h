@@ -16,3 +16,6 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
 void apply_node_conditions(struct model *draft, int32_t node,
                            const struct describe_statistics_response *r, int64_t expires_before_ms,
                            int64_t now_ms);
+/* Adds a report to those that apply_node_conditions() has just set for the node. */
+void apply_outdated_crl(struct model *draft, int32_t node, double number, double newest,
+                        int64_t now_ms);

@@ -2,11 +2,11 @@
 
 #include "console/model/snapshot/fields.h"
 
-/* Returns the value of the field's series in the field's unit, or -1. */
-static double find_series(const struct field *f, struct wire_bytes text)
+double numbers_find(struct wire_bytes text, const char *series)
 {
-    const char *name = TEXT_FORMAT("%s ", f->metric);
-    const uint8_t *line = memmem(text.data, (size_t)text.size, name, strlen(name));
+    const char *name = TEXT_FORMAT("%s ", series);
+    const uint8_t *line =
+        text.size > 0 ? memmem(text.data, (size_t)text.size, name, strlen(name)) : NULL;
     if (line == NULL) {
         return -1;
     }
@@ -15,10 +15,17 @@ static double find_series(const struct field *f, struct wire_bytes text)
     char *end = NULL;
     memcpy(digits, start, MIN((size_t)(text.data + text.size - start), sizeof digits - 1));
     double value = strtod(digits, &end);
+    return end != digits && *end == '\n' ? value : -1;
+}
+
+/* Returns the value of the field's series in the field's unit, or a negative number. */
+static double find_series(const struct field *f, struct wire_bytes text)
+{
+    double value = numbers_find(text, f->metric);
     if (strstr(f->metric, "_seconds") != NULL) {
         value *= f->unit == UNIT_MICROSECONDS ? 1e6 : 1000;
     }
-    return end != digits && *end == '\n' ? value : -1;
+    return value;
 }
 
 /* Sets every field that names a metric, and returns true if the broker has sent a valid value for

@@ -7,6 +7,10 @@
 #include "common/wire/reflection.h"
 #include "console/model/snapshot/broker_status.h"
 
+#define NUMBERS_CRL_NUMBER "barnabas_revocation_list_number"
+
+/* Returns the value of a series, or -1 if it is absent. */
+double numbers_find(struct wire_bytes text, const char *series);
 /* `from` is the broker section of DescribeStatistics. */
 void apply_broker_numbers(struct broker_status *s, struct wire_value from);
 /* `from` is a directory of DescribeStatistics or DescribeLogDirs. d->integrity may be NULL. */

@@ -925,6 +925,13 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .advice = "take their ids from barnabas topic list-deleted; run backup restore ID, and "
             "then topic purge ID",
         .no_alert = "No metric counts them."},
+    [MODEL_REASON_OLD_CRL] = {
+        .key = "revocation_list_outdated", .severity = MODEL_HEALTH_WARNING,
+        .what = "revocation lists outdated",
+        .cause = "a node may still accept a removed host or a replaced credential",
+        .advice = "copy the node's current files to its host, and run barnabasd setup there; or "
+            "update ssl.crl.location and reload the node",
+        .no_alert = "The newest list may be only in the cluster's directory."},
     [MODEL_REASON_LIMIT_EXHAUSTED] = {
         .key = "shared_limit_exhausted", .severity = MODEL_HEALTH_WARNING,
         .what = "shared limit exhausted",

@@ -116,6 +116,7 @@ enum model_reason_id {
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_CLOCK_UNCONFIRMED,
     MODEL_REASON_LOST_TOPICS,
+    MODEL_REASON_OLD_CRL,
     MODEL_REASON_LIMIT_EXHAUSTED,
     MODEL_REASON_WRITES_FAIL,
     MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */

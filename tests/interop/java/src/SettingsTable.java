@@ -95,6 +95,8 @@ public class SettingsTable {
         intend("extra", "log.dir.hang.timeout.ms");
         // Kafka does not limit the number of delegation tokens.
         intend("extra", "delegation.token.max.per.principal");
+        // Kafka neither binds a SASL user to a certificate nor rotates credentials.
+        intend("extra", "credentials.version", "sasl.node.user");
         // Kafka checks these values too, but not in their definitions.
         intend("stricter", "interval.ms", "streams.assignor.name");
         // Kafka has no scrubber.

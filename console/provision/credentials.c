@@ -1,0 +1,257 @@
+#include "console/provision/credentials.h"
+
+#include <jansson.h>
+
+#include "console/provision/random_text.h"
+
+static const struct {
+    const char *key; /* in cluster.json */
+    int kind;
+} password_rows[PASSWORDS] = {[PASSWORD_ADMIN] = {"admin_password", ROTATE_ADMIN},
+                              [PASSWORD_NODE] = {"node_password", ROTATE_NODES},
+                              [PASSWORD_RECOVERY] = {"recovery_password", ROTATE_ADMIN},
+                              [PASSWORD_METRICS] = {"metrics_password", ROTATE_METRICS}};
+
+static const struct {
+    const char *name;
+    int kinds;
+} kind_rows[] = {{"all", ROTATE_ALL},
+                 {"ca", ROTATE_CA | ROTATE_NODES},
+                 {"nodes", ROTATE_NODES},
+                 {"admin", ROTATE_ADMIN},
+                 {"metrics", ROTATE_METRICS}};
+
+static const char *const state_names[] = {"valid", "superseded", "withdrawn", "revoked"};
+
+struct credentials credentials_create(struct arena *arena)
+{
+    struct credentials c = {.admin_mechanism = SASL_SCRAM_SHA_512,
+                            .crl_number = 1,
+                            .version = 1,
+                            .requires_certificates = true};
+    FOR_EACH_MUTABLE(password, c.passwords, PASSWORDS) {
+        password->current = random_text_password(arena);
+    }
+    return c;
+}
+
+const char *credentials_name_kinds(const struct credentials *c, struct arena *arena)
+{
+    LOCAL_BYTES(names);
+    int left = c->kinds;
+    FOR_EACH(row, kind_rows, ARRAY_LENGTH(kind_rows)) {
+        if ((left & row->kinds) == row->kinds) {
+            bytes_printf(&names, ",%s", row->name);
+            left &= ~row->kinds;
+        }
+    }
+    return names.size > 0 ? arena_strdup(arena, (const char *)names.data + 1) : "";
+}
+
+enum sasl_mechanism credentials_other_mechanism(const struct credentials *c)
+{
+    return c->admin_mechanism == SASL_SCRAM_SHA_512 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
+}
+
+static enum err choose_kinds(struct credentials *c, const char *names, struct arena *arena,
+                             struct err_text *text)
+{
+    int kinds = 0;
+    for (char *rest = arena_strdup(arena, names); rest != NULL;) {
+        const char *name = strsep(&rest, ",");
+        int at = FIND_INDEX(i, ARRAY_LENGTH(kind_rows), strcmp(kind_rows[i].name, name) == 0);
+        if (at < 0) {
+            return ERR_FAIL(text, ERR_INVALID,
+                            "--rotate %.40s: expected nodes, admin, metrics, ca or all", name);
+        }
+        kinds |= kind_rows[at].kinds;
+    }
+    if (c->stage != ROTATION_NONE && kinds != c->kinds) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "another rotation is in progress: finish it with --rotate %s",
+                        credentials_name_kinds(c, arena));
+    }
+    if (!c->requires_certificates && kinds != ROTATE_ALL) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "release 0.11.0 has created this cluster, and kept no list of its "
+                        "certificates: the first rotation must be --rotate all");
+    }
+    if (kinds == ROTATE_METRICS && c->passwords[PASSWORD_METRICS].current == NULL) {
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "--rotate metrics: cluster init has created no such password for this cluster");
+    }
+    c->kinds = kinds;
+    return ERR_NONE;
+}
+
+enum err credentials_advance(struct credentials *c, const char *names, struct arena *arena,
+                             struct err_text *text)
+{
+    RETURN_IF_ERROR(choose_kinds(c, names, arena, text));
+    if (c->stage == ROTATION_DROP_OLD) {
+        c->stage = ROTATION_NONE;
+        c->kinds = 0;
+        return ERR_NONE;
+    }
+    c->stage++;
+    c->version = ++c->crl_number;
+    c->requires_certificates |= c->stage == ROTATION_DROP_OLD;
+    for (int i = 0; i < PASSWORDS; i++) {
+        struct password *password = &c->passwords[i];
+        if (c->stage == ROTATION_ACCEPT_BOTH && password->current != NULL &&
+            (c->kinds & password_rows[i].kind)) {
+            password->other = random_text_password(arena);
+        } else if (c->stage == ROTATION_USE_NEW && password->other != NULL) {
+            *password = (struct password){password->other, password->current};
+        } else {
+            password->other = NULL;
+        }
+    }
+    if (c->stage == ROTATION_USE_NEW && (c->kinds & ROTATE_ADMIN)) {
+        c->admin_mechanism = credentials_other_mechanism(c);
+    }
+    FOR_EACH_MUTABLE(record, c->records, c->record_count) {
+        if (c->stage == ROTATION_USE_NEW && (c->kinds & ROTATE_NODES) &&
+            record->state == CERTIFICATE_VALID) {
+            record->state = CERTIFICATE_SUPERSEDED;
+        } else if (c->stage == ROTATION_DROP_OLD && record->state == CERTIFICATE_SUPERSEDED) {
+            record->state = CERTIFICATE_WITHDRAWN;
+        }
+    }
+    return ERR_NONE;
+}
+
+bool credentials_enter(const struct credentials *before, const struct credentials *after,
+                       enum rotation_stage stage, enum rotation_kind kind)
+{
+    return before->stage != stage && after->stage == stage && (after->kinds & (int)kind) != 0;
+}
+
+struct certificate_record *credentials_record(struct credentials *c, int32_t node_id,
+                                              const char *id, struct arena *arena)
+{
+    struct certificate_record *found =
+        ARRAY_FIND(record, c->records, c->record_count,
+                   record->node_id == node_id && strcmp(record->id, id) == 0);
+    if (found != NULL) {
+        return found;
+    }
+    if (c->record_count == c->record_capacity) {
+        const struct certificate_record *full = c->records;
+        c->record_capacity = 2 * c->record_count + 1;
+        c->records = arena_array(arena, c->record_capacity, sizeof *full);
+        for (size_t i = 0; i < c->record_count; i++) {
+            c->records[i] = full[i];
+        }
+    }
+    c->records[c->record_count] = (struct certificate_record){.node_id = node_id, .id = id};
+    return &c->records[c->record_count++];
+}
+
+void credentials_withdraw(struct credentials *c, int32_t node_id)
+{
+    FOR_EACH_MUTABLE(record, c->records, c->record_count) {
+        if (record->node_id == node_id && record->state != CERTIFICATE_REVOKED) {
+            record->state = CERTIFICATE_WITHDRAWN;
+        }
+    }
+}
+
+void credentials_revoke(struct credentials *c)
+{
+    bool has_revoked = false;
+    FOR_EACH_MUTABLE(record, c->records, c->record_count) {
+        if (record->state == CERTIFICATE_WITHDRAWN &&
+            !ARRAY_ANY(other, c->records, c->record_count,
+                       other->is_in_use && strcmp(other->id, record->id) == 0)) {
+            record->state = CERTIFICATE_REVOKED;
+            has_revoked = true;
+        }
+    }
+    c->crl_number += has_revoked;
+}
+
+#define STATE_FORMAT "{si si si si sb ss so so}"
+
+void credentials_encode(const struct credentials *c, json_t *document)
+{
+    json_auto_t *others = json_object();
+    for (int i = 0; i < PASSWORDS; i++) {
+        if (c->passwords[i].current != NULL) {
+            json_object_set_new(document, password_rows[i].key,
+                                json_string(c->passwords[i].current));
+        }
+        if (c->passwords[i].other != NULL) {
+            json_object_set_new(others, password_rows[i].key, json_string(c->passwords[i].other));
+        }
+    }
+    if (c->crl_number == 0) {
+        return;
+    }
+    json_t *records = json_array();
+    FOR_EACH(record, c->records, c->record_count) {
+        json_array_append_new(records, json_pack("{si ss ss}", "node", record->node_id, "id",
+                                                 record->id, "state", state_names[record->state]));
+    }
+    json_object_set_new(document, "credentials",
+                        json_pack(STATE_FORMAT, "version", c->version, "crl_number", c->crl_number,
+                                  "stage", (int)c->stage, "kinds", c->kinds,
+                                  "requires_certificates", c->requires_certificates,
+                                  "admin_mechanism", sasl_mechanism_name(c->admin_mechanism),
+                                  "also_accepted", json_incref(others), "certificates", records));
+}
+
+static bool decode_records(const json_t *records, struct arena *arena, struct credentials *out)
+{
+    out->record_count = out->record_capacity = json_array_size(records);
+    out->records = arena_array(arena, out->record_count + 1, sizeof *out->records);
+    for (size_t i = 0; i < out->record_count; i++) {
+        struct certificate_record *record = &out->records[i];
+        const char *name = "";
+        int error = json_unpack(json_array_get(records, i), "{si ss ss}", "node", &record->node_id,
+                                "id", &record->id, "state", &name);
+        int state = FIND_INDEX(k, ARRAY_LENGTH(state_names), strcmp(state_names[k], name) == 0);
+        if (error != 0 || state < 0) {
+            return false;
+        }
+        record->id = arena_strdup(arena, record->id);
+        record->state = (enum certificate_state)state;
+    }
+    return json_is_array(records);
+}
+
+bool credentials_decode(json_t *document, struct arena *arena, struct credentials *out)
+{
+    json_t *state = json_object_get(document, "credentials");
+    json_t *others = NULL;
+    json_t *records = NULL;
+    const char *mechanism = "SCRAM-SHA-512";
+    int stage = ROTATION_NONE;
+    int requires_certificates = false;
+    if (state != NULL &&
+        (json_unpack(state, STATE_FORMAT, "version", &out->version, "crl_number", &out->crl_number,
+                     "stage", &stage, "kinds", &out->kinds, "requires_certificates",
+                     &requires_certificates, "admin_mechanism", &mechanism, "also_accepted",
+                     &others, "certificates", &records) != 0 ||
+         !decode_records(records, arena, out))) {
+        return false;
+    }
+    out->stage = (enum rotation_stage)stage;
+    out->requires_certificates = requires_certificates;
+    out->admin_mechanism = sasl_mechanism_of(mechanism);
+    for (int i = 0; i < PASSWORDS; i++) {
+        const char *key = password_rows[i].key;
+        out->passwords[i] = (struct password){
+            arena_strdup_or_null(arena, json_string_value(json_object_get(document, key))),
+            arena_strdup_or_null(arena, json_string_value(json_object_get(others, key)))};
+    }
+    if (state == NULL) { /* In 0.11.0, a locked-out administrator uses the nodes' password. */
+        out->passwords[PASSWORD_RECOVERY] = out->passwords[PASSWORD_NODE];
+    }
+    return stage >= ROTATION_NONE && stage <= ROTATION_DROP_OLD && out->crl_number >= 0 &&
+           out->crl_number < INT32_MAX / 2 &&
+           (out->admin_mechanism == SASL_SCRAM_SHA_256 ||
+            out->admin_mechanism == SASL_SCRAM_SHA_512) &&
+           !ARRAY_ANY(password, out->passwords, PASSWORD_METRICS, password->current == NULL);
+}
