@@ -194,7 +194,7 @@ static const struct command commands[] = {
      .action = &action_healing_pause},
     {"healing resume", "", "end a pause", .action = &action_healing_resume},
 
-    {"topic list", "", "list the topics", .view = &view_topics},
+    {"topic list", "[PATTERN]", "list the topics", .view = &view_topics},
     {"topic describe", "TOPIC", "show a topic's partitions and replicas", .view = &view_partitions,
      .prepare = print_view_prepare_details, .options = "filter", .example = "orders"},
     {"topic describe-flow", "TOPIC",
@@ -273,7 +273,10 @@ static const struct command commands[] = {
      .example = "orders.dlq orders --from 2h --rate 500 --dry-run"},
 
     {"partition list", "[TOPIC]", "list the partitions with their leaders, replicas and lag",
-     .view = &view_partitions},
+     .view = &view_partitions, .options = "under-replicated"},
+    {"partition describe", "TOPIC-PARTITION", "show a partition's writers, readers and keys",
+     .view = &view_partition, .prompt = prompt_commands_open_row, .prompt_view = &view_partition,
+     .example = "orders-3"},
     {"partition elect", "[TOPIC[-PARTITION]]",
      "elect preferred leaders for a partition, a topic or the whole cluster",
      .action = &action_elect, .file_action = &action_elect_file,
@@ -600,9 +603,6 @@ static const struct command commands[] = {
     {"at", "TIME", "show the cluster as it was at TIME, such as 02:40 or 20m (ago)",
      .prompt = prompt_commands_play_back},
     {"write", "FILE", "export the rows as text, .csv or .json", .prompt = prompt_commands_export},
-    {"partition-details", "[TOPIC-PARTITION]",
-     "show the clients and keys of a partition in :partitions", .prompt = prompt_commands_open_row,
-     .prompt_view = &view_partition},
     {"client-details", "", "show the traffic of a client in :clients",
      .prompt = prompt_commands_open_row, .prompt_view = &view_client},
     {"dir-details", "", "list the replicas of a directory in :log-dirs",
@@ -662,7 +662,7 @@ static const struct command_alias aliases[] = {
     {.name = NULL},
 };
 
-/* The names of release 0.10.0, which scripts may use. The guide lists them. */
+/* The names of earlier releases, which scripts may use. The guide lists them. */
 static const struct command_alias former_names[] = {
     {"backup status", "backup describe"},
     {"broker describe", "broker list-partitions"},
@@ -671,6 +671,7 @@ static const struct command_alias former_names[] = {
     {"cluster balance-bytes", "cluster rebalance"},
     {"connector offsets", "connector list-offsets"},
     {"connector plugins", "connector list-plugins"},
+    {"partition-details", "partition describe"},
     {.name = NULL},
 };
 

@@ -6,6 +6,7 @@
 #include "console/records/query.h"
 
 struct record_session;
+struct target;
 
 enum { KEY_SESSION_INTERVAL_MS = 10000 };
 
@@ -22,3 +23,7 @@ struct key_session {
 /* These work on s->keys. The first starts and stops samples to match the UI. */
 void key_session_update(struct record_session *s);
 void key_session_stop(struct record_session *s);
+/* Takes one sample on a loop of its own, for a shell command. `target` must have valid addresses.
+ * The caller frees the result, in which a failure is the `problem`. */
+struct key_summary *key_session_sample_once(const struct target *target, const char *topic,
+                                            int32_t partition, int64_t timeout_ms);

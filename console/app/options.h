@@ -53,6 +53,7 @@ struct list_options {
     const char *sort;
     const char *columns;
     bool watches;
+    bool only_under_replicated;
 };
 
 struct options {

@@ -6,6 +6,7 @@
 #include "console/actions/journal/journal_notices.h"
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
+#include "console/app/key_session.h"
 #include "console/app/list_options.h"
 #include "console/app/listing_gaps.h"
 #include "console/app/multi_cluster_monitor.h"
@@ -33,6 +34,7 @@
 #include "console/model/snapshot/transactions.h"
 #include "console/model/text/set_aside_filter.h"
 #include "console/ui/views/command_target.h"
+#include "console/ui/views/partition_detail.h"
 
 struct once {
     const struct options *options;
@@ -120,6 +122,9 @@ static void print_text(struct view *v, const struct options *o, const struct gap
         print_overrides(model_find_settings(m, v->scope.topic, MODEL_NO_BROKER), to);
     }
     print_view_table(v, to);
+    if (v->keys != NULL) {
+        partition_print_keys(v, to);
+    }
     for (size_t i = 0; o->details && ops->rows == OBJECT_GROUP && i < v->table.shown_count; i++) {
         const char *name = v->table.rows[v->table.shown[i]].id.name;
         struct view_target group = VIEW_TARGET(VIEW_GROUP, .group = name);
@@ -136,16 +141,24 @@ static void print_text(struct view *v, const struct options *o, const struct gap
 static bool print_model(const struct model *m, const struct view_target *target,
                         const struct options *o, const struct gaps *gaps, FILE *to)
 {
-    if (o->format == FORMAT_JSON && !list_options_are_given(o)) {
+    /* The JSON of a flow covers its whole topic, so a partition has the table's columns instead. */
+    bool is_partition =
+        view_ops_of(target->id)->object == OBJECT_PARTITION && view_target_has_partition(target);
+    if (o->format == FORMAT_JSON && !list_options_are_given(o) && !is_partition) {
         json_print(m, target, gaps, to);
         return true;
     }
     struct view *v = view_new(target);
+    if (is_partition && !m->is_recorded) {
+        v->keys =
+            key_session_sample_once(&o->target, target->topic, target->partition, o->timeout_ms);
+    }
     view_show(v, m);
     if (!list_options_apply(o, &v->table)) {
         view_free(v);
         return false;
     }
+    v->table.exports_columns |= is_partition;
     if (o->format == FORMAT_JSON) {
         json_print_listing(json_of_view(v), v->ops->fields, gaps, to);
     } else if (o->format == FORMAT_CSV) {
@@ -625,6 +638,9 @@ static bool parse_target(const struct options *o, struct command_target *out, st
 {
     if (!command_target_parse(out, o->command, o->words, o->word_count, text)) {
         return false;
+    }
+    if (o->list.only_under_replicated) {
+        out->view.reason = MODEL_REASON_OUT_OF_SYNC;
     }
     out->view.events.rows = o->format == FORMAT_TABLE ? EVENT_ROWS_BOTH : EVENT_ROWS_EVENTS;
     return view_ops_of(o->view)->source != SOURCE_HISTORY ||

@@ -125,7 +125,7 @@ static int run_spec(const struct options *o, struct journal *journal, struct act
 static int mark_shown_rows(const struct options *o, struct view *v, struct action_spec *spec)
 {
     const struct table *t = &v->table;
-    if (!list_options_filter(&v->table, o->list.filter)) {
+    if (!list_options_filter(&v->table, text_or(o->list.filter, ""))) {
         return RUN_ACTION_USAGE;
     }
     if (t->shown_count == 0 || t->shown_count > MARKED_MAX_OBJECTS) {
@@ -146,6 +146,13 @@ static int64_t explicit_sample_ms(const struct options *o, UNUSED const struct m
     return o->has_default_sample ? 0 : o->sample_ms;
 }
 
+/* A topic's name cannot contain these characters, but a group's can. */
+static bool selects_by_pattern(const struct options *o)
+{
+    return o->list.filter == NULL && options_is_list(o->command) &&
+           str_equal(o->command->synopsis, "TOPIC") && strpbrk(o->words[0], "*?[") != NULL;
+}
+
 /* The filter is evaluated once, so that no object can join the selection after the preview. */
 static int select_objects(const struct options *o, struct action_spec *spec)
 {
@@ -153,6 +160,8 @@ static int select_objects(const struct options *o, struct action_spec *spec)
     struct poll_scope scope = {.parts = view_ops_of(target.id)->parts, .everything = true};
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
+    target.words = o->words;
+    target.word_count = selects_by_pattern(o) ? 1 : 0;
     poll_scope_add_view_settings(&scope, &target);
     if (poll_snapshot_once(o, &scope, explicit_sample_ms, &m, why) != 0) {
         return RUN_ACTION_USAGE;
@@ -178,13 +187,16 @@ static int run_command(const struct options *o, struct journal *journal)
                                "console.ini); use --dry-run to preview the action");
     }
     const struct command *c = o->command;
-    enum err e = action_parse(&spec, command_form(c, o->words, o->word_count).action, o->words,
+    const char *const *words =
+        selects_by_pattern(o) ? (const char *const[]){MARKED_ARGUMENT} : o->words;
+    enum err e = action_parse(&spec, command_form(c, words, o->word_count).action, words,
                               o->word_count, clock_ms(), journal, &text);
     if (e != ERR_NONE) {
         return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
                                text.text);
     }
-    int status = o->list.filter != NULL ? select_objects(o, &spec) : RUN_ACTION_DONE;
+    int status = o->list.filter != NULL || selects_by_pattern(o) ? select_objects(o, &spec)
+                                                                 : RUN_ACTION_DONE;
     if (status != RUN_ACTION_DONE) {
         action_spec_free(&spec);
         return status;

@@ -1,5 +1,6 @@
 #include "console/ui/page.h"
 
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/group_detail.h"
@@ -24,7 +25,7 @@ struct page {
 
 static bool has_extensions(const struct view *v)
 {
-    return !v->model->parts[MODEL_HEALING].is_unsupported;
+    return !model_has_only_kafka_apis(v->model);
 }
 
 static bool is_live(const struct view *v)

@@ -273,3 +273,32 @@ def test_the_screen_leads_to_the_deletion_of_idle_topics_in_five_keys(node):
     for key, hint in ('Enter', r'Ctrl\+A marks these 2'), ('C-a', r'Ctrl\+D to delete'), ('C-d', 'ancient +held for'):
         terminal.keys(key)
         terminal.expect(hint)
+
+
+def test_arguments_select_rows(node):
+    def select(key, *args):
+        return sorted(row[key] for row in json.loads(start(node, *args, '--format', 'json').communicate()[0]))
+
+    assert select('topic', 'topic', 'list', '[no]??.v*') == ['new.v2', 'old.v2']
+    assert 'billing' in select('group', 'group', 'list', 'new.v2')
+    assert select('group', 'group', 'list', 'v2.empty') == []
+    assert select('topic', 'partition', 'list', '--under-replicated') == []
+    preview = start(node, 'topic', 'delete', 'old.*', '--dry-run').communicate()[0]
+    assert 'old.v2' in preview and 'v2.empty' not in preview
+
+
+@pytest.mark.parametrize('command, error', [
+    ('topic describe 2.empty', 'did you mean v2.empty?'), ('topic delete odl.v2', 'did you mean old.v2?'),
+    ('group describe biling', 'did you mean billing?'), ('topic describe zebra', 'zebra: not found\n'),
+    ('partition describe old.v2-7 --sample 0', 'partition old.v2-7: not found'), ('partition describe old.v2', 'expected a partition')])
+def test_an_unknown_name_is_explained(node, command, error):
+    assert error in start(node, *command.split()).communicate()[1]
+
+
+def test_a_partition_is_described_with_its_keys_and_readers(node):
+    node.command('topic', 'create', 'keyed', '1', '1')
+    node.kcat('-P', '-t', 'keyed', '-K:', data=b'hot:1\nhot:2\nhot:3\ncold:4\n')
+    node.kcat('-G', 'audit', '-X', 'auto.offset.reset=earliest', '-e', 'keyed')
+    describe = ('partition', 'describe', 'keyed-0', '--sample', '0')
+    assert re.search(r'(?s)audit.*\nhot +3 [^\n]*75.0%', start(node, *describe).communicate()[0])
+    assert 'audit' in [row['group'] for row in json.loads(start(node, *describe, '--format', 'json').communicate()[0])]

@@ -4,6 +4,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/model/snapshot/dir_contents.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/text/name_match.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {
@@ -176,7 +177,8 @@ const struct model_topic *action_find_topic(struct action_plan *plan,
 {
     const struct model_topic *t = model_find_topic(m, spec->topic);
     if (t == NULL) {
-        err_set(text, "topic %.249s does not exist", spec->topic);
+        err_set(text, "topic %.249s does not exist%s", spec->topic,
+                name_match_suggest_topic(m, spec->topic, TEXT_BUFFER));
     } else {
         text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, TEXT_BUFFER), t->partition_count);
     }
@@ -378,7 +380,8 @@ void action_set_missing_group_error(const struct model *m, const char *group, st
 {
     const struct model_part *groups = &m->parts[MODEL_GROUPS];
     if (groups->state == MODEL_READ) {
-        err_set(text, "group %.249s does not exist", TEXT_SAFE(group));
+        err_set(text, "group %.249s does not exist%s", TEXT_SAFE(group),
+                name_match_suggest_group(m, group, TEXT_BUFFER));
     } else {
         err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
                 TEXT_SAFE(text_or(groups->error, "")));

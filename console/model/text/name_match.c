@@ -1,5 +1,8 @@
 #include "console/model/text/name_match.h"
 
+#include "common/base/config.h"
+#include "console/model/snapshot/model.h"
+
 struct name_query name_match_parse(struct arena *arena, const char *text)
 {
     struct name_query q = {.text = text + strspn(text, " ")};
@@ -42,4 +45,39 @@ enum name_match name_match_rank(const struct name_query *q, const char *name, co
         worst = MAX(worst, match);
     }
     return worst;
+}
+
+static void suggest_if_nearer(const char *typed, const char *name, size_t *best_edits,
+                              char out[TEXT_MAX])
+{
+    bool is_part = strcasestr(name, typed) != NULL;
+    size_t edits = is_part ? strlen(name) - strlen(typed) : setting_name_distance(typed, name);
+    if (edits < *best_edits && (is_part || edits <= MIN(strlen(typed) / 3, (size_t)2)) &&
+        !str_equal(name, typed)) {
+        *best_edits = edits;
+        text_format(out, "; did you mean %s?", TEXT_SAFE(name));
+    }
+}
+
+char *name_match_suggest_topic(const struct model *m, const char *typed, char out[TEXT_MAX])
+{
+    size_t edits = SIZE_MAX;
+    if (strpbrk(typed, "*?[") != NULL) {
+        return text_format(out, "; for a pattern, use `topic list`");
+    }
+    out[0] = '\0';
+    FOR_EACH(t, m->topics, m->topic_count) {
+        suggest_if_nearer(typed, t->name, &edits, out);
+    }
+    return out;
+}
+
+char *name_match_suggest_group(const struct model *m, const char *typed, char out[TEXT_MAX])
+{
+    size_t edits = SIZE_MAX;
+    out[0] = '\0';
+    FOR_EACH(g, m->groups, m->group_count) {
+        suggest_if_nearer(typed, g->group, &edits, out);
+    }
+    return out;
 }

@@ -24,3 +24,10 @@ struct name_query {
 /* Splits `text` at its spaces. The result borrows `text` and memory of `arena`. */
 struct name_query name_match_parse(struct arena *arena, const char *text);
 enum name_match name_match_rank(const struct name_query *q, const char *name, const char *help);
+
+struct model;
+
+/* These write an ending for the error about an unknown name, such as "; did you mean orders?", or
+ * "" if no name contains `typed` or is within two edits of it. */
+char *name_match_suggest_topic(const struct model *m, const char *typed, char out[TEXT_MAX]);
+char *name_match_suggest_group(const struct model *m, const char *typed, char out[TEXT_MAX]);

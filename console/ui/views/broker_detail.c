@@ -84,6 +84,14 @@ void broker_detail_draw(const struct model *m, const struct model_broker *b, str
         draw_statistics(status, s, inside);
         return;
     }
+    if (status->has_only_kafka_apis && model_broker_responds(m, b->id)) {
+        put_line(
+            s, inside, 0, "leads", STYLE_NORMAL,
+            TEXT_FORMAT("%s of its %s replicas", TEXT_COUNT(b->leaders), TEXT_COUNT(b->replicas)));
+        put_line(s, inside, 1, "response", STYLE_NORMAL,
+                 broker_latency_text(broker_response_us(b), TEXT_BUFFER));
+        return;
+    }
     put_line(s, inside, 0, "unknown", STYLE_NORMAL,
              "version, uptime, bytes out, latencies and pending settings");
     put_line(s, inside, 1, "", STYLE_DIM,

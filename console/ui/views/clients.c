@@ -95,13 +95,15 @@ static const struct column list_columns[] = {
 
 enum { LIST_COLUMNS = sizeof list_columns / sizeof *list_columns, REPORTED_COLUMNS = 2 };
 
+enum { UNFILLED_RANK = 9 };
+
 /* The columns that a group member can fill are hidden last. */
 static int rank_for_members(const struct column *c)
 {
     return c->value == id_value || c->field == field_find(&rate_fields, "records_out") ? 0
            : c->field == field_find(&client_fields, "host")                            ? 1
            : c->value == partition_name_value                                          ? 4
-                                                                                       : 9;
+                                              : UNFILLED_RANK;
 }
 
 /* Replication and monitoring would often be on top, so they follow the applications. Any client can
@@ -112,6 +114,7 @@ static void load_list(struct view *v)
     for (int i = 0; i < LIST_COLUMNS; i++) {
         struct column *c = &v->table.columns[i];
         c->rank = all->brokers > 0 ? list_columns[i].rank : rank_for_members(c);
+        c->use = rank_for_members(c) == UNFILLED_RANK ? COLUMN_BARNABAS : COLUMN_ALWAYS;
     }
     bool is_sorted_by_report = v->table.sort_column >= LIST_COLUMNS - REPORTED_COLUMNS;
     v->table.column_count = LIST_COLUMNS - (is_sorted_by_report ? 0 : REPORTED_COLUMNS);

@@ -4,6 +4,7 @@
 #include "console/model/text/command.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/transactions.h"
+#include "console/model/text/name_match.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {
@@ -20,6 +21,13 @@ static bool parse_filter(struct command_target *out, const struct command *c,
     return c->view->join_command(line, count + 2, out->line, text);
 }
 
+static bool parse_partition(struct command_target *out, const char *word, struct err_text *text)
+{
+    out->view.topic = out->line;
+    return text_parse_partition(word, out->line, sizeof out->line, &out->view.partition) ||
+           ERR_FAIL(text, false, "%s: expected a partition, such as orders-3", TEXT_SAFE(word));
+}
+
 bool command_target_parse(struct command_target *out, const struct command *c,
                           const char *const words[], int count, struct err_text *text)
 {
@@ -31,6 +39,13 @@ bool command_target_parse(struct command_target *out, const struct command *c,
     }
     if (c->view->join_command != NULL) {
         return parse_filter(out, c, words, count, text);
+    }
+    if (starts_with_placeholder(c, "PATTERN")) {
+        to->words = words;
+        to->word_count = count;
+    }
+    if (starts_with_placeholder(c, "TOPIC-PARTITION")) {
+        return parse_partition(out, words[0], text);
     }
     to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
     if (starts_with_placeholder(c, "SUBJECT FILE")) {
@@ -89,8 +104,14 @@ static bool topic_exists(const struct view_target *target, const struct model *m
     const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
     if (target->topic != NULL && view_ops_of(target->id)->rows != OBJECT_SET_ASIDE &&
         (t == NULL || t->error != NULL)) {
-        return ERR_FAIL(text, false, "topic %.249s: %s", target->topic,
-                        t == NULL ? "not found" : t->error);
+        return ERR_FAIL(text, false, "topic %.249s: %s%s", target->topic,
+                        t == NULL ? "not found" : t->error,
+                        name_match_suggest_topic(m, target->topic, TEXT_BUFFER));
+    }
+    if (view_ops_of(target->id)->object == OBJECT_PARTITION && view_target_has_partition(target) &&
+        model_find_partition(m, target->topic, target->partition) == NULL) {
+        return ERR_FAIL(text, false, "partition %.249s-%d: not found", target->topic,
+                        (int)target->partition);
     }
     return true;
 }
@@ -106,8 +127,9 @@ bool command_target_exists(const struct view_target *target, const struct model 
     if (target->group != NULL && ops->rows != OBJECT_SETTING &&
         model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
-        return ERR_FAIL(text, false, "group %.255s: %s", target->group,
-                        listed ? "not found" : "not all groups could be listed");
+        return ERR_FAIL(text, false, "group %.255s: %s%s", target->group,
+                        listed ? "not found" : "not all groups could be listed",
+                        name_match_suggest_group(m, target->group, TEXT_BUFFER));
     }
     if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
         return ERR_FAIL(text, false, "transaction %.255s: %s", target->transaction,

@@ -467,6 +467,25 @@ static const struct column key_columns[] = {
     {"", 8, 30, TEXT_LEFT, 9, .value = key_meter_value},
 };
 
+static void load_keys(struct table *t, const struct key_summary *sample)
+{
+    table_init(t, key_columns, ARRAY_LENGTH(key_columns));
+    for (int i = 0; i < sample->keys.count; i++) {
+        table_add(t, (struct row){{"", i}, &sample->keys.top[i], sample});
+    }
+    table_end(t);
+}
+
+void partition_print_keys(const struct view *v, FILE *to)
+{
+    struct table t;
+    fprintf(to, "\nmost frequent keys in %s recent records%s%s\n", TEXT_NUMBER(v->keys->records),
+            v->keys->problem[0] != '\0' ? "; " : "", TEXT_SAFE(v->keys->problem));
+    load_keys(&t, v->keys);
+    table_print(&t, to);
+    table_free(&t);
+}
+
 static void draw_keys(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
     const struct key_summary *sample = view_key_summary(v);
@@ -485,11 +504,7 @@ static void draw_keys(const struct view *v, struct screen *s, struct area area, 
     text_add(note, "%s recent records%s", TEXT_COUNT(sample->records),
              sample->problem[0] != '\0' ? ", some unreadable" : "");
     struct table t;
-    table_init(&t, key_columns, ARRAY_LENGTH(key_columns));
-    for (int i = 0; i < sample->keys.count; i++) {
-        table_add(&t, (struct row){{"", i}, &sample->keys.top[i], sample});
-    }
-    table_end(&t);
+    load_keys(&t, sample);
     table_draw_in(&t, s, panel_draw(s, area, frame), TABLE_PLAIN_TITLES);
     table_free(&t);
 }

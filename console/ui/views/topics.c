@@ -1,3 +1,5 @@
+#include <fnmatch.h>
+
 #include "console/model/health/health.h"
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/connect.h"
@@ -125,7 +127,8 @@ static void load(struct view *v)
     }
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
-        if ((!t->internal || !v->hide_internal) && model_reason_of_topic(v->scope.reason, t)) {
+        if ((!t->internal || !v->hide_internal) && model_reason_of_topic(v->scope.reason, t) &&
+            (v->scope.word_count == 0 || fnmatch(v->scope.words[0], t->name, 0) == 0)) {
             table_add(&v->table, (struct row){{t->name, 0}, t, &by_topic[i]});
         }
     }

@@ -283,6 +283,7 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     const struct view_target *s = &v->scope;
     const char *const parts[][2] = {{v->ops->object != OBJECT_GROUP ? "of group " : "", s->group},
+                                    {"", v->ops->rows == OBJECT_TOPIC ? s->words[0] : NULL},
                                     {"", s->change},
                                     {"", s->client},
                                     {"in ", s->directory},

@@ -114,7 +114,7 @@ struct view_target {
     int64_t version;      /* Of the subject; 0 is the latest. */
     int64_t base_version; /* With `has_base`, a diff starts here, and not one version earlier. */
     bool has_base;
-    const char *const *words; /* The arguments of schema check after the subject. */
+    const char *const *words; /* The pattern of topic list, or the files of schema check. */
     int word_count;
     struct {
         int64_t from_ms; /* These Unix times are inclusive. 0 means no limit. */

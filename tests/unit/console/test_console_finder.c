@@ -130,7 +130,7 @@ static void test_selection_survives_a_snapshot(UNUSED void **state)
     model_find_topic(m, "orders")->name = "orders2";
     show(m);
     keys("\n");
-    assert_string_equal(ui.message, "topic orders: not found");
+    assert_string_equal(ui.message, "topic orders: not found; did you mean orders2?");
     ui_show_recorded(&ui, model, 1, 1);
     keys(":rders\n");
     assert_string_equal(ui_view(&ui)->scope.topic, "orders");

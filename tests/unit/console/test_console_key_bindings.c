@@ -410,7 +410,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:topic nosuch\n", "topic nosuch: not found"},
         {"1:topic lst\n", "unknown command topic lst; did you mean \"topic list\"?"},
         {"1:topic describe nosuch\n", "topic nosuch: not found"},
-        {"1:topic list orders\n", "usage: topic list"},
+        {"1:topic list a b\n", "usage: topic list [PATTERN]"},
         {"1:topic delete orders --dry-run\n", "--dry-run works only in a shell"},
         {"1:topic create t -b far:1\n", "--bootstrap-server works only in a shell"},
         {"1:topic consume orders --limit 5\n", "--limit works only in a shell"},

@@ -74,7 +74,7 @@ static void test_errors_name_the_option(void **state)
         {"-c", "--context needs a value: NAME"},
         {"--timeout -1", "--timeout -1: expected a number of seconds from 0.1 to 3600"},
         {"topic describe", "usage: topic describe TOPIC"},
-        {"topic list orders", "usage: topic list"},
+        {"topic list a b", "usage: topic list [PATTERN]"},
         {"broker check one", "one: expected a broker id"},
         {"help nonsense", "unknown command nonsense; see --help"},
         {"group lst", "unknown command group lst; did you mean \"group list\"?"},

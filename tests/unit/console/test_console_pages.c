@@ -5,6 +5,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "console/model/snapshot/broker_status.h"
 #include "console/app/json_output.h"
 #include "console/app/poll_priorities.h"
 #include "console/model/derive.h"
@@ -81,7 +82,7 @@ static void test_tab_cycles_and_escape_leaves_the_page(UNUSED void **state)
 static void test_unavailable_tabs_are_hidden(UNUSED void **state)
 {
     struct model *m = model_copy(model);
-    m->parts[MODEL_HEALING].is_unsupported = true;
+    broker_status_set(m, m->brokers)->has_only_kafka_apis = true;
     m->is_recorded = true;
     show(m);
     keys("9");
