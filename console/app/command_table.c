@@ -276,7 +276,7 @@ static const struct command commands[] = {
      .view = &view_partitions, .options = "under-replicated"},
     {"partition describe", "TOPIC-PARTITION", "show a partition's writers, readers and keys",
      .view = &view_partition, .prompt = prompt_commands_open_row, .prompt_view = &view_partition,
-     .example = "orders-3"},
+     .options = "filter", .example = "orders-3"},
     {"partition elect", "[TOPIC[-PARTITION]]",
      "elect preferred leaders for a partition, a topic or the whole cluster",
      .action = &action_elect, .file_action = &action_elect_file,

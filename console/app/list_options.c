@@ -13,7 +13,8 @@
 
 bool list_options_are_given(const struct options *o)
 {
-    return o->list.filter != NULL || o->list.sort != NULL || o->list.columns != NULL;
+    return o->list.filter != NULL || o->list.sort != NULL || o->list.columns != NULL ||
+           o->list.only_under_replicated;
 }
 
 bool list_options_filter(struct table *t, const char *expression)

@@ -160,8 +160,11 @@ static void drop_words(const struct name_set *set, struct words *w, size_t from,
 /* Returns the length of the outer levels of a hierarchical name: all but its last two words. */
 static size_t outer_bytes(const struct words *w)
 {
-    return w->count > 2 && strchr(separators_of(w->name), '-') == NULL ? w->starts[w->count - 2]
-                                                                       : 0;
+    /* The partitions in "orders.v2:0-3" do not count as a word. */
+    int kept = w->count > 1 && w->name[w->starts[w->count - 1] - 1] == ':' ? 3 : 2;
+    return w->count > kept && strchr(separators_of(w->name), '-') == NULL
+               ? w->starts[w->count - kept]
+               : 0;
 }
 
 /* A name that has only the start of the common prefix loses that start. */

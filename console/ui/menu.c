@@ -228,7 +228,11 @@ static int list_matches(const struct ui *ui, struct entries *out)
     struct entries all;
     list_entries(ui_view(ui), &all);
     out->count = 0;
+    bool lists_general = ui->menu.filter[0] != '\0' || ui_view(ui)->ops->object == OBJECT_CLUSTER;
     FOR_EACH_ITEM(e, all) {
+        if (e->action->is_general && !lists_general) {
+            continue;
+        }
         if (is_shortcut(e, ui->menu.filter) || matches(e->action, ui->menu.filter)) {
             out->items[out->count++] = *e;
         }

@@ -22,6 +22,8 @@ struct row_action {
     void (*run)(struct ui *ui, const struct object *o); /* Replaces running `line`. May be NULL. */
     const char *hint;    /* Replaces the key's label in the bottom line. May be NULL. */
     bool needs_barnabas; /* It is absent from a cluster that has only Kafka's APIs. */
+    bool
+        is_general; /* Only the overview's menu lists it at once; in the others, typing finds it. */
 };
 
 /* The menu lists the actions in this order. The last row has no label. */

@@ -244,9 +244,10 @@ static const struct column detail_columns[] = {
     {FIELD(client_partition, "topic"), 12, 0, TEXT_NAME, 0, style_topic},
     {"part", 4, 0, TEXT_RIGHT, 0, .value = number_value},
     {"leader", 6, 0, TEXT_RIGHT, 8, .value = leader_value},
-    {FIELD(client_partition, "per_second.bytes_in"), 10, 0, TEXT_RIGHT, 0},
-    {FIELD(client_partition, "per_second.bytes_out"), 10, 0, TEXT_RIGHT, 0},
-    {FIELD(client_partition, "per_second.records_in"), 8, 0, TEXT_RIGHT, 4, view_dim_zero},
+    {FIELD(client_partition, "per_second.bytes_in"), 10, 0, TEXT_RIGHT, 0, .use = COLUMN_BARNABAS},
+    {FIELD(client_partition, "per_second.bytes_out"), 10, 0, TEXT_RIGHT, 0, .use = COLUMN_BARNABAS},
+    {FIELD(client_partition, "per_second.records_in"), 8, 0, TEXT_RIGHT, 4, view_dim_zero,
+     .use = COLUMN_BARNABAS},
     {FIELD(client_partition, "per_second.records_out"), 9, 0, TEXT_RIGHT, 4, view_dim_zero},
 };
 

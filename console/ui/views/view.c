@@ -432,7 +432,7 @@ enum style view_cause_style(enum model_health severity)
 enum style view_fault_style(enum model_fault fault)
 {
     if (fault == MODEL_HEALTHY) {
-        return STYLE_GOOD;
+        return STYLE_NORMAL;
     }
     return fault <= MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
 }

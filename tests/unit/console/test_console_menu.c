@@ -332,12 +332,17 @@ static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **s
     keys("4jjO");
     assert_true(shows("O is not bound; press a") && shows("a menu  : find"));
     keys("a");
+    press(KEY_CODE_END);
+    assert_false(shows("title and tabs"));
+    keys("title");
+    assert_true(shows("title and tabs"));
+    keys("\0331a");
     assert_false(shows("title and tabs"));
     press(KEY_CODE_END);
     assert_true(shows("title and tabs"));
     ui_mouse(&ui, screen, (struct mouse_event){MOUSE_CLICK, screen_rows(screen) - 3, 10});
     assert_true(ui.hide_title);
-    keys("azz\n");
+    keys("4azz\n");
     assert_true(shows("none matches"));
     keys("\177\177m\n");
     assert_string_equal(ui.prompt.text, "partition reassign orders-0 1,2,3");

@@ -80,6 +80,8 @@ static void test_the_names_of_one_topic_keep_their_end(void **state)
     (void)state;
     expect_names((const char *[]){"prod.eu-west-1.shop.cart-viewed.v2"}, 1, 18,
                  (const char *[]){"~cart-viewed.v2"});
+    expect_names((const char *[]){"prod.shop.cart-viewed.v2:0-1"}, 1, 20,
+                 (const char *[]){"~cart-viewed.v2:0-1"});
     expect_names((const char *[]){"prod.shop.cart-viewed.v2-0", "prod.shop.cart-viewed.v2-1"}, 2,
                  20, (const char *[]){"~cart-viewed.v2-0", "~cart-viewed.v2-1"});
 }
