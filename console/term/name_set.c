@@ -46,8 +46,12 @@ static void find_common_prefix(struct name_set *set)
     size_t span = set->count / 2;
     for (size_t i = 0; span > 0 && i + span < set->count; i++) {
         const char *name = set->names[i];
-        const char *separators = separators_of(name);
         size_t size = common_bytes(name, set->names[i + span]);
+        if (strcspn(name + MIN(size, set->prefix_bytes), ALL_SEPARATORS) + set->prefix_bytes >=
+            size) {
+            continue; /* No further word is shared. */
+        }
+        const char *separators = separators_of(name);
         while (size > 0 && (name[size] == '\0' || strchr(separators, name[size - 1]) == NULL)) {
             size--;
         }
@@ -70,6 +74,10 @@ void name_set_finish(struct name_set *set)
         }
     }
     set->count = kept;
+    set->sizes = mem_array(kept, sizeof *set->sizes);
+    for (size_t i = 0; i < kept; i++) {
+        set->sizes[i] = strlen(set->names[i]);
+    }
     find_common_prefix(set);
 }
 
@@ -79,6 +87,7 @@ void name_set_free(struct name_set *set)
         mem_free(set->names[i]);
     }
     mem_free(set->names);
+    mem_free(set->sizes);
     *set = (struct name_set){0};
 }
 
@@ -118,15 +127,9 @@ static char *join_words(const struct words *w, int end, char out[TEXT_MAX])
     return out;
 }
 
-/* Returns true if `other` has the remaining words of `w` in the same order, and the same end. */
-static bool could_be(const struct words *w, const char *other)
+/* Returns true if [other, end) has the remaining words of `w`, except the last, in their order. */
+static bool could_be(const struct words *w, const char *other, const char *end)
 {
-    /* The end is compared first, because it rules out most names. It is never dropped. */
-    const char *last = w->name + w->starts[MAX(w->count - 1, 0)];
-    if (!ends_with(other, last)) {
-        return false;
-    }
-    const char *end = other + strlen(other) - strlen(last);
     for (int i = 0; i + 1 < w->count; i++) {
         size_t size = w->dropped[i] ? 0 : w->starts[i + 1] - w->starts[i];
         other = memmem(other, (size_t)(end - other), w->name + w->starts[i], size);
@@ -140,17 +143,27 @@ static bool could_be(const struct words *w, const char *other)
 
 static size_t count_candidates(const struct name_set *set, const struct words *w)
 {
-    return ARRAY_SUM(size_t, name, set->names, set->count, could_be(w, *name));
+    /* The end is compared first, because it rules out most names. It is never dropped. */
+    const char *last = w->name + w->starts[MAX(w->count - 1, 0)];
+    size_t size = strlen(last);
+    size_t count = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        const char *end = set->names[i] + set->sizes[i];
+        count += set->sizes[i] >= size && (size == 0 || end[-1] == last[size - 1]) &&
+                 memcmp(end - size, last, size) == 0 && could_be(w, set->names[i], end - size);
+    }
+    return count;
 }
 
 /* Drops the words in the bytes [from, to) from left to right, until the name fits in `cells`. */
 static void drop_words(const struct name_set *set, struct words *w, size_t from, size_t to,
                        int cells)
 {
-    size_t candidates = count_candidates(set, w);
+    size_t candidates = SIZE_MAX;
     for (int i = 0; i + 1 < w->count && w->starts[i + 1] <= to; i++) {
         if (w->starts[i] >= from && !w->dropped[i] &&
             text_cells(join_words(w, w->count, TEXT_BUFFER)) > cells) {
+            candidates = candidates == SIZE_MAX ? count_candidates(set, w) : candidates;
             w->dropped[i] = true;
             w->dropped[i] = count_candidates(set, w) <= candidates;
         }
@@ -195,8 +208,11 @@ static void find_shared(const struct name_set *set, const char *name, size_t *pr
     *prefix_bytes = *suffix_bytes = 0;
     for (size_t i = 0; i < set->count; i++) {
         const char *other = set->names[i];
-        size_t other_size = strlen(other);
-        size_t prefix = common_bytes(name, other);
+        size_t other_size = set->sizes[i];
+        /* One byte usually shows that the prefix is no longer than the best one. */
+        bool may_be_longer =
+            other_size >= *prefix_bytes && other[*prefix_bytes] == name[*prefix_bytes];
+        size_t prefix = may_be_longer ? common_bytes(name, other) : 0;
         size_t suffix = 0;
         if (prefix == size && size == other_size) {
             continue;

@@ -10,7 +10,8 @@
 
 /* Zero-initialize a set, add its names, and call name_set_finish before shortening any. */
 struct name_set {
-    char **names; /* Sanitized copies; sorted and unique once the set is finished. */
+    char **names;  /* Sanitized copies; sorted and unique once the set is finished. */
+    size_t *sizes; /* Their lengths in bytes, once the set is finished. */
     size_t count;
     size_t capacity;
     /* The whole words with which most of the names start: the first `prefix_bytes` of `prefix`. */

@@ -23,7 +23,7 @@ static int compare_ranks(const void *left, const void *right, void *held)
 /* Makes o->held[i] the entry of rows[i]. Usually it is that already. */
 static void align_entries(struct row_order *o, const struct row *rows, size_t count)
 {
-    AUTO_FREE uint64_t *keys = mem_array(count + 1, sizeof *keys);
+    AUTO_FREE uint64_t *keys = mem_alloc((count + 1) * sizeof *keys);
     bool is_aligned = count == o->count;
     uint64_t name_hash = 0;
     for (size_t i = 0; i < count; i++) {
@@ -66,9 +66,13 @@ void row_order_sort(struct row_order *o, const struct row *rows, size_t count,
     o->problem_count = o->busy_count = 0;
     size_t first_idle = 0;
     size_t end_idle = count;
+    struct row_rank current = {0};
     for (size_t i = 0; i < count; i++) {
         struct held_rank *held = &o->held[i];
-        update_entry(held, rank(&rows[i]), now_ms);
+        if (current.traffic != ROW_NAME_IS_IDLE || rows[i].id.name != rows[i - 1].id.name) {
+            current = rank(&rows[i]);
+        }
+        update_entry(held, current, now_ms);
         o->problem_count += held->severity > 0;
         o->busy_count += held->traffic > 0;
         if (held->severity != 0 || held->traffic > 0) {

@@ -8,6 +8,10 @@
 
 enum { ROW_ORDER_HOLD_MS = 60000 };
 
+/* A traffic of 0 that, with the severity, also holds for the next rows with the same id.name. It
+ * saves reading each partition of an idle topic from memory. */
+#define ROW_NAME_IS_IDLE (INT64_MIN / 2)
+
 struct row_rank {
     int64_t severity; /* Positive for a problem, and negative for a row that belongs at the end. */
     int64_t traffic;  /* In any unit. 0 means idle, and a sentinel that it is unknown. */

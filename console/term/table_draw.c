@@ -151,7 +151,8 @@ static void highlight_keys(struct screen *s, struct area area, const char *text)
 
 static bool is_idle(const struct table *t, const struct row *row)
 {
-    return t->rank != NULL && t->rank(row).traffic == 0 && t->rank(row).severity <= 0;
+    struct row_rank rank = t->rank != NULL ? t->rank(row) : (struct row_rank){0, MODEL_NONE};
+    return (rank.traffic == 0 || rank.traffic == ROW_NAME_IS_IDLE) && rank.severity <= 0;
 }
 
 static void draw_row(const struct frame *f, int y, size_t index)

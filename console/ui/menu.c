@@ -29,8 +29,7 @@ static void list_entries(const struct view *v, struct entries *out)
     for (enum object_role role = 0; role < OBJECT_ROLE_COUNT; role++) {
         struct object o = object_selected(v, role);
         for (const struct row_action *a = row_actions; a->label != NULL; a++) {
-            int at = FIND_INDEX(i, out->count, out->items[i].action == a);
-            if ((a->kinds & o.kind) != 0 && at < 0 &&
+            if ((a->kinds & o.kind) != 0 && !ARRAY_ANY(e, out->items, out->count, e->action == a) &&
                 !(a->needs_barnabas && model_has_only_kafka_apis(v->model))) {
                 ASSERT(out->count < MAX_ENTRIES);
                 out->items[out->count++] =

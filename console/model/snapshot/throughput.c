@@ -26,9 +26,16 @@ static struct model_throughput sum_topics(const struct model_topic *topics, int 
 {
     struct field_value start = value_number(is_listed ? MODEL_NONE : MODEL_UNKNOWN);
     struct model_throughput sum = {start, start, start};
+    bool has_zero = false; /* Further zeros change nothing. */
     for (int i = 0; i < count; i++) {
-        FOR_EACH(p, topics[i].partitions, topics[i].partition_count) {
+        FOR_EACH(p, topics[i].partitions,
+                 has_zero ? model_active_count(&topics[i]) : topics[i].partition_count) {
             if (leader == MODEL_NO_BROKER || p->leader == leader) {
+                bool is_zero = (p->rate_milli | p->bytes_in_per_s | p->bytes_out_per_s) == 0;
+                if (is_zero && has_zero) {
+                    continue;
+                }
+                has_zero |= is_zero;
                 struct model_throughput part = model_partition_throughput(p);
                 value_add(&sum.rate_milli, part.rate_milli);
                 value_add(&sum.bytes_in, part.bytes_in);

@@ -97,7 +97,7 @@ int64_t topic_usage_sum_end_offsets(const struct model_topic *t)
 
 int64_t topic_usage_idle_ms(const struct model *m, const struct model_topic *t)
 {
-    if (ARRAY_ANY(p, t->partitions, t->partition_count, p->rate_milli > 0)) {
+    if (ARRAY_ANY(p, t->partitions, model_active_count(t), p->rate_milli > 0)) {
         return 0;
     }
     if (t->error == NULL &&

@@ -115,7 +115,7 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
     }
     return (!s->has_pair || leader_map_selects(s->pair, p)) &&
            (!s->is_leader_only || p->leader == s->broker) &&
-           model_reason_of_partition(s->reason, p);
+           (s->reason == MODEL_REASON_NONE || model_reason_of_partition(s->reason, p));
 }
 
 static void load(struct view *v)
@@ -130,11 +130,15 @@ static void load(struct view *v)
     FOR_EACH(t, v->model->topics, v->model->topic_count) {
         bool hidden = t->internal && v->hide_internal;
         bool other = v->scope.topic != NULL && strcmp(v->scope.topic, t->name) != 0;
+        /* Reading each idle partition from memory would take a tenth of a refresh. */
+        bool is_uniform = t->is_idle && t->partitions[0].partition == 0 &&
+                          t->partitions[t->partition_count - 1].partition == t->partition_count - 1;
         for (int j = 0; j < t->partition_count && !hidden && !other; j++) {
             const struct model_partition *p = &t->partitions[j];
             if (in_scope(v, p)) {
-                table_add(&v->table, (struct row){{t->name, p->partition}, p, v->model});
-                has_tiered_rows = has_tiered_rows || tiering_applies(p);
+                table_add(&v->table,
+                          (struct row){{t->name, is_uniform ? j : p->partition}, p, v->model});
+                has_tiered_rows |= is_uniform && j > 0 ? t->is_tiered : tiering_applies(p);
             }
         }
     }
@@ -170,10 +174,12 @@ static void head(const struct view *v, struct view_head *out)
 static struct row_rank rank_row(const struct row *row)
 {
     const struct model_partition *p = row->item;
-    bool is_quiet = p->topic->is_idle &&
-                    ((const struct model *)row->owner)->counted[MODEL_REASON_UNRESPONSIVE] == 0;
-    return (struct row_rank){!is_quiet && has_problem(row) ? 1 + (int)model_partition_fault(p)
-                                                           : -p->topic->internal,
+    const struct model *m = row->owner;
+    if (p->topic->is_idle && m->counted[MODEL_REASON_UNRESPONSIVE] == 0) {
+        return (struct row_rank){-p->topic->internal, ROW_NAME_IS_IDLE};
+    }
+    return (struct row_rank){has_problem(row) ? 1 + (int)model_partition_fault(p)
+                                              : -p->topic->internal,
                              p->bytes_out_per_s > 0 ? MAX(p->rate_milli, 1) : p->rate_milli};
 }
 

@@ -8,6 +8,8 @@
 static struct field_table impact_fields = OPAQUE(struct model_impact);
 
 /* clang-format off */
+static struct field_table sparkline_fields = OPAQUE(struct sparkline);
+
 #define OWNER struct model_dir_replica
 struct field_table dir_replica_fields = TABLE(
     {0, AT(topic), FIELD_NAME, TOPIC, OUTPUT("topic", TEXT, "topic", "The topic")},
@@ -234,7 +236,7 @@ struct field_table model_broker_fields = TABLE(
     {0, AT(is_drained), FIELD_FLAG},
     {0, AT(idle), FIELD_FLAG},
     {0, AT(overloaded_since_ms), FIELD_TIME},
-    {0, AT(recent_rates), FIELD_BYTES},
+    {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
     {30, AT(overload_percent), FIELD_BOUNDED, .max = 100},
     {9, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
     {10, AT(total_bytes), FIELD_NUMBER, MODEL_UNKNOWN},

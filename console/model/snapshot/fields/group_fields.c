@@ -72,6 +72,8 @@ static struct field_table history_fields = OPAQUE(struct commit_history);
 static struct field_table lag_history_fields = OPAQUE(struct lag_history);
 
 /* clang-format off */
+static struct field_table sparkline_fields = OPAQUE(struct sparkline);
+
 #define OWNER struct model_assigned
 static struct field_table assigned_fields = TABLE(
     {1, AT(topic), FIELD_NAME, TOPIC, JSON("topic", TEXT, "The topic")},
@@ -415,7 +417,7 @@ struct field_table group_fields = TABLE(
     {23, AT(may_be_stalled), FIELD_FLAG},
     {26, AT(topology), FIELD_OPTIONAL, .of = &topology_fields},
     {0, AT(lag_history), FIELD_OPTIONAL, .of = &lag_history_fields},
-    {0, AT(recent_lags), FIELD_BYTES},
+    {0, AT(recent_lags), FIELD_STRUCT, .of = &sparkline_fields},
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
     {0, AT(membership_version), FIELD_NUMBER},
     {0, AT(members_changed), FIELD_FLAG},

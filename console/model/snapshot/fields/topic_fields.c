@@ -51,6 +51,8 @@ static struct field_value list_overrides(struct arena *arena, const struct model
 
 /* clang-format off */
 
+static struct field_table sparkline_fields = OPAQUE(struct sparkline);
+
 #define OWNER struct model_replica /* Its parent is a model_partition. */
 GETTER(get_replica_end,
        value_sampled_at(it->end_offset, m, model_sampled_ms(m, at->parent, it->sampled_ms)))
@@ -154,7 +156,7 @@ struct field_table partition_fields = TABLE(
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
     {0, AT(found_for_ms), FIELD_TIME},
     {0, AT(found_offset), FIELD_NUMBER},
-    {0, AT(recent_rates), FIELD_BYTES},
+    {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
 );
 
 GETTER(get_reassignment_adding, list_reassigned(at, true))
@@ -260,7 +262,7 @@ struct field_table topic_fields = TABLE(
     {14, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
     {0, AT(is_idle), FIELD_FLAG},
     {0, AT(idle_not_preferred), FIELD_NUMBER},
-    {0, AT(recent_rates), FIELD_BYTES},
+    {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
 );
 #undef OWNER
 /* clang-format on */
