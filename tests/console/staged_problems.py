@@ -26,6 +26,7 @@ ACTIVE_TOPICS = TOPICS[0:30:5]
 READERS = dict(zip('order-processor fraud-detector view-counter search-indexer tax-reporter loyalty-ledger'.split(), ACTIVE_TOPICS))
 IDLE_GROUPS = ['%s.%s' % (team, job) for team in ('analytics', 'finance', 'marketing', 'support')
                for job in ('backfill', 'daily-export', 'audit', 'archiver', 'migration', 'replay')]
+TRANSACTION_KEY = 1
 # The replicas of each active topic's partitions. Brokers 1 and 4 share a rack, and so do 2 and 5.
 ASSIGNMENT = [1, 2, 3], [2, 3, 4], [3, 4, 5], [4, 5, 3], [5, 1, 3]
 
@@ -39,7 +40,7 @@ class StagedCluster(Cluster):
         # Without partition verification (KIP-890), a batch outside any transaction starts a hanging one.
         super().__init__(5, *KAFKA_TIMEOUTS, ANY_DISK_USAGE, 'min.insync.replicas=2', 'offsets.topic.num.partitions=1',
                          'group.initial.rebalance.delay.ms=0', 'log.index.size.max.bytes=65536',
-                         'transaction.partition.verification.enable=false',
+                         'transaction.partition.verification.enable=false', 'transaction.state.log.num.partitions=1',
                          controllers=3, own_hosts=True, large_frames=True, disk_bytes=512 << 20)
         for i, node in enumerate(self.brokers):
             node.settings.append('broker.rack=eu-central-1' + 'abc'[i % 3])
@@ -69,6 +70,7 @@ class StagedCluster(Cluster):
                 dict(Name=name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments) if name in ACTIVE_TOPICS else
                 dict(Name=name, NumPartitions=1, ReplicationFactor=3) for name in TOPICS])
             assert not any(topic['ErrorCode'] for topic in created['Topics']), created
+            wait_for('a transaction coordinator', lambda: conn.find_coordinator('invoicing', TRANSACTION_KEY)[0] == 0)
 
     def commit(self, group, topic):
         with self.broker(1).connect() as conn:

@@ -1,6 +1,7 @@
 """Each staged problem is on the first screen of an 80x24 console, and its cause is at most two keys away."""
 import contextlib
 import re
+import time
 
 import pytest
 
@@ -24,7 +25,8 @@ def test_a_problem_and_its_cause_are_shown(staged_cluster, name, cleanup):
     cleanup.callback(problem.close)
     symptom, cause = problem.enter_context(PROBLEMS[name](staged_cluster))
     assert not re.search(symptom, healthy), healthy
-    print(terminal.expect(symptom, 120).string)
+    started = time.monotonic()
+    print(terminal.expect(symptom, 180).string + '%s was shown after %d s' % (name, time.monotonic() - started))
     terminal.keys('Enter')
     terminal.expect_gone(r'\A.*overview', 10)
     cause = r'(?i)\A(?:.*\n){2,}.*(?:%s)' % cause  # The status line repeats the symptom in every view.

@@ -262,6 +262,7 @@ ACTIONS = {
     'partition reassign': of_partitions('t-0 1,3'),
     'topic set-replicas': of_partitions('t 3', confirm='t'),
     'broker evacuate': of_partitions('1'),
+    'broker transfer-leaders': of_partitions('1'),
     'broker return-leaders': of_partitions('2', lambda: (apply_layout(), run('broker evacuate 2'))),
     'broker drain': of_partitions('2'),
     'broker fill': of_partitions('3'),

@@ -38,13 +38,16 @@ static void add_replica(struct pair_totals *t, const struct model_partition *p,
     value_raise(&t->lag_ms, value_number(keeps_up ? 0 : model_replica_progress_of(r)->lag_ms));
 }
 
-static void add_partition(struct followers *f, const struct model_partition *p)
+static void add_partition(struct followers *f, const struct model_partition *p, bool is_idle)
 {
-    struct field_value bytes_in = model_partition_throughput(p).bytes_in;
+    struct field_value bytes_in = is_idle ? (struct field_value){0} : model_partition_throughput(p).bytes_in;
     FOR_EACH(r, p->replicas, p->replica_count) {
         bool leads = r->broker == p->leader;
         struct pair_totals *t = find_or_add(f, p->leader, leads ? MODEL_NO_BROKER : r->broker);
         t->partitions++;
+        if (is_idle && model_known(t->bytes_in.number) && (leads || model_known(t->lag_ms.number))) {
+            continue; /* Its zeros would change nothing. */
+        }
         value_add(&t->bytes_in, bytes_in);
         if (!leads) {
             add_replica(t, p, r);
@@ -96,7 +99,7 @@ struct pair_totals *leader_map_build(const struct model *m, bool skips_internal,
     FOR_EACH_PARTITION(p, m) {
         const struct model_broker *b = model_find_broker(m, p->leader);
         if (b != NULL && !(skips_internal && p->topic->internal)) {
-            add_partition(&leaders[b - m->brokers], p);
+            add_partition(&leaders[b - m->brokers], p, p_topic->is_idle);
         }
     }
     struct pair_totals *all = NULL;

@@ -430,7 +430,9 @@ static void fit_grid(struct grid *g, struct area area)
 static bool open_cell(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     const struct pair_totals *t = row->item;
-    *to = VIEW_TARGET(VIEW_PARTITIONS, .has_pair = true, .pair = t->pair);
+    *to = has_follower(t) ? VIEW_TARGET(VIEW_PARTITIONS, .has_pair = true, .pair = t->pair)
+                          : (struct view_target){VIEW_PARTITIONS, .broker = t->pair.leader,
+                                                 .is_leader_only = true};
     return true;
 }
 
