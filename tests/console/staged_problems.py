@@ -15,6 +15,7 @@ import sys
 
 from tests.support import resources
 from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster, wait_for
+from tests.support.hosts import fill_file_system
 from tests.support.programs import BARNABAS
 from tests.support.realistic_cluster_fixture import EVENTS
 from tests.support.record_batch_builder import batch_of
@@ -105,7 +106,7 @@ def frozen_broker(cluster):
 def slow_link(cluster):
     """Neither end is a voter, so the delay affects only replication. Broker 4 follows no active partition of broker 5."""
     cluster.network.set_link(4, 5, delay_ms=1000)
-    yield r'\b5\b.*(lags|behind|slow)', r'link\s+from\s+follower\s+5\s+to\s+leader\s+4'
+    yield r'\b5\b.*(lags|slow follower)', r'link\s+from\s+follower\s+5\s+to\s+leader\s+4'
     cluster.network.set_link(4, 5)
 
 
@@ -115,16 +116,20 @@ def slow_follower(cluster):
     node.stop()
     node.settings = settings + ['replica.fetch.min.bytes=10000000', 'replica.fetch.wait.max.ms=3700']
     node.start()
-    yield r'\b4\b.*(lags|behind|slow)', r'broker\s+4\s+lags\s+behind\s+several\s+leaders'
+    yield r'\b4\b.*(lags|slow follower)', r'broker\s+4\s+lags\s+behind\s+several\s+leaders'
     node.stop()
     node.settings = settings
     node.start()
 
 
 def full_disk(cluster):
-    cluster.broker(5).disk.fill()
+    disk = cluster.broker(5).disk
+    # One exact allocation of this size takes so long that the broker's writes would make it fail.
+    fill_file_system(disk.backing + '/bulk', leave=2 << 20)
+    disk.fill()
     yield r'\b5\b.*full|full.*\b5\b', r'/mount.*(full|100%|99%)|full.*/mount'
-    cluster.broker(5).disk.free()
+    disk.free()
+    os.remove(disk.backing + '/bulk')
 
 
 def stalled_group(cluster):

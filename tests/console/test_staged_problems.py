@@ -24,6 +24,7 @@ def test_a_problem_and_its_cause_are_shown(staged_cluster, name, cleanup):
     problem = contextlib.ExitStack()
     cleanup.callback(problem.close)
     symptom, cause = problem.enter_context(PROBLEMS[name](staged_cluster))
+    symptom = r'(?m)^(?!.*\d\d:\d\d).*(?:%s)' % symptom  # An event, which has a time, may be of an earlier problem.
     assert not re.search(symptom, healthy), healthy
     started = time.monotonic()
     print(terminal.expect(symptom, 180).string + '%s was shown after %d s' % (name, time.monotonic() - started))

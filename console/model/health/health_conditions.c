@@ -528,7 +528,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .what = "brokers full",
         .cause = "a log directory has no space left, so it takes no writes",
         .advice = "free space, lower retention or move replicas",
-        .view = "brokers", .name = "full",
+        .view = "log-dirs", .unfiltered = true,
         .of_broker = has_full_disk, .is_symptom = true,
         .alerts[0] = {.name = "BarnabasDiskFull", .duration = "1m",
             .expr = "barnabas_log_dir_free_bytes == 0",

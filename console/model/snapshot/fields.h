@@ -140,7 +140,7 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
 }
 void field_set_number(const struct field *f, void *at, int64_t value);
 
-extern struct field_table account_fields, load_fields, link_fields, link_report_fields;
+extern struct field_table account_fields, load_fields, pair_fields, link_fields, link_report_fields;
 
 extern struct field_table connect_fields, connector_fields, connect_offset_fields,
     connect_plugin_fields;

@@ -9,16 +9,22 @@ struct followers {
     struct pair_totals *items;
     size_t count;
     size_t capacity;
+    uint16_t last_index[UINT8_MAX + 1]; /* By the low byte of the id; it saves most searches. */
 };
 
 static struct pair_totals *find_or_add(struct followers *f, int32_t leader, int32_t follower)
 {
+    uint16_t *last = &f->last_index[(uint8_t)follower];
+    if (*last < f->count && f->items[*last].pair.follower == follower) {
+        return &f->items[*last];
+    }
     size_t at = BISECT(i, f->count, f->items[i].pair.follower < follower);
     if (at == f->count || f->items[at].pair.follower != follower) {
         struct field_value none = value_number(MODEL_NONE);
         *MEM_INSERT(f->items, f->count, f->capacity, at) = (struct pair_totals){
             {leader, follower}, .bytes_in = none, .lag_ms = none, .lag_records = none};
     }
+    *last = (uint16_t)at;
     return &f->items[at];
 }
 
@@ -40,12 +46,14 @@ static void add_replica(struct pair_totals *t, const struct model_partition *p,
 
 static void add_partition(struct followers *f, const struct model_partition *p, bool is_idle)
 {
-    struct field_value bytes_in = is_idle ? (struct field_value){0} : model_partition_throughput(p).bytes_in;
+    struct field_value bytes_in =
+        is_idle ? (struct field_value){0} : model_partition_throughput(p).bytes_in;
     FOR_EACH(r, p->replicas, p->replica_count) {
         bool leads = r->broker == p->leader;
         struct pair_totals *t = find_or_add(f, p->leader, leads ? MODEL_NO_BROKER : r->broker);
         t->partitions++;
-        if (is_idle && model_known(t->bytes_in.number) && (leads || model_known(t->lag_ms.number))) {
+        if (is_idle && model_known(t->bytes_in.number) &&
+            (leads || model_known(t->lag_ms.number))) {
             continue; /* Its zeros would change nothing. */
         }
         value_add(&t->bytes_in, bytes_in);

@@ -43,5 +43,3 @@ struct pair_totals {
 struct pair_totals *leader_map_build(const struct model *m, bool skips_internal, size_t *count);
 bool leader_map_selects(struct broker_pair pair, const struct model_partition *p);
 const char *leader_map_state_name(enum pair_state state);
-
-extern struct field_table pair_fields; /* Of struct pair_totals. */

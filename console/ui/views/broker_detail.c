@@ -73,7 +73,10 @@ void broker_detail_draw(const struct model *m, const struct model_broker *b, str
     if (status->version != NULL) {
         text_add(title, ", version %s", status->version);
     }
-    if (is_stale) {
+    if (status->read_ms != 0 && b->fenced && status->contact == CONTACT_SILENT) {
+        /* Its state is "down", like that of a broker whose process has ended. */
+        text_add(note, "not responding for %s", TEXT_AGE(model_age_ms(m, status->read_ms)));
+    } else if (is_stale) {
         text_add(note, "%s ago", TEXT_AGE(model_age_ms(m, status->read_ms)));
     } else if (status->read_ms != 0) {
         text_add(note, "up %s", TEXT_AGE(model_age_ms(m, status->started_ms)));

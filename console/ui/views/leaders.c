@@ -463,8 +463,7 @@ static void draw_selection(const struct view *v, struct screen *s, struct area a
                                 v->model->is_recorded ? NULL : keys, STYLE_KEY,
                                 area.rows >= VIEW_BOXED_ROWS};
     area = panel_draw(s, area, frame);
-    int used = 1 + panel_draw_text(s, area, is_problem(t) ? STYLE_EMPHASIS : STYLE_NORMAL,
-                                   TEXT_FORMAT("%s.", text));
+    int used = 1 + panel_draw_text(s, area, STYLE_NORMAL, TEXT_FORMAT("%s.", text));
     if (area.rows > used + 1 && t->partitions > 0) {
         draw_partitions(
             v, s, (struct area){area.row + used, area.column, area.rows - used, area.columns});

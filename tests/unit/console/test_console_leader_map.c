@@ -140,6 +140,21 @@ static void test_unknown_lag_and_copying_are_no_problems(UNUSED void **state)
     assert_true(shows("(no problems)"));
 }
 
+static void test_idle_topics_are_counted(UNUSED void **state)
+{
+    struct model *m = new_cluster(4);
+    show(m);
+    m->topics->is_idle = true; /* Freezing a hand-built snapshot clears this flag. */
+    view_reload(ui_view(&ui));
+    FOR_EACH(row, ui_view(&ui)->table.rows, 16) {
+        const struct pair_totals *t = row->item;
+        assert_int_equal(t->partitions, t->pair.follower == MODEL_NO_BROKER ? 3 : 2);
+        assert_true(t->bytes_in.number == 0 && t->lag_ms.number == 0);
+    }
+    keys("\n");
+    assert_int_equal(ui_view(&ui)->table.row_count, 3);
+}
+
 static void test_the_problems_of_100_brokers_are_on_the_first_page(UNUSED void **state)
 {
     static struct model_link cut = {
@@ -168,6 +183,7 @@ static void test_the_problems_of_100_brokers_are_on_the_first_page(UNUSED void *
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_idle_topics_are_counted, start, stop),
         cmocka_unit_test_setup_teardown(test_a_slow_link_is_one_cell, start, stop),
         cmocka_unit_test_setup_teardown(test_the_cursor_starts_on_the_worst_cell_and_stays, start,
                                         stop),

@@ -23,7 +23,7 @@ struct field_table pair_fields = TABLE(
         "The most records that one replica lacks, unless a reassignment is adding it")},
     {DERIVED(get_pair_lag_ms), OUTPUT("lag_ms", ESTIMATE, "time lag", "The longest time lag")},
     {MEMBER(slow), OUTPUT("slow", COUNT, "slow", "Replicas that lag within the ISR")},
-    {MEMBER(out_of_sync), OUTPUT("out_of_sync", COUNT, "out of sync", "Replicas that left the ISR")},
+    {MEMBER(out_of_sync), OUTPUT("out_of_sync", COUNT, "out of sync", "Replicas outside the ISR")},
     {MEMBER(copying), JSON("copying", COUNT, "Replicas that a reassignment is adding")},
 );
 #undef OWNER
