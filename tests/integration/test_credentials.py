@@ -313,7 +313,7 @@ def test_a_kafka_node_joins(site):
     kafka.format_args = ['--cluster-id', site.layout()['cluster_id']]
     kafka.start()
     site.console('topic', 'create', 'orders', '2', '2', 'min.insync.replicas=2')
-    for partition in 0, 1:
-        site.run('kcat', '-F', 'prod/admin.kcat', '-P', '-t', 'orders', '-p', partition, '-Xenable.idempotence=true', data='paid\n')
-    assert site.read() == 'paid\n' * 2
+    for partition in 0, 1:  # Each broker leads one. Kafka 4 refuses the SCRAM nonce of Debian's kcat.
+        site.console('topic', 'produce', 'orders:%d' % partition, 'paid')
+    assert site.console('topic', 'consume', 'orders').count('paid') == 2
     assert not log_in(site.host(3), site.port + BROKERS, NODE_USER, site.layout()['node_password'])

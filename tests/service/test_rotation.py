@@ -81,8 +81,9 @@ def test_a_host_is_replaced_and_everything_is_rotated(is_from_0_11):
     first_writer.stop_and_verify()
     drill.restart_clients()
 
+    follow(3, hosts='')
     drill.hosts[3].power_off(is_clean=False)
-    follow(3, hosts='host1 host4')
+    drill.follow(4, runbook='Dead host', names={'host3': 'host4'})
     drill.restart_clients()
     assert 'host3 (node 3) does not report' in follow(4, status=1)
     drill.hosts[3].boot()
