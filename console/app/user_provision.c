@@ -5,6 +5,7 @@
  * Failure modes: a repeated command takes the password from the file, and adds what is missing. Two
  * cases need an option: a user without the file, because a new password locks its clients out, and
  * a file without the user, because the user may have been deleted after a leak. */
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/ini_merge.h"
@@ -169,6 +170,28 @@ static enum err take_password(void *ctx, UNUSED int line, const char *key, const
     return ERR_NONE;
 }
 
+/* Existing files keep their settings, so one that a stranger has put in /tmp could send the
+ * password to another server. In other directories, the files may belong to the application's
+ * account. */
+static enum err check_owners(struct provision *p)
+{
+    static const char *const suffixes[] = {".properties", ".kcat", "-ca.pem"};
+    struct stat status;
+    if (stat(p->dir, &status) == 0 && !(status.st_mode & S_IWOTH)) {
+        return ERR_NONE;
+    }
+    FOR_EACH(suffix, suffixes, ARRAY_LENGTH(suffixes)) {
+        const char *path = arena_printf(&p->arena, "%s/%s%s", p->dir, p->login.user, *suffix);
+        if (lstat(path, &status) == 0 && status.st_uid != geteuid()) {
+            return ERR_FAIL(&p->message, ERR_INVALID,
+                            "%.300s belongs to another user (uid %u), and anyone can write to its "
+                            "directory: give --out a directory of your own",
+                            path, status.st_uid);
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err locate_files(struct provision *p)
 {
     char resolved[PATH_MAX];
@@ -178,6 +201,7 @@ static enum err locate_files(struct provision *p)
                         dir, strerror(errno));
     }
     p->dir = arena_strdup(&p->arena, resolved);
+    RETURN_IF_ERROR(check_owners(p));
     p->java_path = arena_printf(&p->arena, "%s/%s.properties", p->dir, p->login.user);
     char *data = NULL;
     size_t size = 0;

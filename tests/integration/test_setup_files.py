@@ -1,5 +1,7 @@
 """`cluster init` and `setup` handle keys, so no other user may choose the files that they read and write."""
+import grp
 import os
+import pwd
 import shutil
 
 import pytest
@@ -48,3 +50,23 @@ def test_the_directory_of_another_user_needs_sudo_by_that_user(site):
     assert 'belongs to another user' in site.setup(1, status=2)
     site.environment['SUDO_UID'] = '4321'
     site.setup(1)
+
+
+@pytest.mark.root
+@pytest.mark.parametrize('name', ['shop.properties', 'shop.kcat', 'shop-ca.pem'])
+def test_provision_adopts_no_file_of_a_stranger(site, name):
+    site.init(1)
+    site.root.chmod(0o1777)
+    (site.root / name).write_text('bootstrap.servers=stranger:9092\n')
+    os.chown(site.root / name, 4321, 4321)
+    assert 'belongs to another user' in site.console('user', 'provision', 'shop', '--new-password', status=2)
+
+
+def test_a_private_group_may_write(site):
+    if grp.getgrgid(os.getegid()).gr_name != pwd.getpwuid(os.geteuid()).pw_name:
+        pytest.skip('this user has no private group')
+    os.umask(0o002)
+    site.root.chmod(0o775)
+    site.init(1)
+    site.setup(1)
+    assert 'nothing was changed' in site.setup(1)
