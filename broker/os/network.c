@@ -4,6 +4,7 @@
  * closes. A call with a stale handle has no effect. */
 #include "broker/os/os.h"
 #include "broker/os/os_internal.h"
+#include "common/base/crc32c.h"
 #include "common/base/uninitialized.h"
 
 _Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,
@@ -182,6 +183,7 @@ static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer 
     _Static_assert(sizeof from.host == sizeof peer->host,
                    "net and env must use the same address buffer size");
     memcpy(from.host, peer->host, sizeof from.host);
+    conn->address_hash = crc32c(peer->host, strlen(peer->host));
     os_update_clock(l->os);
     /* Save this pointer, because the `accepted` callback may free the listener. */
     struct os *os = l->os;

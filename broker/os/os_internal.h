@@ -88,6 +88,7 @@ struct os_conn {
     const struct env_conn_events *events;
     void *ctx;
     env_conn handle;
+    uint32_t address_hash;            /* of the peer of an accepted connection */
     uint32_t highest_max_frame_bytes; /* The limit that a network thread applies. */
     uint32_t max_frame_bytes;
     bool paused;

@@ -3,7 +3,8 @@
  * Handshakes run on their own thread pool, which serves its queues in turn. Each listener has
  * queues for half of the threads, and one more for outbound connections. A flood on one listener
  * therefore leaves half of the CPUs free, and another listener's handshake does not wait behind it.
- */
+ * While those queues are long, an address with few handshakes uses a priority queue, so that a
+ * flood cannot make a node's handshake time out. */
 #include "broker/metrics/samples.h"
 #include "broker/os/file_watch.h"
 #include "broker/os/os.h"
@@ -14,10 +15,13 @@
 enum { STORE_MAX_BYTES = 16 << 20, DAY_MS = 24 * 60 * 60 * 1000 };
 enum { RETRY_MS = 60000 };
 
-/* A serial queue of the TLS thread pool. */
-struct handshake_queue {
-    struct env *env;
-    struct env_queue *queue;
+enum { ADDRESS_BUCKETS = 256, SHORT_QUEUE_STEPS = 16 };
+enum { OUTBOUND_QUEUE, PRIORITY_QUEUE, FIRST_INBOUND_QUEUE };
+
+/* A listener's outbound connections, or its accepted ones from the addresses with one hash. */
+struct handshake_source {
+    struct os_tls_context *context;
+    unsigned step_count; /* queued or running */
 };
 
 struct os_tls_context {
@@ -34,9 +38,12 @@ struct os_tls_context {
     struct env_timer expiry_timer;
     struct env_timer revocation_timer;
     struct env_queue *reload_queue;
-    struct handshake_queue queues[1 + OS_THREADS_MAX / 2]; /* The first is for outbound use. */
+    struct env_queue *queues[FIRST_INBOUND_QUEUE + OS_THREADS_MAX / 2]; /* Each is serial. */
     unsigned queue_count;
-    unsigned accepted_count;
+    unsigned next_queue;
+    struct handshake_source outbound;
+    struct handshake_source inbound[ADDRESS_BUCKETS];
+    unsigned step_counts[2]; /* in the other queues, and in the priority queue */
 };
 
 static enum err read_store(void *reader, const char *path, struct bytes *out, struct err_text *text)
@@ -199,9 +206,9 @@ static struct os_tls_context *add_context(struct os *os, const char *listener)
     context->revocation_timer.fire = close_revoked;
     context->reload_queue = env_queue_open(&os->env, ENV_WORKER_READ);
     context->watch = file_watch_new(&os->env, reload_changed_files, context);
-    context->queue_count = 1 + pool->size / 2;
+    context->queue_count = FIRST_INBOUND_QUEUE + pool->size / 2;
     for (unsigned i = 0; i < context->queue_count; i++) {
-        context->queues[i] = (struct handshake_queue){&os->env, os_pool_queue_open(pool)};
+        context->queues[i] = os_pool_queue_open(pool);
     }
     context->next = os->tls_contexts;
     os->tls_contexts = context;
@@ -324,6 +331,8 @@ static void tls_reload(struct env *env, const struct env_tls_config *config,
 struct handshake_job {
     struct env_job job;
     struct net_handshake_step *step;
+    struct handshake_source *source;
+    bool has_priority;
 };
 
 static void handshake_run(struct env_job *job, struct env_fs *fs UNUSED)
@@ -334,16 +343,36 @@ static void handshake_run(struct env_job *job, struct env_fs *fs UNUSED)
 static void handshake_done(struct env_job *job)
 {
     struct handshake_job *handshake = CONTAINER_OF(job, struct handshake_job, job);
+    handshake->source->step_count--;
+    handshake->source->context->step_counts[handshake->has_priority]--;
     net_handshake_step_finish(handshake->step);
     mem_free(handshake);
 }
 
+static unsigned choose_queue(const struct handshake_source *source)
+{
+    struct os_tls_context *context = source->context;
+    unsigned inbound_count = context->queue_count - FIRST_INBOUND_QUEUE;
+    if (source == &context->outbound) {
+        return OUTBOUND_QUEUE;
+    }
+    bool is_shorter = context->step_counts[true] + SHORT_QUEUE_STEPS <
+                      context->step_counts[false] / inbound_count;
+    return source->step_count < SHORT_QUEUE_STEPS && is_shorter
+               ? PRIORITY_QUEUE
+               : FIRST_INBOUND_QUEUE + context->next_queue++ % inbound_count;
+}
+
 static void submit_handshake(void *ctx, struct net_handshake_step *step)
 {
-    const struct handshake_queue *queue = ctx;
+    struct handshake_source *source = ctx;
+    unsigned queue = choose_queue(source);
     struct handshake_job *handshake = mem_alloc(sizeof *handshake);
-    *handshake = (struct handshake_job){{.run = handshake_run, .done = handshake_done}, step};
-    env_job_submit(queue->env, queue->queue, &handshake->job);
+    *handshake = (struct handshake_job){
+        {.run = handshake_run, .done = handshake_done}, step, source, queue == PRIORITY_QUEUE};
+    source->step_count++;
+    source->context->step_counts[handshake->has_priority]++;
+    env_job_submit(source->context->env, source->context->queues[queue], &handshake->job);
 }
 
 static void tls_start(struct env *env, env_conn handle, const char *listener, const char *host)
@@ -354,12 +383,14 @@ static void tls_start(struct env *env, env_conn handle, const char *listener, co
     if (conn == NULL) {
         return;
     }
-    unsigned queue = host != NULL ? 0 : 1 + context->accepted_count++ % (context->queue_count - 1);
+    struct handshake_source *source =
+        host != NULL ? &context->outbound : &context->inbound[conn->address_hash % ADDRESS_BUCKETS];
+    source->context = context;
     conn->tls =
         host != NULL ? net_tls_layer(context->tls, host) : net_tls_server_layer(context->tls);
     conn->tls_context = context;
     net_conn_layer(conn->net, conn->tls);
-    net_conn_offload_handshake(conn->net, submit_handshake, &context->queues[queue]);
+    net_conn_offload_handshake(conn->net, submit_handshake, source);
 }
 
 static bool tls_peer_subject(struct env *env, env_conn handle, struct bytes *out)
@@ -403,7 +434,7 @@ void os_tls_free(struct os *os)
         struct os_tls_context *context = os->tls_contexts;
         os->tls_contexts = context->next;
         for (unsigned i = 0; i < context->queue_count; i++) {
-            env_queue_close(&os->env, context->queues[i].queue);
+            env_queue_close(&os->env, context->queues[i]);
         }
         env_queue_close(&os->env, context->reload_queue);
         file_watch_free(context->watch);

@@ -1,6 +1,10 @@
 """What a user with few rights, or a peer without any, cannot do to logins. Source: the threat model in security.md."""
 import contextlib
 import re
+import select
+import socket
+import ssl
+import subprocess
 
 import pytest
 
@@ -91,6 +95,29 @@ def test_connections_without_a_login_lock_no_node_out(node, listener):
         flood('127.0.0.1')
         for conn in established, slow, stack.enter_context(log_in(node, 'node', listener)):
             assert conn.call('ApiVersions', 0)['ErrorCode'] == 0
+
+
+@pytest.mark.long
+@pytest.mark.needs('openssl')
+def test_a_handshake_overtakes_a_flood_from_another_address(tmp_path):
+    # A large key makes a handshake much slower for the node than for this client.
+    subprocess.run('openssl req -x509 -newkey rsa:4096 -nodes -subj /CN=node -keyout key -out crt && cat key crt >node.pem',
+                   shell=True, cwd=tmp_path, check=True)
+    node, (port,) = Broker(), free_ports(1)
+    node.settings += ['listeners=PLAINTEXT://%s,SSL://127.0.0.1:%d' % (node.address, port), 'ssl.keystore.type=PEM',
+                      'ssl.keystore.location=%s/node.pem' % tmp_path]
+    node.start()
+    output = ssl.MemoryBIO()
+    with pytest.raises(ssl.SSLWantReadError):
+        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), output, server_hostname='node').do_handshake()
+    hello = output.read()
+    with contextlib.ExitStack() as stack:
+        *flood, last = [stack.enter_context(socket.create_connection(('127.0.0.1', port), 60, (source, 0)))
+                        for source in ['127.0.0.2'] * 800 + ['127.0.0.1']]
+        for sock in *flood, last:
+            sock.sendall(hello)
+        assert last.recv(1) == hello[:1]
+        assert len(select.select(flood, [], [], 0)[0]) < 700
 
 
 @pytest.mark.slow
