@@ -430,12 +430,13 @@ static enum kafka_error apply_policies(struct change *change)
     after.changes.items = (void *)change->changed.data;
     after.changes.count = (int32_t)(change->changed.size / sizeof *after.changes.items);
     enum kafka_error error = policies_check(change->controller, &before, &after, &change->text);
-    /* A full node prevents no ordinary change of a topic, including a list of throttled replicas.
-     */
+    /* A list of throttled replicas grows with the partitions. */
     size_t ordinary_bytes = ORDINARY_VALUE_BYTES_MAX * (size_t)before.partition_count;
-    if (error == 0 && ARRAY_ANY(config, after.changes.items, after.changes.count,
-                                config->value != NULL && strlen(config->value) > ordinary_bytes)) {
-        error = capacity_admit_records(change->controller, change->name, CAPACITY_ORDINARY,
+    bool is_long = ARRAY_ANY(config, after.changes.items, after.changes.count,
+                             config->value != NULL && strlen(config->value) > ordinary_bytes);
+    if (error == 0) {
+        error = capacity_admit_records(change->controller, change->name,
+                                       is_long ? CAPACITY_ORDINARY : CAPACITY_SHORT_CONFIGS,
                                        change->records, change->first_record, &change->text);
     }
     if (error == 0) {

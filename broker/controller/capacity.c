@@ -9,6 +9,7 @@
 enum {
     ALL_NODES = -1, /* The id under which metadata is charged. */
     RESERVE_DIVISOR = 4,
+    UNERASED_REPLICA_BYTES = 2560, /* measured, with its queued disk tasks */
     /* An internal topic of up to this size is admitted even if the reserve is used up, as it may be
      * after a rebuild or an upgrade. Existing topics need groups and transactions. */
     INTERNAL_TOPIC_BYTES = 1 << 20
@@ -66,7 +67,10 @@ static enum kafka_error check_node(const struct admission *self, int32_t id, int
     int64_t used = used_bytes_of(self->controller, id);
     bool is_internal = policy_topic_is_exempt(self->topic);
     int64_t limit = capacity;
-    if (self->class == CAPACITY_RECOVERY || is_internal) {
+    if (self->class == CAPACITY_SHORT_CONFIGS) {
+        const struct image *image = self->controller->image;
+        limit += capacity + topic_memory_used(image, id) - topic_memory_used(image, ALL_NODES);
+    } else if (self->class == CAPACITY_RECOVERY || is_internal) {
         limit += capacity / RESERVE_DIVISOR;
     } else if (for_replicas == 0) { /* A full broker must not keep topics off the other ones. */
         limit += capacity / RESERVE_DIVISOR / 2;
@@ -89,21 +93,56 @@ static enum kafka_error check_node(const struct admission *self, int32_t id, int
                                                           : "");
 }
 
-static enum kafka_error check_nodes(const struct admission *self)
+/* A client can create and delete topics faster than a disk erases them. Kafka's admin client
+ * retries after this error (KIP-599). */
+static enum kafka_error check_erasures(const struct admission *self, int32_t id, int64_t capacity)
 {
-    const struct image *image = self->controller->image;
-    const struct controller_writer *quorum = &self->controller->writer;
-    FOR_EACH_BROKER(broker, image) {
-        RETURN_IF_ERROR(check_node(self, broker->id,
-                                   topic_memory_capacity(broker->features, broker->feature_count)));
+    const struct session *session = session_if_heard(self->controller, id);
+    if (capacity == 0 || session == NULL ||
+        session->unerased_replica_count <= capacity / UNERASED_REPLICA_BYTES ||
+        charge_of(self->controller, id).wanted_bytes == 0 || self->class != CAPACITY_ORDINARY ||
+        policy_topic_is_exempt(self->topic) ||
+        !session_is_valid(self->controller, image_broker(self->controller->image, id))) {
+        return KAFKA_NONE;
     }
-    for (int32_t i = 0; quorum->voter_at != NULL && quorum->voter_at(quorum->ctx, i) >= 0; i++) {
+    return ERR_FAIL(self->text, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                    "broker %" PRId32 " has no memory for new replicas while it erases %" PRId32
+                    " deleted ones; retry later",
+                    id, session->unerased_replica_count);
+}
+
+struct node_capacities capacity_list_nodes(const struct controller *controller, struct arena *arena)
+{
+    const struct image *image = controller->image;
+    const struct controller_writer *quorum = &controller->writer;
+    int32_t voter_count = 0;
+    while (quorum->voter_at != NULL && quorum->voter_at(quorum->ctx, voter_count) >= 0) {
+        voter_count++;
+    }
+    struct node_capacities nodes = {0};
+    ITEMS_RESERVE(arena, nodes, image_broker_count(image) + (size_t)voter_count);
+    FOR_EACH_BROKER(broker, image) {
+        nodes.items[nodes.count++] = (struct node_capacity){
+            broker->id, topic_memory_capacity(broker->features, broker->feature_count)};
+    }
+    for (int32_t i = 0; i < voter_count; i++) {
         const struct image_controller *voter =
             image_controller(image, quorum->voter_at(quorum->ctx, i));
         if (voter != NULL && image_broker(image, voter->id) == NULL) {
-            RETURN_IF_ERROR(check_node(
-                self, voter->id, topic_memory_capacity(voter->features, voter->feature_count)));
+            nodes.items[nodes.count++] = (struct node_capacity){
+                voter->id, topic_memory_capacity(voter->features, voter->feature_count)};
         }
+    }
+    return nodes;
+}
+
+static enum kafka_error check_nodes(const struct admission *self)
+{
+    LOCAL_ARENA(arena);
+    struct node_capacities nodes = capacity_list_nodes(self->controller, &arena);
+    FOR_EACH_ITEM(node, nodes) {
+        RETURN_IF_ERROR(check_node(self, node->id, node->bytes));
+        RETURN_IF_ERROR(check_erasures(self, node->id, node->bytes));
     }
     return KAFKA_NONE;
 }

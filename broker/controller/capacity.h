@@ -11,13 +11,29 @@
 
 enum capacity_class {
     CAPACITY_ORDINARY,
-    CAPACITY_RECOVERY /* An undelete, adoption or restore may use the reserve. */
+    CAPACITY_RECOVERY, /* An undelete, adoption or restore may use the reserve. */
+    /* A full node must not prevent these changes of an existing topic, so they are refused only if
+       the metadata alone is twice the capacity. */
+    CAPACITY_SHORT_CONFIGS
 };
+
+struct node_capacities {
+    struct node_capacity {
+        int32_t id;
+        int64_t bytes; /* 0 if the node reports no capacity */
+    } * items;
+    int32_t count;
+};
+
+/* Returns the brokers and voters, in `arena`. */
+struct node_capacities capacity_list_nodes(const struct controller *controller,
+                                           struct arena *arena);
 
 /* Forgets what a request was admitted, once its records are in the image or discarded. */
 void capacity_reset(struct controller *controller);
 /* Checks the records from index `first` on, which create or extend `topic`, on top of what the
- * request was already admitted. Returns 0, or POLICY_VIOLATION with a message in `text`. */
+ * request was already admitted. Returns 0, or an error with a message in `text`: POLICY_VIOLATION,
+ * or THROTTLING_QUOTA_EXCEEDED while a broker has too many deleted replicas to erase. */
 enum kafka_error capacity_admit_records(struct controller *controller, const char *topic,
                                         enum capacity_class class,
                                         const struct record_list *records, size_t first,

@@ -63,8 +63,9 @@ struct session {
         int32_t heartbeats; /* The broker's heartbeats since its first attempt. */
     } contender;
     int32_t min_isr; /* the broker's default min.insync.replicas, or 0 if it reports none */
-    bool never_confirms_logs; /* Its heartbeats lack the tag; see reassignment_state.c. */
-    int64_t returned_ms;      /* when this controller first heard or last unfenced the broker */
+    int32_t unerased_replica_count; /* from its latest heartbeat */
+    bool never_confirms_logs;       /* Its heartbeats lack the tag; see reassignment_state.c. */
+    int64_t returned_ms; /* when this controller first heard or last unfenced the broker */
     /* The log positions of the broker's leaderless replicas. See unclean_recovery.c. */
     bool reports_positions;
     struct replica_position *positions;
@@ -174,7 +175,7 @@ struct controller_api {
     /* Optional. Returns true if a response without records need not wait for a commit. */
     bool (*is_committed)(const struct controller *controller, const struct api_call *call);
     /* Optional. Runs after the request's records are appended, and may append more. */
-    void (*appended)(struct controller *controller);
+    void (*appended)(struct controller *controller, const struct api_call *call);
 };
 
 /* Completes every pending request with NOT_CONTROLLER. */

@@ -11,12 +11,14 @@
  * - A broker restarts uncleanly, and its held replicas may lack unsynced records. As in a live
  *   topic (KIP-966), they can then lead only as the last known leader. STORED_UNCLEAN_RESTARTS has
  *   the metadata offset of each broker's last such restart.
- * - The tables fill up. The principals that hold the most lose their oldest topics. */
+ * - The tables fill up. The principals that hold the most lose their oldest topics.
+ * - A node's memory fills up. A principal that deletes more loses its oldest (held_memory.h). */
 #include "broker/controller/deleted_topics.h"
 
 #include "broker/controller/backup_rows.h"
 #include "broker/controller/capacity.h"
 #include "broker/controller/final_uploads.h"
+#include "broker/controller/held_memory.h"
 #include "broker/controller/held_names.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
@@ -30,6 +32,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/begin_transaction_record.h"
+#include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/end_transaction_record.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
@@ -292,16 +295,6 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     return is_held;
 }
 
-struct held_entry {
-    struct held_topic topic;
-    int64_t usage; /* The cost of this topic and of its principal's later ones. */
-};
-
-struct held_list {
-    struct held_entry *items;
-    size_t count;
-};
-
 static int compare_principals(const struct held_topic *a, const struct held_topic *b)
 {
     int order = COMPARE(a->deleted_by.size, b->deleted_by.size);
@@ -345,6 +338,29 @@ static const char *explain_expiry(const struct controller *controller,
                : "the cluster's deleted.topic.retention.ms was lowered";
 }
 
+static void end_hold(const struct held_topic *topic, const char *reason,
+                     struct record_list *records, struct audit_batch *audit)
+{
+    held_topic_remove(records, topic);
+    audit_about(audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, topic->name.data,
+                (size_t)topic->name.size);
+    audit_add(audit, "the controller", "ended the hold of deleted topic %.*s with id %s: %s",
+              (int)topic->name.size, topic->name.data, UUID_TEXT(&topic->topic_id), reason);
+}
+
+/* Takes over `records` and `audit`. */
+static void append_with_audit(struct controller *controller, struct record_list *records,
+                              struct audit_batch audit)
+{
+    if (records->count > 0 && controller_append(controller, records, false) == ERR_NONE) {
+        ASSERT(!list_empty(&controller->uncommitted));
+        CONTAINER_OF(controller->uncommitted.prev, struct uncommitted_batch, node)->audit = audit;
+    } else {
+        audit_write(controller->env, &audit, false); /* Some batches may have been appended. */
+    }
+    record_list_free(records);
+}
+
 /* Appends the removal of the expired topics and, if `is_crowded`, of the excess. */
 static void purge_topics(struct controller *controller, bool is_crowded)
 {
@@ -370,15 +386,10 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         /* Unless the room is needed now, many expired topics are spread over several checks. */
         if (is_crowded ? is_expired || kept > KEPT_PARTS
                        : is_expired && records.count < STORED_PARTS_MAX) {
-            held_topic_remove(&records, &entry->topic);
-            audit_about(&audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, entry->topic.name.data,
-                        (size_t)entry->topic.name.size);
-            audit_add(&audit, "the controller",
-                      "ended the hold of deleted topic %.*s with id %s: %s",
-                      (int)entry->topic.name.size, entry->topic.name.data,
-                      UUID_TEXT(&entry->topic.topic_id),
-                      is_expired ? explain_expiry(controller, &entry->topic)
-                                 : "too many deleted topics are held");
+            end_hold(&entry->topic,
+                     is_expired ? explain_expiry(controller, &entry->topic)
+                                : "too many deleted topics are held",
+                     &records, &audit);
         }
     }
     prune_former_names(controller->image, &records);
@@ -386,13 +397,23 @@ static void purge_topics(struct controller *controller, bool is_crowded)
     restores_prune(controller, &records);
     restores_mark_replicated(controller->image, &records);
     adopt_topic_prune(controller->image, &records);
-    if (records.count > 0 && controller_append(controller, &records, false) == ERR_NONE) {
-        ASSERT(!list_empty(&controller->uncommitted));
-        CONTAINER_OF(controller->uncommitted.prev, struct uncommitted_batch, node)->audit = audit;
-    } else {
-        audit_write(controller->env, &audit, false); /* Some batches may have been appended. */
+    append_with_audit(controller, &records, audit);
+}
+
+static void enforce_memory_share(struct controller *controller, struct wire_str principal)
+{
+    LOCAL_ARENA(arena);
+    struct record_list records = {0};
+    struct audit_batch audit = {0};
+    struct held_list list = list_held(controller->image, &arena);
+    ARRAY_SORT(list.items, list.count, by_principal);
+    held_memory_mark_excess(controller, list, principal, &arena);
+    FOR_EACH_ITEM(entry, list) {
+        if (entry->excess_reason != NULL) {
+            end_hold(&entry->topic, entry->excess_reason, &records, &audit);
+        }
     }
-    record_list_free(&records);
+    append_with_audit(controller, &records, audit);
 }
 
 static void on_purge_timer(struct env_timer *timer)
@@ -424,6 +445,24 @@ void deleted_topics_review(struct controller *controller)
         env_timer_after(controller->env, &controller->purge_timer,
                         PURGE_INTERVAL_MS + (int64_t)count);
     }
+}
+
+static bool has_deleted(const struct api_call *call)
+{
+    if (call->api_key != WIRE_DELETE_TOPICS) {
+        return false;
+    }
+    const struct delete_topics_response *response = call->response;
+    return ARRAY_ANY(result, response->responses.items, response->responses.count,
+                     result->error_code == KAFKA_NONE);
+}
+
+void deleted_topics_on_appended(struct controller *controller, const struct api_call *call)
+{
+    if (has_deleted(call) && held_memory_may_be_full(controller)) {
+        enforce_memory_share(controller, deleter_of(call));
+    }
+    deleted_topics_review(controller);
 }
 
 /* The state keeps its size, so it stays valid if only some of its rows are committed. */

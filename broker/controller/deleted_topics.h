@@ -26,6 +26,9 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
                         struct record_list *records);
 /* Purges topics if the tables are nearly full, and starts the timer that purges expired ones. */
 void deleted_topics_review(struct controller *controller);
+/* Does the same after a request. If that deleted topics, it first ends the holds beyond its
+ * principal's share of the memory. */
+void deleted_topics_on_appended(struct controller *controller, const struct api_call *call);
 void deleted_topics_on_heartbeat(const struct controller *controller,
                                  const struct broker_heartbeat_request *request,
                                  struct record_list *records);

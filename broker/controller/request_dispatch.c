@@ -7,7 +7,8 @@
 #include "broker/controller/policies.h"
 
 /* A config change may have enabled unclean leader election. */
-static void elect_after_config_change(struct controller *controller)
+static void elect_after_config_change(struct controller *controller,
+                                      const struct api_call *call UNUSED)
 {
     (void)failover_elect_leaderless(controller); /* A failed append is logged. */
 }
@@ -18,7 +19,7 @@ static void elect_after_config_change(struct controller *controller)
 
 static const struct controller_api apis[] = {
     {API(WIRE_CREATE_TOPICS, create_topics), POLICIES},
-    {API(WIRE_DELETE_TOPICS, delete_topics), POLICIES, .appended = deleted_topics_review},
+    {API(WIRE_DELETE_TOPICS, delete_topics), POLICIES, .appended = deleted_topics_on_appended},
     {API(WIRE_LIST_DELETED_TOPICS, list_deleted_topics)},
     {API(WIRE_ALTER_DELETED_TOPIC, alter_deleted_topic), POLICIES},
     {API(WIRE_ADOPT_TOPIC, adopt_topic), POLICIES},
@@ -48,7 +49,7 @@ static const struct controller_api apis[] = {
     {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), FROM_NODE},
     {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), FROM_NODE},
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
-    {API(WIRE_UPDATE_RESTORE, update_restore), POLICIES, .appended = deleted_topics_review},
+    {API(WIRE_UPDATE_RESTORE, update_restore), POLICIES, .appended = deleted_topics_on_appended},
     {API(WIRE_TAKE_OVER_TOPIC, take_over_topic)},
     {API(WIRE_PURGE_BACKUP, purge_backup)},
     {API(WIRE_DESCRIBE_POLICIES, describe_policies), POLICIES},

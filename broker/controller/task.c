@@ -301,7 +301,7 @@ static void finish_task(struct controller_task *task)
         return;
     }
     if (api->appended != NULL) {
-        api->appended(controller);
+        api->appended(controller, call);
     }
     call->wait_offset = controller->appended_offset;
     if (is_committed || list_empty(&controller->uncommitted)) {

@@ -30,6 +30,13 @@ int64_t topic_memory_of_replica(const char *topic)
     return 3712 + 5 * (int64_t)strlen(topic);
 }
 
+int64_t topic_memory_of_held(int32_t name_bytes, int32_t part_count, int32_t replica_count)
+{
+    /* Only the last part can be short. */
+    int64_t row_bytes = 896 + 2 * (int64_t)name_bytes + 1792 * ((int64_t)part_count - 1);
+    return row_bytes + replica_count * (1280 + 2 * (int64_t)name_bytes);
+}
+
 static int64_t replica_bytes_of(const struct image *image, int32_t broker_id)
 {
     struct pmap_value *value = pmap_get(&image->replica_bytes, KEY_ID(broker_id));

@@ -14,8 +14,11 @@ int64_t topic_memory_of_partition(int32_t replica_count);
 int64_t topic_memory_of_config(const char *value);
 /* A replica on its broker. */
 int64_t topic_memory_of_replica(const char *topic);
+/* A held deleted topic with `part_count` stored parts, on a node with `replica_count` of its
+ * replicas. */
+int64_t topic_memory_of_held(int32_t name_bytes, int32_t part_count, int32_t replica_count);
 
-/* Returns the sum for a node, without a scan. */
+/* Returns the sum of the live topics for a node, without a scan. */
 int64_t topic_memory_used(const struct image *image, int32_t node_id);
 /* Returns the capacity in a registration, or 0 if it has none, as for Kafka and release 0.11.0. */
 int64_t topic_memory_capacity(const struct image_feature_range *features, int32_t count);

@@ -76,6 +76,7 @@ void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_reque
     struct registration *self = &broker->registration;
     fill_dirs(broker, request);
     held_replicas_report_lost(broker->replicas, &self->request.arena, request);
+    request->unerased_replica_count = held_replicas_count_unerased(broker->replicas);
     size_t capacity = stored_table_count(broker->image, STORED_MOVES) +
                       (self->are_sizes_wanted ? DISK_USAGE_LIST_MAX : 0);
     ITEMS_RESERVE_EXACT(&self->request.arena, request->replica_sizes, capacity);

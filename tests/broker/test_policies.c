@@ -1,6 +1,7 @@
 /* Tenant policies and the nodes' capacity, on simulated brokers whose controller works in the
  * smallest slices. */
 #include "broker/controller/policies.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
@@ -15,6 +16,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
@@ -37,7 +39,7 @@ static const char *message; /* of the latest result */
 static void start(int count)
 {
     static const char *const settings[] = {
-        "metadata.slice.max.items=1", "super.users=User:ANONYMOUS",
+        "metadata.slice.max.items=1", "super.users=User:ANONYMOUS;User:careful;User:careless",
         "auto.create.topics.enable=true",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", NULL};
     t = three_brokers_new_with(1, count, settings);
@@ -734,6 +736,85 @@ static void test_capacity_of_one_broker(void **state)
     PASSES(reassign("elsewhere", 2, 2));
 }
 
+static struct uuid delete_as(const char *user, const char *topic)
+{
+    struct uuid id = image_topic_by_name(active()->image, topic)->id;
+    struct wire_str name = wire_str(topic);
+    struct raw_conn *conn = raw_conn_new_as(brokers_get(t, 1), 9092, user);
+    const struct delete_topics_response *response = raw_conn_call(
+        conn, WIRE_DELETE_TOPICS, 5,
+        &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 30000}, &arena);
+    PASSES(RESULT(response->responses.items));
+    raw_conn_free(conn);
+    return id;
+}
+
+/* The held topic takes 0.4 MiB on the broker. */
+static struct uuid create_and_delete(const char *user, int32_t broker_id)
+{
+    struct create_topics_request *request = creation("cycle", -1, -1);
+    __auto_type assignments = ITEMS_NEW(&arena, request->topics.items->assignments, 300);
+    for (int32_t i = 0; i < 300; i++) {
+        assignments[i].partition_index = i;
+        *ITEMS_NEW(&arena, assignments[i].broker_ids, 1) = broker_id;
+    }
+    PASSES(send_creation(request));
+    return delete_as(user, "cycle");
+}
+
+static void test_held_topics_share_the_memory(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    limit_memory(3); /* Five topics fit. */
+    struct uuid careful[4], careless[3];
+    FOR_EACH_MUTABLE(id, careful, 4) {
+        *id = create_and_delete("careful", 3);
+    }
+    FOR_EACH_MUTABLE(id, careless, 3) {
+        *id = create_and_delete("careless", 3);
+    }
+    struct uuid elsewhere = create_and_delete("careless", 2);
+    brokers_run(t, 3000);
+    assert_true(ARRAY_ALL(id, careful, 4, held_topic_exists(active()->image, id)));
+    assert_false(held_topic_exists(active()->image, &careless[0]));
+    assert_true(ARRAY_ALL(id, careless + 1, 2, held_topic_exists(active()->image, id)));
+    assert_true(held_topic_exists(active()->image, &elsewhere));
+}
+
+static void test_creation_waits_for_erasures(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    limit_memory(1);
+    session_of(active(), 1)->unerased_replica_count = 2000;
+    assert_int_equal(create("orders", 1), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    PASSES(create(internal_topics[COORDINATOR_TRANSACTION].name, 1));
+    brokers_run(t, 3000);
+    PASSES(create("orders", 1));
+}
+
+static void test_short_configs_have_a_limit(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    limit_memory(1);
+    PASSES(create("orders", 1));
+    struct record_list records = {0};
+    for (int i = 0; i < 93; i++) { /* These leave the metadata just above 8 MiB. */
+        add_config_record(&records, IMAGE_RESOURCE_TOPIC, wire_str("orders"),
+                          wire_str(arena_printf(&arena, "filler%d", i)), wire_str(padded_number()));
+        if (i == 91) {
+            PASSES(alter("orders", SET, "segment.ms", "1000000"));
+        }
+        assert_int_equal(controller_append(active(), &records, true), ERR_NONE);
+        record_list_truncate(&records, 0);
+    }
+    record_list_free(&records);
+    REFUSED(alter("orders", SET, "retention.ms", "1000000"));
+    PASSES(alter("orders", SET, "segment.ms", "2000000"));
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -747,6 +828,9 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_violators_may_improve, stop),
         cmocka_unit_test_teardown(test_capacity_has_a_reserve, stop),
         cmocka_unit_test_teardown(test_capacity_of_one_broker, stop),
+        cmocka_unit_test_teardown(test_held_topics_share_the_memory, stop),
+        cmocka_unit_test_teardown(test_creation_waits_for_erasures, stop),
+        cmocka_unit_test_teardown(test_short_configs_have_a_limit, stop),
         cmocka_unit_test_teardown(test_totals, stop),
         cmocka_unit_test_teardown(test_topics_are_counted_once, stop),
         cmocka_unit_test_teardown(test_uncommitted_requests_and_failovers, stop),

@@ -374,6 +374,11 @@ const struct set_aside_item *held_logs_find_stray(const struct log_dir *dir,
     return held != NULL && held->kind == SET_ASIDE_UNASSIGNED ? held : NULL;
 }
 
+int32_t held_logs_count_erasing(const struct log_dir *dir)
+{
+    return dir->failed ? 0 : (int32_t)dir->set_aside.erasing_count;
+}
+
 static void format_id_line(const struct uuid *topic_id, struct bytes *out)
 {
     bytes_printf(out, "%s %08x\n", UUID_TEXT(topic_id), crc32c(topic_id, sizeof *topic_id));

@@ -52,3 +52,6 @@ bool held_logs_explain(const struct log_dir *dir, const char *topic, int32_t par
 bool held_logs_has_copy(const struct log *log);
 /* Returns true if the opening log must wait, because its held files are being brought back. */
 bool held_logs_delay_open(struct log *log);
+
+/* Returns the number of held logs and other set-aside items whose erasure waits for the disk. */
+int32_t held_logs_count_erasing(const struct log_dir *dir);

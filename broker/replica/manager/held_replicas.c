@@ -174,6 +174,12 @@ void held_replicas_report_lost(struct replica_manager *manager, struct arena *ar
     }
 }
 
+int32_t held_replicas_count_unerased(const struct replica_manager *manager)
+{
+    return manager->closing + ARRAY_SUM(int32_t, dir, manager->dirs, manager->dir_count,
+                                        held_logs_count_erasing(*dir));
+}
+
 int64_t held_replicas_epoch_start(const struct replica *replica)
 {
     return replica->epoch_start;

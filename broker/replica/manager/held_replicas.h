@@ -33,3 +33,5 @@ enum mark_history held_replicas_compare_mark(const struct replica_manager *manag
 struct log_dir *held_replicas_find_closing_dir(const struct replica *replica);
 /* Returns true if a directory has an unassigned stray of the replica's partition. */
 bool held_replicas_has_stray(const struct replica *replica);
+/* Returns the number of removed replicas that take memory until they are closed or erased. */
+int32_t held_replicas_count_unerased(const struct replica_manager *manager);

@@ -41,6 +41,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   lost_topics []lost_topic 0- tag 10140 0- ignorable  # replicas of deleted topics that the broker should hold, and does not
     topic_id uuid 0-
     partitions []int32 0-
+  unerased_replica_count int32 0- tag 10141 0- ignorable  # removed replicas that are still being closed or erased
   purges []purge 0- tag 10220 0- ignorable  # at most one result of a search for a purged topic
     topic_id uuid 0-
     request_offset int64 0-  # from the purge's row
