@@ -6,7 +6,7 @@
 #include "broker/config/print_config.h"
 #include "broker/configuration.h"
 #include "broker/env/audit.h"
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/append/batch_validator.h"
 #include "broker/monitoring.h"
 #include "broker/os/block_statistics.h"
 #include "broker/os/log_output.h"

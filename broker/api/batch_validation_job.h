@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/api/api.h"
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/append/batch_validator.h"
 
 struct validation_job;
 

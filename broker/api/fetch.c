@@ -23,7 +23,7 @@
 #include "broker/config/broker_config.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/dir/dir_account.h"
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 #include "broker/log/read/range_check.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/partition/read.h"

@@ -1,7 +1,7 @@
 #include "broker/api/frame_inspectors.h"
 
 #include "broker/api/api.h"
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/append/frame_summary.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"

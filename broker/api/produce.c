@@ -18,7 +18,7 @@
 #include "broker/api/request_metrics.h"
 #include "broker/config/broker_config.h"
 #include "broker/coordinator/transaction/verification.h"
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/append/frame_summary.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"

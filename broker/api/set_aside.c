@@ -1,7 +1,7 @@
 /* The private APIs that describe, read and purge this broker's set-aside items. Their schemas give
  * the rules. A request's names are only looked up in the list of items, and never become a path. */
 #include "broker/api/handlers.h"
-#include "broker/log/dir/delayed_delete.h"
+#include "broker/log/files/delayed_delete.h"
 #include "broker/log/set_aside/item_reader.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_set_aside.h"

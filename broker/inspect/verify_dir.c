@@ -3,7 +3,7 @@
  * Directories that end in -delete, -stray or -future are skipped, because the node serves nothing
  * from them. */
 #include "broker/inspect/verify_internal.h"
-#include "broker/log/dir/segment_manifest.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/quorum/quorum.h"
 

@@ -8,10 +8,10 @@
  * between jobs are decided by the arbiter (files/arbiter.h). */
 #pragma once
 
-#include "broker/log/read/batch_position_cache.h"
+#include "broker/log/state/batch_position_cache.h"
 #include "broker/log/cleaner/removal_internal.h"
-#include "broker/log/dir/log_dir.h"
-#include "broker/log/trim/segment_roll_retention_policy.h"
+#include "broker/log/state/log_dir.h"
+#include "broker/log/state/segment_roll_retention_policy.h"
 #include "broker/log/set_aside/discarded.h"
 
 /* The state of this many producers fits in one disk block, and is too cheap to ration. */

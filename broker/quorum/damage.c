@@ -13,7 +13,7 @@
  *
  * Failure modes: a node with a gap and without peers fails. Otherwise it waits for an intact copy,
  * and logs the remedy periodically. */
-#include "broker/log/write/metadata_headers.h"
+#include "broker/log/append/metadata_headers.h"
 #include "broker/quorum/snapshot.h"
 #include "broker/quorum/voter_recovery.h"
 

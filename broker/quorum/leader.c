@@ -16,7 +16,7 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
                              int64_t *last_offset, struct err_text *text)
 {
     struct bytes encoded = {0};
-    batch->base_sequence = quorum->election.epoch; /* See broker/log/write/metadata_headers.h. */
+    batch->base_sequence = quorum->election.epoch; /* See broker/log/append/metadata_headers.h. */
     enum err error = batch_build(batch, &encoded, text);
     ASSERT(error == ERR_NONE && encoded.size > BATCH_HEADER_BYTES);
     struct buf *buf = buf_copy(encoded.data, encoded.size);

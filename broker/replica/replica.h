@@ -276,7 +276,7 @@ struct replica_append {
 };
 
 /* Appends record batches to a partition that this broker leads. The records are not validated here:
- * a client's batches must first pass validate_batch (log/write/batch_validator.h).
+ * a client's batches must first pass validate_batch (log/append/batch_validator.h).
  *
  * Bytes [offset, offset + size) of `buf` hold whole v2 record batches. Their base offset and leader
  * epoch are overwritten in place.

@@ -4,7 +4,7 @@
 #include "broker/api/fetch_session.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/history/metadata_events.h"
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/manager/set_aside_review.h"

@@ -1,7 +1,7 @@
 /* Carries out the purges that wait for this broker, and reports them in its heartbeats. */
 #pragma once
 
-#include "broker/log/dir/purge_pass.h"
+#include "broker/log/lifecycle/purge_pass.h"
 
 struct broker;
 struct broker_heartbeat_request;

@@ -8,7 +8,7 @@
 #include "broker/connections/network_offload.h"
 #include "broker/forwarding/relay.h"
 #include "broker/history/metadata_events.h"
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 #include "broker/replica/manager/set_aside_review.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/quorum_client.h"

@@ -7,7 +7,7 @@
  * may also belong to segments that this broker has not read of yet. It therefore catches up with
  * the metadata after the listing, and deletes the listed objects if there are still no segments. If
  * the store forbids listing, the metadata is the only evidence. */
-#include "broker/log/dir/purge_pass.h"
+#include "broker/log/lifecycle/purge_pass.h"
 #include "broker/tier/backup.h"
 #include "common/wire/messages/stored_values.h"
 

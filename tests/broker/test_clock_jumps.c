@@ -1,7 +1,7 @@
 /* Tests that a wrong wall clock causes no fencing, no election, no produce failure and no early
  * expiry, and that data still expires on time. */
 #include "broker/env/trusted_clock.h"
-#include "broker/log/trim/segment_roll_retention_policy.h"
+#include "broker/log/state/segment_roll_retention_policy.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/create_acls.h"

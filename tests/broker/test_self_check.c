@@ -1,5 +1,5 @@
 /* Tests when a node starts and stops reporting the conditions that it detects itself. */
-#include "broker/log/dir/log_dir.h"
+#include "broker/log/state/log_dir.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/self_check.h"

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/append/batch_validator.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

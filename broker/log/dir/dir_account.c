@@ -1,6 +1,6 @@
 #include "broker/log/dir/dir_account.h"
 
-#include "broker/log/dir/volume.h"
+#include "broker/log/state/volume.h"
 #include "broker/log/log_internal.h"
 
 enum {

@@ -6,7 +6,7 @@
  * is truncated below them. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/format/checked_file.h"
-#include "broker/log/dir/missing_logs.h"
+#include "broker/log/state/missing_logs.h"
 #include "broker/log/log_internal.h"
 
 struct checkpoint_task {

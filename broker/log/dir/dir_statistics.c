@@ -1,6 +1,6 @@
 #include "broker/log/dir/dir_statistics.h"
 
-#include "broker/log/dir/log_dir.h"
+#include "broker/log/state/log_dir.h"
 
 const struct histogram *log_dir_sync_durations(const struct log_dir *dir)
 {

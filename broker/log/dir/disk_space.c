@@ -7,7 +7,7 @@
  * Reclaimable items (set_aside.h) are erased first, and until then appends only wait.
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
-#include "broker/log/dir/volume.h"
+#include "broker/log/state/volume.h"
 #include "broker/log/log_internal.h"
 
 enum {

@@ -28,7 +28,7 @@ struct commit_point {
     int32_t previous_epoch;
     int64_t epoch_start;
     int64_t epoch_end;
-    /* These two replace the files that a new log defers (dir/epoch_checkpoint.c). */
+    /* These two replace the files that a new log defers (write/epoch_checkpoint.c). */
     int32_t first_epoch;  /* the leader epoch of offset 0, or -1 */
     struct uuid topic_id; /* zero if unknown */
     bool is_written;      /* commit_point_write() has stored the cell. */

@@ -14,7 +14,7 @@
  *
  * Failure modes: a failed sync takes the directory offline and releases nothing, so the next start
  * replays the entries. Without space for the file, commits sync the segments. */
-#include "broker/log/dir/dir_commits.h"
+#include "broker/log/files/dir_commits.h"
 #include "broker/log/log_internal.h"
 
 enum {

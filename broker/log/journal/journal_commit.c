@@ -6,7 +6,7 @@
  *
  * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
  * appends, new segment files, and everything while the ring or the file cache is full. */
-#include "broker/log/dir/group_write.h"
+#include "broker/log/write/group_write.h"
 #include "broker/log/log_internal.h"
 
 enum {

@@ -19,7 +19,7 @@
 #include "broker/log/format/commit_point.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/segment_file.h"
-#include "broker/log/load/topic_id_file.h"
+#include "broker/log/files/topic_id_file.h"
 #include "common/base/crc32c.h"
 #include "common/base/quantity.h"
 

@@ -1,8 +1,8 @@
 /* Closes or deletes a log after its jobs have finished. Closing writes everything that the next
  * open needs in order to skip recovery. */
 #include "broker/log/cleaner/manager.h"
-#include "broker/log/dir/delayed_delete.h"
-#include "broker/log/dir/segment_manifest.h"
+#include "broker/log/files/delayed_delete.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/log/format/checked_file.h"
 
 struct flush_file {

@@ -1,6 +1,6 @@
 #include "broker/log/lifecycle/load_progress.h"
 
-#include "broker/log/dir/log_dir.h"
+#include "broker/log/state/log_dir.h"
 
 void log_dir_add_load_progress(const struct log_dir *dir, struct log_load_progress *sum)
 {

@@ -1,8 +1,8 @@
 /* Opens and frees a log, and delivers its events to the owner. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/cleaner/removal_internal.h"
-#include "broker/log/dir/dir_commits.h"
-#include "broker/log/files/derived_files.h"
+#include "broker/log/files/dir_commits.h"
+#include "broker/log/repair/derived_files.h"
 #include "broker/log/load/load.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would

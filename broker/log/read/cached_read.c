@@ -2,7 +2,7 @@
  * either copying them from the broker's batch cache or confirming that their pages have stayed in
  * memory since the append. Bytes that may have come from the disk are left to a job to check. */
 #include "broker/env/offload.h"
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
 

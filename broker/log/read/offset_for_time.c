@@ -11,7 +11,7 @@
  * unavailable, and ignores the range if no copy of it exists. */
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/cleaner/removal_internal.h"
-#include "broker/log/files/derived_files.h"
+#include "broker/log/repair/derived_files.h"
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/index_file.h"
 #include "broker/log/repair/segment_reader.h"

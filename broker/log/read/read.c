@@ -11,7 +11,7 @@
  * Failure modes: a read that races with truncation, compaction or deletion starts again. A read
  * ends before a damaged range, and fails if it begins inside one (damage.h). */
 #include "broker/log/cleaner/consumer_view.h"
-#include "broker/log/files/derived_files.h"
+#include "broker/log/repair/derived_files.h"
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/index_file.h"
 #include "broker/log/read/range_check.h"

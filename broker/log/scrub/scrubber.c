@@ -8,8 +8,8 @@
  * segment is checked again. A log or segment that keeps changing is left to the next pass. */
 #include "broker/log/scrub/scrubber.h"
 
-#include "broker/log/files/derived_files.h"
-#include "broker/log/files/small_files.h"
+#include "broker/log/repair/derived_files.h"
+#include "broker/log/repair/small_files.h"
 #include "broker/log/scrub/scrub_position.h"
 #include "broker/log/scrub/segment_scrub.h"
 

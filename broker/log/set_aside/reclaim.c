@@ -4,7 +4,7 @@
  * file.delete.delay.ms go first, and then strays that other replicas cover. After that, the owner
  * that holds the most on the volume loses its oldest held log, so that one tenant cannot end
  * another's undelete. */
-#include "broker/log/dir/volume.h"
+#include "broker/log/state/volume.h"
 #include "broker/log/log_internal.h"
 
 struct measure_task {

@@ -7,7 +7,7 @@
  * Local retention of a tiered log advances only the local log start offset. After a restart, that
  * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
 #include "broker/env/trusted_clock.h"
-#include "broker/log/dir/delayed_delete.h"
+#include "broker/log/files/delayed_delete.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"

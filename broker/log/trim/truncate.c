@@ -11,7 +11,7 @@
  * truncation creates the new segment last, after the leader epochs and the producer snapshot that
  * belong to it. */
 #include "broker/log/cleaner/removal_internal.h"
-#include "broker/log/dir/dir_commits.h"
+#include "broker/log/files/dir_commits.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/segment_reader.h"

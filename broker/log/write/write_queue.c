@@ -1,7 +1,7 @@
 /* The write queue of a log.
  *
  * Happy path: an append assigns each batch a position in the active segment and queues it. A
- * deferred callback adds the log to its directory's next round (dir/group_write.c).
+ * deferred callback adds the log to its directory's next round (write/group_write.c).
  *
  * A truncation is a barrier: later batches get no position until it has finished.
  *

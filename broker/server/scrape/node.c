@@ -6,7 +6,7 @@
 #include "broker/log/cleaner/backlog.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 #include "broker/log/set_aside/set_aside.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"

@@ -2,7 +2,7 @@
  * take the server for down, so they report whatever it makes the real servers give up or accept. */
 #include "tests/sim/faults/missing_disks.h"
 
-#include "broker/log/dir/log_dir.h"
+#include "broker/log/state/log_dir.h"
 #include "broker/server/server_internal.h"
 #include "tests/support/broker_settings.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/api/frame_inspectors.h"
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/append/frame_summary.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"

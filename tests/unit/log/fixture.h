@@ -1,7 +1,7 @@
 /* Test fixture: one log on a simulated disk, with a reference model of its expected contents. */
 #pragma once
 
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 #include "broker/log/log.h"
 #include "tests/support/rng.h"
 #include "common/wire/batch.h"

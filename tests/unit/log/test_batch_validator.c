@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/append/batch_validator.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"

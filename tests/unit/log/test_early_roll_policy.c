@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/trim/segment_roll_retention_policy.h"
+#include "broker/log/state/segment_roll_retention_policy.h"
 #include "tests/support/test_main.h"
 
 static bool rolls(int64_t min_bytes, int64_t rolled_bytes, int64_t active_bytes)

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "broker/log/files/derived_files.h"
-#include "broker/log/files/small_files.h"
+#include "broker/log/repair/derived_files.h"
+#include "broker/log/repair/small_files.h"
 #include "broker/log/log_internal.h"
 #include "common/base/crc32c.h"
 #include "tests/support/test_main.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/dir/segment_manifest.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 

@@ -1,6 +1,6 @@
 /* Builds the -delete and -stray names of partition directories, and renames stray replicas. A log
  * that is opened during the rename waits for it and then starts empty. */
-#include "broker/log/dir/move_remnants.h"
+#include "broker/log/set_aside/move_remnants.h"
 #include "broker/log/log_internal.h"
 
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,

@@ -3,7 +3,7 @@
  *
  * Failure modes: a removal that fails is repeated after longer and longer delays. Its bytes count
  * as set aside meanwhile, so that no write waits for them and no plan relies on them. */
-#include "broker/log/dir/delayed_delete.h"
+#include "broker/log/files/delayed_delete.h"
 
 #include "broker/log/log_internal.h"
 

@@ -1,6 +1,6 @@
 /* Runs the disk work of many logs as one job (a "round"), so that they can share one syncfs call.
  * If the job fails, the log directory is marked as full or offline. */
-#include "broker/log/dir/fsync_batching.h"
+#include "broker/log/write/fsync_batching.h"
 
 #include "broker/log/log_internal.h"
 

@@ -2,7 +2,7 @@
  * decoded frame. They only save work: the event loop checks any batch that has no summary. */
 #pragma once
 
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/append/batch_validator.h"
 #include "common/wire/decoded_frame.h"
 
 /* A range of the frame that consists of whole batches with correct checksums. */

@@ -1,5 +1,5 @@
 /* Creates segments and keeps their in-memory size, timestamps and indexes up to date. */
-#include "broker/log/files/segment.h"
+#include "broker/log/state/segment.h"
 
 struct segment *segment_new(int64_t base_offset, int64_t created_ms)
 {

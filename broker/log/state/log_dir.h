@@ -2,11 +2,11 @@
 #pragma once
 
 #include "broker/log/cleaner/backlog.h"
-#include "broker/log/dir/dir_commits.h"
-#include "broker/log/dir/fsync_batching.h"
+#include "broker/log/files/dir_commits.h"
+#include "broker/log/write/fsync_batching.h"
 #include "broker/log/set_aside/held_logs.h"
 #include "broker/log/set_aside/set_aside_internal.h"
-#include "broker/log/files/segment.h"
+#include "broker/log/state/segment.h"
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/histogram.h"

@@ -9,7 +9,7 @@
  * Their batches return to the head of their queues, to be written at the same positions
  * (disk_space.c). Any other error takes the directory offline, and recovery removes the partial
  * write at the next start. */
-#include "broker/log/dir/group_write.h"
+#include "broker/log/write/group_write.h"
 
 #include "broker/log/log_internal.h"
 #include "common/base/uninitialized.h"

@@ -6,7 +6,7 @@
  *
  * A log that is being copied again has the suffix "-stray". Its HEX consists of OUTDATED_TAG and
  * its start and end offsets, which the checkpoints no longer have. */
-#include "broker/log/dir/move_remnants.h"
+#include "broker/log/set_aside/move_remnants.h"
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"

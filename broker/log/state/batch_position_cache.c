@@ -1,7 +1,7 @@
 /* Two ring buffers of positions. The oldest batch moves from one into the other's newest span. */
-#include "broker/log/read/batch_position_cache.h"
+#include "broker/log/state/batch_position_cache.h"
 
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 
 static struct batch_position *ring_at(const struct position_ring *ring, size_t i)
 {

@@ -4,12 +4,12 @@
  * The clean shutdown marker is removed durably before any write, so that a later crash is detected.
  * A damaged checkpoint or meta.properties is restored from its copy (format/checked_file.h). */
 #include "broker/log/cleaner/manager.h"
-#include "broker/log/dir/dir_commits.h"
+#include "broker/log/files/dir_commits.h"
 #include "broker/log/dir/durability_marker.h"
-#include "broker/log/dir/missing_logs.h"
-#include "broker/log/dir/move_remnants.h"
-#include "broker/log/dir/segment_manifest.h"
-#include "broker/log/files/small_files.h"
+#include "broker/log/state/missing_logs.h"
+#include "broker/log/set_aside/move_remnants.h"
+#include "broker/log/lifecycle/segment_manifest.h"
+#include "broker/log/repair/small_files.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/journal/journal_replay.h"
 

@@ -6,7 +6,7 @@
  * round may first divide its logs among concurrent jobs, its "parts". */
 #pragma once
 
-#include "broker/log/dir/group_write.h"
+#include "broker/log/write/group_write.h"
 #include "broker/log/files/io_job.h"
 #include "broker/log/format/commit_point.h"
 #include "broker/log/journal/journal.h"

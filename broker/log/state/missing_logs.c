@@ -1,4 +1,4 @@
-#include "broker/log/dir/missing_logs.h"
+#include "broker/log/state/missing_logs.h"
 
 #include "broker/log/log_internal.h"
 

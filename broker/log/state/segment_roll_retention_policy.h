@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/log/log.h"
-#include "broker/log/files/segment.h"
+#include "broker/log/state/segment.h"
 
 /* A read-only view of a log's segments and config, for retention and compaction decisions. It is
  * valid until the log next changes. */

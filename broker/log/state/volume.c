@@ -1,4 +1,4 @@
-#include "broker/log/dir/volume.h"
+#include "broker/log/state/volume.h"
 
 #include "broker/log/log_internal.h"
 

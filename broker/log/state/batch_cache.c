@@ -1,6 +1,6 @@
 /* The batch cache is a ring of equal blocks that are allocated on demand. A batch may span several
  * blocks. */
-#include "broker/log/read/batch_cache.h"
+#include "broker/log/state/batch_cache.h"
 
 enum { BLOCK_MAX_BYTES = 64 << 10, BLOCKS_MIN = 4 };
 

@@ -3,9 +3,9 @@
  * The broker reads these files only at startup, when one intact version of each is enough
  * (format/checked_file.h). This check keeps damage from accumulating in both. Failure modes: a
  * failed read or write is logged, and is retried by the next check. */
-#include "broker/log/files/small_files.h"
+#include "broker/log/repair/small_files.h"
 
-#include "broker/log/files/derived_files.h"
+#include "broker/log/repair/derived_files.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 

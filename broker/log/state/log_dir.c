@@ -1,9 +1,9 @@
 /* Maintains a log directory's table of partitions, and writes meta.properties when the directory is
  * formatted. */
-#include "broker/log/dir/log_dir.h"
+#include "broker/log/state/log_dir.h"
 
-#include "broker/log/dir/missing_logs.h"
-#include "broker/log/dir/volume.h"
+#include "broker/log/state/missing_logs.h"
+#include "broker/log/state/volume.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 

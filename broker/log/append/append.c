@@ -2,7 +2,7 @@
  * keeps the leader's offsets. */
 
 #include "broker/log/repair/damage_list.h"
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/append/frame_summary.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/record_iterator.h"
 

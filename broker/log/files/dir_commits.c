@@ -4,7 +4,7 @@
  *
  * Failure modes: while a full disk prevents the creation of the file, commits have no points.
  * Recovery then takes damage above the checkpoints for a torn write. */
-#include "broker/log/dir/dir_commits.h"
+#include "broker/log/files/dir_commits.h"
 
 #include "broker/log/log_internal.h"
 

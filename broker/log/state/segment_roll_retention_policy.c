@@ -1,5 +1,5 @@
 /* Roll, retention and compaction policies. */
-#include "broker/log/trim/segment_roll_retention_policy.h"
+#include "broker/log/state/segment_roll_retention_policy.h"
 
 #include "broker/env/trusted_clock.h"
 

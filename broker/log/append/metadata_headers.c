@@ -1,4 +1,4 @@
-#include "broker/log/write/metadata_headers.h"
+#include "broker/log/append/metadata_headers.h"
 
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/segment_file.h"

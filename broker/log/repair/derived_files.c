@@ -7,7 +7,7 @@
  * Failure modes: if the segment changes between the jobs, is damaged, or the disk is full, the
  * files stay as they are until the next request. Readers never rely on them (format/index_file.h).
  */
-#include "broker/log/files/derived_files.h"
+#include "broker/log/repair/derived_files.h"
 
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/derived_check.h"

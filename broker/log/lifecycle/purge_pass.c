@@ -4,7 +4,7 @@
  *
  * Failure modes: a removal may have failed, so only the listing proves that nothing is left. It
  * runs on the queue that renames closed logs, and therefore cannot miss one. */
-#include "broker/log/dir/purge_pass.h"
+#include "broker/log/lifecycle/purge_pass.h"
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"

@@ -5,7 +5,7 @@
  *
  * Failure modes: a batch is accepted or rejected as a whole. A batch that cannot be parsed gets one
  * error; a missing key or a timestamp out of range is also reported for each record. */
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/append/batch_validator.h"
 
 #include "broker/log/format/batch_rewrite.h"
 #include "common/wire/decompress.h"

@@ -1,6 +1,6 @@
 /* Formats and parses the segment manifest: a summary of every segment that is written at a clean
  * shutdown to speed up the next start. */
-#include "broker/log/dir/segment_manifest.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 
 #include "broker/log/repair/damage_list.h"
 #include "common/base/crc32c.h"

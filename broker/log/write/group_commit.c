@@ -16,8 +16,8 @@
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
  * truncated during the job, its recorded offset is discarded and its files are marked dirty
  * again. */
-#include "broker/log/dir/dir_commits.h"
-#include "broker/log/dir/group_write.h"
+#include "broker/log/files/dir_commits.h"
+#include "broker/log/write/group_write.h"
 #include "broker/log/log_internal.h"
 
 enum {

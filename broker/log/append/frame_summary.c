@@ -1,4 +1,4 @@
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/append/frame_summary.h"
 
 struct frame_summary {
     size_t count;
