@@ -11,6 +11,10 @@
 #include "broker/log/state/batch_position_cache.h"
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/state/log_dir.h"
+#include "broker/log/files/files_internal.h"
+#include "broker/log/dir/dir_internal.h"
+#include "broker/log/write/write_internal.h"
+#include "broker/log/lifecycle/lifecycle_internal.h"
 #include "broker/log/state/segment_roll_retention_policy.h"
 #include "broker/log/set_aside/discarded.h"
 
@@ -72,14 +76,6 @@ struct log_writer {
     bool file_reserved; /* the running write has reserved a slot in the open file cache */
     /* True if the log was waiting to open a segment file and has reached the front of the queue. */
     bool file_granted;
-};
-
-enum log_queue {
-    LOG_QUEUE_LIFECYCLE, /* truncation and closing */
-    LOG_QUEUE_BULK,      /* segment rolls, deletions and recovery */
-    LOG_QUEUE_READ,      /* offset lookups, and reads for repairs */
-    LOG_QUEUE_CLEANER,   /* compaction steps, and the saves that must precede a swap */
-    LOG_QUEUES
 };
 
 enum truncation_state {
@@ -243,13 +239,11 @@ struct log {
 };
 
 extern const struct log_activity log_no_activity;
-struct log_activity *log_activity_new(struct log *log);
-void log_activity_free(struct log *log);
 
 /* Returns the log's working state for modification, and allocates it if the log was idle. */
 static inline struct log_activity *log_activate(struct log *log)
 {
-    return log->activity == &log_no_activity ? log_activity_new(log)
+    return log->activity == &log_no_activity ? log->dir->hooks->activate(log)
                                              : (struct log_activity *)(uintptr_t)log->activity;
 }
 
@@ -268,12 +262,6 @@ static inline struct log *active_log_of(struct list *node)
     return CONTAINER_OF(node, struct log_activity, node)->log;
 }
 
-/* Starts the job that loads the log's segments. Does nothing while an old partition of the same
- * name is still being renamed or removed from the checkpoint files, or while too many other logs
- * are loading. */
-void log_open_step(struct log *log);
-/* Makes a log without running jobs refer to `entry` in another log directory. */
-void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entry);
 /* Detaches the log from its directory entry, so that the partition can be opened again. */
 void log_detach(struct log *log);
 /* Logs a message that has the log's topic and partition as structured fields. */
@@ -286,8 +274,10 @@ void log_detach(struct log *log);
 void log_fail(struct log *log, enum err error, const struct err_text *text);
 /* Takes only this log offline. The directory will not get a clean shutdown marker. */
 void log_fail_alone(struct log *log, enum err error, const struct err_text *text);
-/* Continues a pending close or deletion if the log has no jobs in flight. */
-void log_close_step(struct log *log);
+/* Takes the directory and all its logs offline until the broker restarts. */
+void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
+/* Marks the directory as full, and polls until there is space to retry the failed writes. */
+void disk_space_mark_full(struct log_dir *dir, const struct err_text *text);
 /* Schedules log_close_step, unless the log is open. */
 void log_schedule_close_step(struct log *log);
 /* Lets a deletion that ran out of disk space be retried. */
@@ -301,6 +291,13 @@ void log_deliver_events(struct env_post *post);
 struct log_view log_view_of(const struct log *log);
 /* Returns true while the files may still hold batches above the log end offset. */
 bool log_is_truncating(const struct log *log);
+/* Returns true during a truncation, and until later records have become durable. */
+bool log_ends_at_truncation(const struct log *log);
+/* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
+bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
+/* Returns the offset up to which the segments are certain to survive a crash without the journal.
+ * This is the end offset of the synced records, or less during and shortly after a truncation. */
+int64_t log_recoverable_end(const struct log *log);
 /* Returns the message of the error that failed the log, or an empty text. */
 const struct err_text *log_error_text(const struct log *log);
 struct segment *log_active_segment(const struct log *log); /* NULL if the log has no segments */
@@ -314,17 +311,7 @@ size_t log_first_unflushed(const struct log *log);
 /* Returns the base offsets of the first `count` segments. The caller frees them. */
 int64_t *log_base_offsets(const struct log *log, size_t count);
 void log_add_segment(struct log *log, struct segment *segment);
-void log_destroy(struct log *log);
-/* Returns one of the log's serial queues, for submitting a task of the log at once. */
-struct env_queue *log_queue(struct log *log, enum log_queue kind);
-void log_close_queues(struct log *log);
 
-/* Frees the batches in the list that contain `offset` or later offsets. */
-void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t offset);
-
-/* Caches the file position that a batch has just been given, and its bytes if the log has a tailing
- * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */
-void log_remember_batch(struct log *log, const struct pending_batch *pending);
 /* Locates a read of `segment` from memory. Sets read->at, size and next_offset, and read->bytes on
  * a hit in the batch cache. Otherwise the result is a range of segment->file, if `may_send_file`
  * allows that. Returns false if a job must scan and check the file. It may then lower *limit_offset
@@ -332,36 +319,22 @@ void log_remember_batch(struct log *log, const struct pending_batch *pending);
 bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
                      bool may_send_file, int64_t *limit_offset);
 
-/* Queues the batch at byte `at` of `buf` and advances the assigned end offset. */
-void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
 /* Schedules write_queue_run, which starts the writes, truncation, rolls and deletions that are due.
  */
 void write_queue_schedule(struct log *log);
-void write_queue_run(struct env_post *post);
-/* Returns true if the log has queued batches and may write them now. */
-bool write_queue_is_ready(const struct log *log);
 struct pending_batch *write_queue_first(const struct log *log); /* NULL if the queue is empty */
-/* Returns batches that could not be written to the head of the queue. */
-void write_queue_put_back(struct log *log, struct list *batches);
-/* Drops the queued batches that contain `offset` or later offsets. */
-void write_queue_drop(struct log *log, int64_t offset);
-/* Seals the active segment and starts a new one at `base_offset`. Does nothing if the active
- * segment is empty. */
-void write_queue_roll(struct log *log, int64_t base_offset);
-/* Assigns file positions to the batches that were appended during a truncation. */
-void write_queue_add_deferred(struct log *log);
 
 /* Decides whether the segment that is being rolled gets a producer snapshot (snapshot_schedule.c).
  */
 void snapshot_on_roll(struct log *log, struct segment *segment);
-/* Frees the content of a pending snapshot. */
-void snapshot_end(struct segment *segment, enum snapshot_state state);
 /* Returns how many of the first `count` segments can be deleted without losing producer state. */
 size_t snapshot_covered_segments(const struct log *log, size_t count);
 /* Returns the offset of the newest snapshot, or -1 if there is none or no segment lacks one. */
 int64_t snapshot_newest_if_sparse(const struct log *log);
-/* Starts a snapshot if none will ever cover the first `count` segments. */
-void snapshot_cover_segments(struct log *log, size_t count);
+/* Returns true if no snapshot will ever cover the first `count` segments, and one can start now. */
+bool snapshot_is_due_for_deletion(const struct log *log, size_t count);
+/* Starts a snapshot at the active segment, which must be empty, if its roll skipped that. */
+void snapshot_cover_sealed_segments(struct log *log);
 /* Stores the content of the snapshot for `offset` in the empty `out`. If that file is missing or
  * damaged, replays the segments at `bases`, which end at `offset`, and sets *replayed. Returns
  * ERR_CORRUPT if they are damaged at or above `start_offset`, and ERR_STALE as producers_replay()
@@ -371,22 +344,6 @@ enum err snapshot_read_or_replay(struct env_fs *fs, const char *path, const int6
                                  int64_t offset, struct bytes *out, bool *replayed,
                                  struct err_text *text);
 
-/* Flushes a sealed, completely written segment in the background. */
-void roll_submit(struct log *log, struct segment *segment);
-
-/* Schedules a write of leader-epoch-checkpoint if the file is out of date. A new epoch is not
- * written until it has a record. */
-void epoch_checkpoint_schedule(struct log *log);
-/* Returns true if a commit point can replace the log's small files (epoch_checkpoint.c). */
-bool log_may_defer_files(const struct log *log);
-/* Schedules the write of those files if they were deferred. Returns true while it is under way. */
-bool log_write_deferred_files(struct log *log);
-/* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
-bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
-/* Removes the leader epochs that start at or above `offset`, and marks leader-epoch-checkpoint for
- * rewriting if any were removed. */
-void epoch_checkpoint_truncate(struct log *log, int64_t offset);
-
 /* Like log_truncate_fully, with a log start offset that may be lower than `offset`. Takes over the
  * reference to `snapshot`, the producer state at `offset`, or NULL if there is none. */
 void truncation_restart(struct log *log, int64_t start_offset, int64_t offset,
@@ -395,9 +352,6 @@ void truncation_restart(struct log *log, int64_t start_offset, int64_t offset,
 void log_rebuild_producers(struct log *log);
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
 bool truncation_step(struct log *log);
-/* Returns the offset up to which the segments are certain to survive a crash without the journal.
- * This is the end offset of the synced records, or less during and shortly after a truncation. */
-int64_t log_recoverable_end(const struct log *log);
 
 /* Returns false if the batch would add producer state beyond the account's limit. */
 bool producer_memory_admit(const struct log *log, const struct producer_append *append,
@@ -415,12 +369,6 @@ void producer_expiry_cancel(struct log *log);
 /* Starts deleting the segments below the local log start offset, once the log start offset has been
  * checkpointed. */
 void retention_step(struct log *log);
-
-/* Takes the directory and all its logs offline until the broker restarts. */
-void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
-void dir_init_active_logs(struct log_dir *dir);
-/* Retries opening the logs that waited for a checkpoint write. */
-void dir_resume_opening(struct log_dir *dir);
 
 /* Moves the scrubber past a partition that is about to be removed from the table. */
 void scrubber_forget_entry(struct log_dir *dir, const struct dir_entry *entry);

@@ -62,8 +62,8 @@ void tier_free(struct tier *tier);
 void tier_fill_heartbeat(const struct tier *tier, struct broker_heartbeat_request *request,
                          struct arena *arena);
 
-/* Adds the object store to a pass (log/lifecycle/purge_pass.h) that has no remains yet. Objects without
- * metadata are deleted only if the topic is known to have been this cluster's. */
+/* Adds the object store to a pass (log/lifecycle/purge_pass.h) that has no remains yet. Objects
+ * without metadata are deleted only if the topic is known to have been this cluster's. */
 void tier_purge_topic(struct tier *tier, struct purge_pass *pass,
                       const struct stored_topic_purge *purge);
 

@@ -2,7 +2,7 @@
 
 Kafka must start as after any unclean shutdown, without the records that only the journal has. After Kafka has written
 other records, barnabasd must serve exactly what Kafka served, and log that it did not replay the journal. A partition
-that Kafka has neither changed nor closed gets its acknowledged records back (broker/log/journal/journal_replay.c).
+that Kafka has neither changed nor closed gets its acknowledged records back (broker/log/load/journal_replay.c).
 """
 import os
 import re

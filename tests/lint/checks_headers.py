@@ -43,7 +43,6 @@ INTERNAL_HEADERS = {
     "broker/api": "handlers.h",
     "broker/api/statistics": "sections.h",
     "broker/coordinator/group/streams": "streams_group.h",
-    "broker/log/lifecycle": "load.h",
     "broker/log/repair": "damage_list.h",
     "broker/log/state": "log_dir.h",
     "broker/metadata": "image_internal.h",

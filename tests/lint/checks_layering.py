@@ -10,7 +10,11 @@ VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
 # The folders of these modules are layers, lowest first. Their other files are above all layers.
-LAYERS = {"broker/replica": ("state", "leader", "follower", "partition", "manager")}
+LAYERS = {
+    "broker/log": ("state", "files", "set_aside", "dir", "journal", "producers", "write", "repair", "append", "cleaner", "read",
+                   "trim", "load", "scrub", "lifecycle", "move"),
+    "broker/replica": ("state", "leader", "follower", "partition", "manager"),
+}
 
 
 def includes(tree, path):

@@ -1,5 +1,6 @@
 #include "broker/log/cleaner/consumer_view.h"
 
+#include "broker/log/state/segment.h"
 #include "broker/log/format/batch_rewrite.h"
 #include "common/wire/record_iterator.h"
 

@@ -17,11 +17,6 @@ struct consumer_view {
     bool needs_filter;      /* The range has a batch that may be hidden. */
 };
 
-static inline bool batch_is_placeholder(const struct batch *batch)
-{
-    return batch->records_count == 0 && batch->producer_id < 0;
-}
-
 /* `copy_max_bytes` is that of struct log_read. Event-loop thread only. */
 struct consumer_view consumer_view_of(const struct log *log, uint32_t copy_max_bytes);
 bool consumer_view_hides(const struct consumer_view *view, const struct batch *batch,

@@ -4,7 +4,6 @@
  * Recovery relies on all records below a checkpointed recovery point or high watermark being
  * synced. Both are therefore capped at the durable end offset, and are lowered on disk before a log
  * is truncated below them. */
-#include "broker/log/cleaner/manager.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/state/missing_logs.h"
 #include "broker/log/log_internal.h"
@@ -191,14 +190,7 @@ static void checkpoint_finished(struct task *task)
             advance_durable_start(entry->log);
         }
     }
-    dir_resume_opening(dir);
-    LIST_FOREACH(node, &dir->active.logs) {
-        struct log *log = active_log_of(node);
-        if (log_is_truncating(log) || log->activity->retention.checkpoint != 0) {
-            write_queue_schedule(log);
-        }
-    }
-    cleaner_on_checkpoint(dir);
+    dir->hooks->on_checkpoint(dir);
     if (dir->checkpoints.pending_mask != 0) {
         env_post(dir->env, &dir->checkpoints.post);
     }

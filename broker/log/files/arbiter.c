@@ -84,7 +84,7 @@ bool arbiter_admits(const struct log *log, enum log_access access, const struct 
            (!(rule->flags & NEEDS_IDLE) || !has_running_job(log->activity));
 }
 
-static void cancel_yielding_claims(struct log *log, enum log_access access)
+void arbiter_cancel_yielding(struct log *log, enum log_access access)
 {
     LIST_FOREACH_ENTRY(claim, &log->activity->arbiter.claims, struct log_claim, node) {
         if (rules[access].cancels & 1U << claim->access) {
@@ -98,7 +98,7 @@ bool arbiter_request(struct log *log, enum log_access access, const struct segme
     int flags = rules[access].flags;
     bool needs_journal = (flags & NEEDS_JOURNAL) ||
                          ((flags & NEEDS_SYNCED) && (segment == NULL || !segment->flushed));
-    cancel_yielding_claims(log, access);
+    arbiter_cancel_yielding(log, access);
     return (!needs_journal ||
             journal_release(log, segment != NULL ? segment->end_offset : INT64_MAX)) &&
            arbiter_admits(log, access, segment);
@@ -135,7 +135,7 @@ void arbiter_claim(struct log *log, struct log_claim *claim, enum log_access acc
     struct log_arbiter *arbiter = &log_activate(log)->arbiter;
     ASSERT(claim->access == ACCESS_NONE && access >= ACCESS_EPOCHS);
     ASSERT((first != NULL) == ((ON_SEGMENT & 1U << access) != 0));
-    cancel_yielding_claims(log, access);
+    arbiter_cancel_yielding(log, access);
     claim->access = access;
     claim->first = first;
     claim->changed_from = INT64_MAX;

@@ -73,6 +73,8 @@ void arbiter_init(struct log_arbiter *arbiter);
 /* Returns true if no claim conflicts with `access` to `segment`, or to any segment if that is NULL.
  * Most accesses also need the log to be open and not to have failed. It changes nothing. */
 bool arbiter_admits(const struct log *log, enum log_access access, const struct segment *segment);
+/* Cancels the claims that yield to `access`. */
+void arbiter_cancel_yielding(struct log *log, enum log_access access);
 /* Like arbiter_admits, but also cancels the claims that yield to `access`, and has the journal
  * release the entries that are in its way. After false, the caller asks again later. Each release
  * runs the log's write queue and its close step. */

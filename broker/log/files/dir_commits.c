@@ -84,15 +84,6 @@ struct commit_point dir_commits_to_save(const struct log_dir *dir, const struct 
     return entry->clean ? (struct commit_point){0} : dir_commits_recovered(dir, entry);
 }
 
-void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry)
-{
-    struct dir_commits *commits = &dir->commits;
-    if (entry->commit_slot > 0) {
-        *MEM_PUSH(commits->free_slots, commits->free_count, commits->free_capacity) =
-            entry->commit_slot;
-    }
-}
-
 void dir_commits_fini(struct log_dir *dir)
 {
     env_file_unref(dir->commits.file);

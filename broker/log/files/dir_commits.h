@@ -30,5 +30,4 @@ void dir_commits_ensure_file(struct log_dir *dir);
 struct commit_point dir_commits_recovered(const struct log_dir *dir, const struct dir_entry *entry);
 /* Returns the point for commit_point_save(). A log that was closed cleanly needs none. */
 struct commit_point dir_commits_to_save(const struct log_dir *dir, const struct dir_entry *entry);
-void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry);
 void dir_commits_fini(struct log_dir *dir);

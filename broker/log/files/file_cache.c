@@ -10,7 +10,7 @@
  * Reads, rolls and truncations hold their own references and may briefly exceed the limit. */
 #include "broker/log/log_internal.h"
 
-enum { IDLE_CHECK_MS = 60 * 1000, RETRY_MS = 20 };
+enum { IDLE_CHECK_MS = 60 * 1000 };
 
 static bool is_evictable(const struct log *log, const struct segment *segment)
 {
@@ -33,9 +33,7 @@ static int used_slots(const struct log_dir *dir)
     return dir->files.open_count + dir->files.reserved_count + (int)dir->files.lingering_count;
 }
 
-/* Resumes the logs that are waiting to open a file, one for each cache slot that is free or holds
- * an evictable file. */
-static void wake_waiting_logs(struct log_dir *dir)
+void file_cache_wake_logs(struct log_dir *dir)
 {
     int slots = dir->files.limit - used_slots(dir);
     slots = (slots > 0 ? slots : 0) + dir->files.idle_count;
@@ -62,7 +60,7 @@ void file_cache_evict(struct segment *segment)
     segment->dir = NULL;
     RELEASE_AND_NULL(env_file_unref, segment->file);
     MEM_FREE_AND_NULL(segment->read_cursors);
-    wake_waiting_logs(dir);
+    file_cache_wake_logs(dir);
 }
 
 /* Closes the oldest idle file that no job or response references. Returns false if there is
@@ -127,32 +125,7 @@ void file_cache_on_sync(struct log *log)
             mark_idle(log->dir, segment);
         }
     }
-    wake_waiting_logs(log->dir);
-}
-
-/* Schedules a sync of every log regardless of flush.messages, because only synced files can be
- * evicted from the cache. */
-static void sync_all_logs(struct log_dir *dir)
-{
-    journal_request_checkpoint(dir);
-    LIST_FOREACH(node, &dir->active.logs) {
-        group_commit_schedule(active_log_of(node));
-    }
-}
-
-static bool wait_for_slot(struct log *log)
-{
-    struct log_dir *dir = log->dir;
-    bool first = list_empty(&dir->files.waiting_logs);
-    list_remove(&log_activate(log)->writer.file_wait_node);
-    list_push(&dir->files.waiting_logs, &log_activate(log)->writer.file_wait_node);
-    if (first) {
-        sync_all_logs(dir);
-        env_timer_after(dir->env, &dir->files.retry_timer, RETRY_MS);
-    }
-    group_commit_schedule(log);
-    wake_waiting_logs(dir);
-    return false;
+    file_cache_wake_logs(log->dir);
 }
 
 bool file_cache_reserve(struct log *log)
@@ -166,7 +139,7 @@ bool file_cache_reserve(struct log *log)
      * already open. Otherwise busy logs would never give up their files. A log that is closing does
      * not queue. */
     if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files.waiting_logs)) {
-        return wait_for_slot(log);
+        return false;
     }
     if (!opens) {
         return true;
@@ -174,7 +147,7 @@ bool file_cache_reserve(struct log *log)
     if (used_slots(dir) >= dir->files.limit) {
         sendfile_tracker_sweep(dir);
         if (dir->files.idle_count == 0) {
-            return wait_for_slot(log);
+            return false;
         }
         if (!file_cache_make_space(dir)) {
             file_cache_evict(CONTAINER_OF(dir->files.idle.next, struct segment, lru));
@@ -220,9 +193,9 @@ static void retry_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.retry_timer);
     sendfile_tracker_sweep(dir);
-    wake_waiting_logs(dir);
+    file_cache_wake_logs(dir);
     if (!list_empty(&dir->files.waiting_logs)) {
-        env_timer_after(dir->env, timer, RETRY_MS);
+        env_timer_after(dir->env, timer, FILE_CACHE_RETRY_MS);
     }
 }
 

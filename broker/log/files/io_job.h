@@ -44,3 +44,15 @@ void task_cancel(struct task *task);
  * page cache may not be on disk. Errors are ignored. A file system that cannot create the marker
  * must be remounted, and that drops the page cache anyway. Worker threads only. */
 void dir_mark_write_failure(struct env_fs *fs, const char *dir_path);
+
+enum log_queue {
+    LOG_QUEUE_LIFECYCLE, /* truncation and closing */
+    LOG_QUEUE_BULK,      /* segment rolls, deletions and recovery */
+    LOG_QUEUE_READ,      /* offset lookups, and reads for repairs */
+    LOG_QUEUE_CLEANER,   /* compaction steps, and the saves that must precede a swap */
+    LOG_QUEUES
+};
+
+/* Returns one of the log's serial queues, for submitting a task of the log at once. */
+struct env_queue *log_queue(struct log *log, enum log_queue kind);
+void log_close_queues(struct log *log);

@@ -4,7 +4,7 @@
  * as long as overwriting a preallocated block. A small append is therefore written to its segment
  * in the page cache as usual, and made durable by a copy in the journal. A checkpoint later syncs
  * the segments and makes those entries obsolete, which "releases" them. Only recovery reads the
- * journal (journal_replay.h).
+ * journal (load/journal_replay.h).
  *
  * Invariants:
  *  1. A record below log->durable is synced in its segment, or is in an unreleased entry.
@@ -142,13 +142,8 @@ void journal_round_finish(struct sync_round *round);
 void journal_init(struct log_dir *dir);
 /* Starts creating the file, if it is absent and the disk has room. */
 void journal_create(struct log_dir *dir);
-/* Returns true if the log has no unreleased entry below `offset`, or if the directory is offline.
- * Otherwise it starts a checkpoint, after which the log's write queue and close step run again. */
-bool journal_release(struct log *log, int64_t offset);
 /* Removes a log from journal.logs. */
 void journal_remove_log(struct log *log);
-/* Starts a checkpoint soon, if there is anything to release. */
-void journal_request_checkpoint(struct log_dir *dir);
 /* Starts a checkpoint that is due, and otherwise arms the timer for the next one. */
 void journal_schedule_checkpoint(struct log_dir *dir);
 /* Erases the entries of all partitions that have left the directory. They are durably gone once

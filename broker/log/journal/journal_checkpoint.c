@@ -567,30 +567,6 @@ void journal_schedule_checkpoint(struct log_dir *dir)
     }
 }
 
-/* The request is deferred, so that one checkpoint serves all logs that a metadata change affects.
- */
-void journal_request_checkpoint(struct log_dir *dir)
-{
-    if (!list_empty(&dir->journal.logs)) {
-        dir->journal.checkpoint_requested = true;
-        dir->journal.checkpoint_is_urgent = true;
-        env_post(dir->env, &dir->journal.checkpoint_post);
-    }
-}
-
-bool journal_release(struct log *log, int64_t offset)
-{
-    const struct journal_member *member = &log->activity->journal;
-    if (member->first_offset >= offset || log->dir->failed) {
-        return true;
-    }
-    log->dir->journal.checkpoint_is_urgent = true;
-    if (!log->dir->journal.checkpoint_running || member->next_first_offset < offset) {
-        journal_request_checkpoint(log->dir);
-    }
-    return false;
-}
-
 static void on_checkpoint_post(struct env_post *post)
 {
     journal_schedule_checkpoint(CONTAINER_OF(post, struct log_dir, journal.checkpoint_post));

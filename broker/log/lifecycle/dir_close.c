@@ -182,3 +182,14 @@ void log_dir_free(struct log_dir *dir)
     mem_free(dir->path);
     mem_free(dir);
 }
+
+void log_dir_begin_shutdown(struct log_dir *dir)
+{
+    dir->shutting_down = true;
+    journal_request_checkpoint(dir);
+    LIST_FOREACH(node, &dir->active.logs) {
+        log_unblock_delete(active_log_of(node));
+        log_schedule_close_step(active_log_of(node));
+    }
+    dir_resume_opening(dir);
+}

@@ -11,7 +11,7 @@
 #include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/log/repair/small_files.h"
 #include "broker/log/format/checked_file.h"
-#include "broker/log/journal/journal_replay.h"
+#include "broker/log/load/journal_replay.h"
 
 struct open_entry {
     char *name;
@@ -684,6 +684,27 @@ static void dir_submit_open(struct log_dir *dir, bool must_be_formatted)
     task_submit(&task->task, dir->bulk_queue);
 }
 
+static void resume_after_checkpoint(struct log_dir *dir)
+{
+    dir_resume_opening(dir);
+    LIST_FOREACH(node, &dir->active.logs) {
+        struct log *log = active_log_of(node);
+        if (log_is_truncating(log) || log->activity->retention.checkpoint != 0) {
+            write_queue_schedule(log);
+        }
+    }
+    cleaner_on_checkpoint(dir);
+}
+
+static const struct log_hooks hooks = {.on_log_failure = log_take_offline,
+                                       .on_dir_failure = dir_take_offline,
+                                       .on_disk_full = dir_pause_writes,
+                                       .on_checkpoint = resume_after_checkpoint,
+                                       .on_rename = log_open_step,
+                                       .on_entry_drop = scrubber_forget_entry,
+                                       .activate = log_activity_new,
+                                       .repair_step = log_repair_step};
+
 static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened_fn *opened,
                                void *ctx)
 {
@@ -691,6 +712,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     ASSERT(path[0] != '\0' && strlen(path) < LOG_PATH_MAX - LOG_NAME_MAX);
     struct log_dir *dir = mem_zalloc(sizeof *dir);
     dir->env = env;
+    dir->hooks = &hooks;
     dir->path = mem_strdup(path);
     size_t length = strlen(path);
     while (length > 1 && dir->path[length - 1] == '/') {

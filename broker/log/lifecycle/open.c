@@ -1,4 +1,4 @@
-/* Opens and frees a log, and delivers its events to the owner. */
+/* Opens and frees a log. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/dir_commits.h"
@@ -228,40 +228,6 @@ static void load_finished(struct task *task)
     }
     report_verdicts(log, load);
     report_opened(log, &load->opened);
-}
-
-void log_deliver_events(struct env_post *post)
-{
-    struct log *log = CONTAINER_OF(post, struct log_activity, events.post)->log;
-    int events = log->activity->events.mask;
-    log_activate(log)->events.mask = 0;
-    if (log->state != LOG_OPEN) {
-        return;
-    }
-    if (events & LOG_EVENT_FAILED) {
-        if (log->owner.events->failed != NULL) {
-            log->owner.events->failed(log->owner.ctx, log, log->error, log_error_text(log));
-        }
-        return;
-    }
-    if ((events & LOG_EVENT_WRITTEN) && log->owner.events->written != NULL) {
-        log->owner.events->written(log->owner.ctx, log);
-    }
-    /* A callback may close or delete the log, but the log is not freed until later. */
-    if ((events & LOG_EVENT_DURABLE) && log->state == LOG_OPEN &&
-        log->owner.events->durable != NULL) {
-        log->owner.events->durable(log->owner.ctx, log);
-    }
-    if ((events & LOG_EVENT_FULL) && log->state == LOG_OPEN && log->owner.events->full != NULL) {
-        log->owner.events->full(log->owner.ctx, log);
-    }
-    if ((events & LOG_EVENT_COMPACTED) && log->state == LOG_OPEN &&
-        log->owner.events->compacted != NULL) {
-        log->owner.events->compacted(log->owner.ctx, log);
-    }
-    if ((events & LOG_EVENT_DAMAGED) && log->state == LOG_OPEN) {
-        log->owner.events->damaged(log->owner.ctx, log);
-    }
 }
 
 /* Copies the partition's checkpointed offsets and manifest entries into the load job. */

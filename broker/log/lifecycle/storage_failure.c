@@ -1,14 +1,9 @@
-/* Takes a log, or a log directory with all its logs, offline. */
+/* Takes a log, or a log directory with all its logs, offline after an error (state/failure.c). */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/log_internal.h"
 
-void log_fail_alone(struct log *log, enum err error, const struct err_text *text)
+void log_take_offline(struct log *log, enum err error, const struct err_text *text)
 {
-    ASSERT(error != ERR_NONE);
-    if (log->failed) {
-        return;
-    }
-    log->dir->close.unclean = true;
     cleaner_cancel(log);
     arbiter_wake(log);
     log->failed = true;
@@ -28,36 +23,8 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     log_notify_owner(log, LOG_EVENT_FAILED);
 }
 
-void log_fail(struct log *log, enum err error, const struct err_text *text)
+void dir_take_offline(struct log_dir *dir, enum err error, const struct err_text *text)
 {
-    if (log->failed) {
-        return;
-    }
-    log_fail_alone(log, error, text);
-    if (error != ERR_CORRUPT && error != ERR_UNSUPPORTED) {
-        dir_fail(log->dir, error, text);
-        return;
-    }
-    log_report(log, LOGGER_ERROR,
-               "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
-               "Restore the damaged file and restart the broker, or move leadership and delete "
-               "this replica. Cause: %s",
-               log->name, text->text);
-}
-
-void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
-{
-    ASSERT(error != ERR_NONE);
-    if (dir->failed) {
-        return;
-    }
-    dir->failed = true;
-    dir->error = error;
-    dir->text = *text;
-    env_error(dir->env,
-              "log directory %s is offline; its partitions return KAFKA_STORAGE_ERROR. Check the "
-              "disk and restart the broker: %s",
-              dir->path, text->text);
     dir_stop_checkpoints(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);

@@ -5,7 +5,7 @@
 
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/load/judge.h"
-#include "broker/log/files/topic_id_file.h"
+#include "broker/log/load/topic_id_file.h"
 #include "broker/log/repair/damage_list.h"
 
 struct load {

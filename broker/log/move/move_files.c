@@ -5,7 +5,7 @@
 #include "broker/log/move/move_files.h"
 
 #include "broker/log/cleaner/removal_internal.h"
-#include "broker/log/state/log_dir.h"
+#include "broker/log/files/files_internal.h"
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"

@@ -37,15 +37,6 @@ static void begin_snapshot(struct log *log, struct segment *segment)
     log->unsnapshotted_bytes = 0;
 }
 
-void snapshot_end(struct segment *segment, enum snapshot_state state)
-{
-    segment->snapshot = state;
-    if (segment->producers != NULL) {
-        producer_table_free(segment->producers);
-        MEM_FREE_AND_NULL(segment->producers);
-    }
-}
-
 void snapshot_on_roll(struct log *log, struct segment *segment)
 {
     if (log->producers->damage.found) {
@@ -152,16 +143,15 @@ static void submit_snapshot(struct log *log, struct segment *segment)
     arbiter_submit(&t->task, ACCESS_SNAPSHOT, segment, log_queue(log, LOG_QUEUE_BULK));
 }
 
-void snapshot_cover_segments(struct log *log, size_t count)
+bool snapshot_is_due_for_deletion(const struct log *log, size_t count)
 {
-    if (count == 0 || next_with_snapshot(log, count - 1) != NULL || has_large_pending(log) ||
-        log->producers->damage.found || !log->producers_loaded ||
-        !arbiter_admits(log, ACCESS_SNAPSHOT, log_active_segment(log)) || log->dir->space.full) {
-        return;
-    }
-    /* The state in memory is that of the log's end, so a segment has to end there. */
-    write_queue_roll(log, log_active_segment(log)->end_offset);
-    write_queue_schedule(log);
+    return count > 0 && next_with_snapshot(log, count - 1) == NULL && !has_large_pending(log) &&
+           !log->producers->damage.found && log->producers_loaded &&
+           arbiter_admits(log, ACCESS_SNAPSHOT, log_active_segment(log)) && !log->dir->space.full;
+}
+
+void snapshot_cover_sealed_segments(struct log *log)
+{
     struct segment *last = log->segments[log->segment_count - 2];
     if (last->snapshot == SNAPSHOT_SKIPPED && arbiter_admits(log, ACCESS_SNAPSHOT, last)) {
         begin_snapshot(log, last);

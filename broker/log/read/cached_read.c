@@ -3,7 +3,6 @@
  * memory since the append. Bytes that may have come from the disk are left to a job to check. */
 #include "broker/env/offload.h"
 #include "broker/log/state/batch_cache.h"
-#include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
 
 /* After each small read of recent batches, a log adds this many bytes to the batch cache. A log
@@ -15,29 +14,6 @@ enum { BUSY_COPY_MAX_BYTES = 8 << 10 };
 void log_dir_set_batch_cache(struct log_dir *dir, struct batch_cache *cache)
 {
     dir->batch_cache = cache;
-}
-
-void log_remember_batch(struct log *log, const struct pending_batch *pending)
-{
-    const struct batch *batch = &pending->batch;
-    if (batch_is_placeholder(batch)) {
-        /* Only a read job can omit this batch, and the cache must have no holes. */
-        position_cache_drop_before(&log->positions, batch_next_offset(batch));
-        return;
-    }
-    struct batch_position entry = {.base_offset = batch->base_offset,
-                                   .last_offset = batch_last_offset(batch),
-                                   .segment_base = pending->segment->base_offset,
-                                   .cache_address = BATCH_NOT_CACHED,
-                                   .appended_ms = env_now_ms(log->env),
-                                   .position = (int32_t)pending->position,
-                                   .size = batch->size & INT32_MAX};
-    if (log->cache_credit_bytes > 0) {
-        log->cache_credit_bytes -= (int32_t)batch->size;
-        entry.cache_address =
-            batch_cache_put(log->dir->batch_cache, pending->buf->data + pending->at, batch->size);
-    }
-    position_cache_push(&log->positions, &entry);
 }
 
 /* Returns NULL unless the batch cache holds all of the entries [first, end). */

@@ -4,10 +4,7 @@
  * the log then need not know that anything is waiting. */
 #include "broker/log/repair/damage_list.h"
 
-#include "broker/log/cleaner/manager.h"
-#include "broker/log/repair/local_start.h"
-
-enum { POLL_MS = 20, REBUILD_INTERVAL_MS = 1000, LOGGED_RANGES_MAX = 3 };
+enum { LOGGED_RANGES_MAX = 3 };
 /* The default delivery timeout of librdkafka. That of the Java producer is shorter. */
 enum { PRODUCER_RETRY_MS = 300000 };
 
@@ -93,7 +90,7 @@ struct log_damage_stats log_dir_damage_stats(const struct log_dir *dir)
     return dir->damage_stats;
 }
 
-static bool is_being_repaired_above(const struct log *log, int64_t offset)
+bool damage_is_repairing_above(const struct log *log, int64_t offset)
 {
     for (size_t i = index_from(log, offset); i < log_damage_count(log); i++) {
         if (log_damage_at(log, i)->state == LOG_DAMAGE_REPAIRING) {
@@ -122,7 +119,8 @@ bool damage_blocks_producers(const struct log *log)
     const struct producers_damage *damage = &log->producers->damage;
     return damage->found &&
            (damage->lacks_snapshot || log_damage_from(log, damage->first_offset) == NULL ||
-            log->damage->producers_outdated || is_being_repaired_above(log, damage->first_offset));
+            log->damage->producers_outdated ||
+            damage_is_repairing_above(log, damage->first_offset));
 }
 
 bool damage_hides_sequences(const struct log *log, int64_t producer_id, bool is_in_order)
@@ -193,57 +191,12 @@ void damage_save_stable_offset(struct log *log)
     damage_list_of(log)->stable_offset = offset;
 }
 
-/* Rebuilds producer state that was replayed across damage, once that can give a better result.
- * Returns true if it has to be called again later. */
-static bool rebuild_producers_step(struct log *log)
-{
-    struct damage_list *list = log->damage;
-    int64_t offset = log->producers->damage.first_offset;
-    bool due = log->producers->damage.found && !is_being_repaired_above(log, offset) &&
-               (list->producers_outdated ||
-                (log->producers->damage.lacks_snapshot ? !log_lacks_first_snapshot(log)
-                                                       : log_damage_from(log, offset) == NULL));
-    if (!due) {
-        return false;
-    }
-    if (list->check != NULL || list->check_count > 0 || list->repair != NULL ||
-        !arbiter_admits(log, ACCESS_STATE, NULL) || env_now_ms(log->env) < list->rebuild_after_ms) {
-        return true;
-    }
-    list->rebuild_after_ms = env_now_ms(log->env) + REBUILD_INTERVAL_MS;
-    list->producers_outdated = false;
-    damage_save_stable_offset(log);
-    log_rebuild_producers(log);
-    return false;
-}
-
-static void on_timer(struct env_timer *timer)
-{
-    struct damage_list *list = CONTAINER_OF(timer, struct damage_list, timer);
-    struct log *log = list->log;
-    bool waits = repair_step(log);
-    if (log->state == LOG_OPEN && !log->failed) {
-        waits = segment_check_step(log) || waits;
-        list->awaits_checks &= list->check != NULL || list->check_count > 0;
-        waits = rebuild_producers_step(log) || waits;
-    }
-    if (waits) {
-        env_timer_after(log->env, timer, POLL_MS);
-    }
-    struct list tasks;
-    list_init(&tasks);
-    list_splice(&tasks, &list->delayed_tasks);
-    for (struct list *node = list_pop(&tasks); node != NULL; node = list_pop(&tasks)) {
-        task_cancel(CONTAINER_OF(node, struct task, delay_node));
-    }
-}
-
 struct damage_list *damage_list_of(struct log *log)
 {
     if (log->damage == NULL) {
         log->damage = mem_zalloc(sizeof *log->damage);
         log->damage->log = log;
-        log->damage->timer.fire = on_timer;
+        log->damage->timer.fire = log->dir->hooks->repair_step;
         list_init(&log->damage->delayed_tasks);
     }
     return log->damage;
@@ -265,12 +218,28 @@ void damage_schedule(struct log *log)
     env_timer_after(log->env, &damage_list_of(log)->timer, 0);
 }
 
+void log_check_segment(struct log *log, int64_t offset)
+{
+    size_t at = log_segment_index(log, offset);
+    if (at == log->segment_count) {
+        return;
+    }
+    struct damage_list *list = damage_list_of(log);
+    for (size_t i = 0; i < list->check_count; i++) {
+        if (log_segment_index(log, list->check_offsets[i]) == at) {
+            return;
+        }
+    }
+    *MEM_PUSH(list->check_offsets, list->check_count, list->check_capacity) = offset;
+    damage_schedule(log);
+}
+
 void damage_list_delay(struct log *log, struct task *task)
 {
     struct damage_list *list = damage_list_of(log);
     list_push(&list->delayed_tasks, &task->delay_node);
     if (!env_timer_armed(&list->timer)) {
-        env_timer_after(log->env, &list->timer, POLL_MS);
+        env_timer_after(log->env, &list->timer, DAMAGE_POLL_MS);
     }
 }
 
@@ -351,7 +320,7 @@ static void add_entry(struct log *log, const struct damage_entry *found)
     size_t at = log_segment_index(log, entry.range.first_offset);
     ASSERT(at < log->segment_count);
     position_cache_drop_before(&log->positions, log->segments[at]->end_offset);
-    cleaner_cancel(log);
+    arbiter_cancel_yielding(log, ACCESS_PATCH); /* A compaction must not read the range. */
     log_notify_owner(log, LOG_EVENT_DAMAGED);
 }
 

@@ -4,6 +4,8 @@
 
 #include "broker/log/log_internal.h"
 
+enum { DAMAGE_POLL_MS = 20 };
+
 struct damage_entry {
     struct log_damage range;
     bool unlinked; /* The file has been removed, and the log may still append through a descriptor.
@@ -93,6 +95,8 @@ enum err damage_list_check_read(const struct log *log, const struct segment *seg
 void damage_list_delay(struct log *log, struct task *task);
 /* Returns true if the segment's time index lacks damaged batches that may yet be repaired. */
 bool damage_hides_timestamps(const struct log *log, const struct segment *segment);
+/* Returns true if a range that ends above `offset` is in the state LOG_DAMAGE_REPAIRING. */
+bool damage_is_repairing_above(const struct log *log, int64_t offset);
 /* Returns true while the producer state lacks batches that are about to be repaired. */
 bool damage_blocks_producers(const struct log *log);
 /* Returns the `start_offset` for a producers_replay() that must include all of the log's segments.

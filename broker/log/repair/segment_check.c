@@ -128,19 +128,3 @@ bool segment_check_step(struct log *log)
     submit_step(log, list->check, log->segments[at]);
     return false;
 }
-
-void log_check_segment(struct log *log, int64_t offset)
-{
-    size_t at = log_segment_index(log, offset);
-    if (at == log->segment_count) {
-        return;
-    }
-    struct damage_list *list = damage_list_of(log);
-    for (size_t i = 0; i < list->check_count; i++) {
-        if (log_segment_index(log, list->check_offsets[i]) == at) {
-            return;
-        }
-    }
-    *MEM_PUSH(list->check_offsets, list->check_count, list->check_capacity) = offset;
-    damage_schedule(log);
-}

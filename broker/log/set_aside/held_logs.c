@@ -266,7 +266,7 @@ static void hold_finished(struct task *task)
         dir_entry_discard(task->dir, t->entry);
     }
     if (waiting != NULL) {
-        log_open_step(waiting);
+        task->dir->hooks->on_rename(waiting);
     }
 }
 
@@ -347,7 +347,6 @@ void held_logs_add_closed(struct log *log, struct held_mark mark)
     bool is_named = partition_name_parse(log->name, topic, sizeof topic, &partition);
     ASSERT(is_named && log->state == LOG_CLOSED);
     hold(log->dir, topic, (struct set_aside_key){log->topic_id, partition}, log->bytes, -1, mark);
-    log_free(log);
 }
 
 int64_t held_logs_find(const struct log_dir *dir, const char *topic, int32_t partition,
@@ -463,7 +462,7 @@ static void bring_back_finished(struct task *task)
         dir_entry_discard(task->dir, t->entry);
     }
     if (waiting != NULL) { /* The open fails at once if the directory goes offline. */
-        log_open_step(waiting);
+        task->dir->hooks->on_rename(waiting);
     }
 }
 

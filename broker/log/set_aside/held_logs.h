@@ -16,7 +16,7 @@ struct env_fs;
  * metadata is an old copy, and the log becomes an unassigned stray instead. */
 void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
                    const struct uuid *topic_id, int64_t deleted_offset, struct held_mark mark);
-/* Frees a closed log, and holds its files. */
+/* Holds the files of a closed log. The caller must then call log_free() at once. */
 void held_logs_add_closed(struct log *log, struct held_mark mark);
 /* Returns -1 unless the directory has the partition, held or under its ordinary name. Of several
  * copies, the one with the highest result is the most recent. */

@@ -3,23 +3,6 @@
 #include "broker/log/set_aside/move_remnants.h"
 #include "broker/log/log_internal.h"
 
-char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
-                      const char *suffix)
-{
-    struct uuid unique = env_random_uuid(dir->env);
-    char tail[64];
-    char name[256];
-    int length = snprintf(tail, sizeof tail, "-%d.", (int)partition);
-    for (int i = 0; i < 16; i++) {
-        length += snprintf(tail + length, sizeof tail - (size_t)length, "%02x", unique.bytes[i]);
-    }
-    length += snprintf(tail + length, sizeof tail - (size_t)length, "%s", suffix);
-    ASSERT(length > 0 && (size_t)length < sizeof tail);
-    /* As in Kafka, the topic name is shortened to keep the file name within 255 bytes. */
-    snprintf(name, sizeof name, "%.*s%s", 255 - length, topic, tail);
-    return path_join(dir->path, name);
-}
-
 struct rename_task {
     struct task task;
     struct dir_entry *entry;
@@ -77,16 +60,6 @@ static void restore_entry(struct log_dir *dir, const struct rename_task *t)
     dir_remove_later(dir, t->to, 0, 0);
 }
 
-void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry)
-{
-    if (entry->log == NULL) {
-        dir_entry_drop(dir, entry);
-    } else {
-        dir_entry_reset(entry);
-    }
-    dir_purge_checkpoints(dir);
-}
-
 static void rename_finished(struct task *task)
 {
     struct rename_task *t = CONTAINER_OF(task, struct rename_task, task);
@@ -113,7 +86,7 @@ static void rename_finished(struct task *task)
         }
     }
     if (waiting != NULL) {
-        log_open_step(waiting);
+        task->dir->hooks->on_rename(waiting);
     }
     if (t->done != NULL) {
         t->done(t->ctx, task->error, &task->text);

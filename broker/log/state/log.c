@@ -293,7 +293,6 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
 
 void write_queue_schedule(struct log *log)
 {
-
     env_post(log->env, &log_activate(log)->writer.post);
 }
 
@@ -328,4 +327,65 @@ void log_unblock_delete(struct log *log)
     if (log->activity->closing.state == CLOSING_AWAITS_SPACE) {
         log_activate(log)->closing.state = CLOSING_IDLE;
     }
+}
+
+void log_deliver_events(struct env_post *post)
+{
+    struct log *log = CONTAINER_OF(post, struct log_activity, events.post)->log;
+    int events = log->activity->events.mask;
+    log_activate(log)->events.mask = 0;
+    if (log->state != LOG_OPEN) {
+        return;
+    }
+    if (events & LOG_EVENT_FAILED) {
+        if (log->owner.events->failed != NULL) {
+            log->owner.events->failed(log->owner.ctx, log, log->error, log_error_text(log));
+        }
+        return;
+    }
+    if ((events & LOG_EVENT_WRITTEN) && log->owner.events->written != NULL) {
+        log->owner.events->written(log->owner.ctx, log);
+    }
+    /* A callback may close or delete the log, but the log is not freed until later. */
+    if ((events & LOG_EVENT_DURABLE) && log->state == LOG_OPEN &&
+        log->owner.events->durable != NULL) {
+        log->owner.events->durable(log->owner.ctx, log);
+    }
+    if ((events & LOG_EVENT_FULL) && log->state == LOG_OPEN && log->owner.events->full != NULL) {
+        log->owner.events->full(log->owner.ctx, log);
+    }
+    if ((events & LOG_EVENT_COMPACTED) && log->state == LOG_OPEN &&
+        log->owner.events->compacted != NULL) {
+        log->owner.events->compacted(log->owner.ctx, log);
+    }
+    if ((events & LOG_EVENT_DAMAGED) && log->state == LOG_OPEN) {
+        log->owner.events->damaged(log->owner.ctx, log);
+    }
+}
+
+/* Returns true if no record appended after the latest truncation is durable yet. */
+bool log_ends_at_truncation(const struct log *log)
+{
+    return log_is_truncating(log) || log->durable <= log->truncation->offset;
+}
+
+int64_t log_recoverable_end(const struct log *log)
+{
+    int64_t end = MIN(log->durable, log->activity->journal.first_offset);
+    if (!log_ends_at_truncation(log)) {
+        return end;
+    }
+    /* Truncation fsyncs only the last segment. If an earlier segment has not been flushed yet, only
+     * the records before that segment are certain to survive a crash. */
+    end = MIN(end, log->truncation->file_end_offset);
+    size_t i = log_first_unflushed(log);
+    return log->activity->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
+               ? end
+               : MIN(end, log->segments[i]->base_offset);
+}
+
+struct pending_batch *write_queue_first(const struct log *log)
+{
+    const struct list *batches = &log->activity->writer.batches;
+    return list_empty(batches) ? NULL : CONTAINER_OF(batches->next, struct pending_batch, node);
 }

@@ -1,10 +1,8 @@
-/* Maintains a log directory's table of partitions, and writes meta.properties when the directory is
- * formatted. */
+/* Maintains a log directory's table of partitions, and records the requests for its offset
+ * checkpoints and journal checkpoints. Nothing here starts a disk job. */
 #include "broker/log/state/log_dir.h"
 
 #include "broker/log/state/missing_logs.h"
-#include "broker/log/state/volume.h"
-#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 
 const char *const dir_checkpoint_names[CHECKPOINTS] = {
@@ -57,6 +55,15 @@ void dir_entry_mark_stored(struct log_dir *dir, struct dir_entry *entry)
     }
 }
 
+static void release_commit_slot(struct log_dir *dir, const struct dir_entry *entry)
+{
+    struct dir_commits *commits = &dir->commits;
+    if (entry->commit_slot > 0) {
+        *MEM_PUSH(commits->free_slots, commits->free_count, commits->free_capacity) =
+            entry->commit_slot;
+    }
+}
+
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
 {
     if (entry->stored_slot != 0) {
@@ -64,55 +71,12 @@ void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
         last->stored_slot = entry->stored_slot;
         dir->stored[last->stored_slot - 1] = last;
     }
-    scrubber_forget_entry(dir, entry);
-    dir_commits_release_slot(dir, entry);
+    dir->hooks->on_entry_drop(dir, entry);
+    release_commit_slot(dir, entry);
     HASH_DEL(dir->entries, entry);
     intern_release(&dir->shared, entry->topic);
     dir_entry_clear_manifest(entry);
     mem_free(entry);
-}
-
-struct format_task {
-    struct task task;
-    struct bytes content;
-    struct log_dir_meta meta;
-    log_done_fn *done;
-    void *ctx;
-};
-
-static void format_run(struct task *task, struct env_fs *fs)
-{
-    struct format_task *t = CONTAINER_OF(task, struct format_task, task);
-    task->error = checked_file_replace(fs, task->path, DIR_META_FILE, &t->content, &task->text);
-}
-
-static void format_finished(struct task *task)
-{
-    struct format_task *t = CONTAINER_OF(task, struct format_task, task);
-    if (task->error == ERR_NONE) {
-        task->dir->meta = t->meta;
-    }
-    t->done(t->ctx, task->error, &task->text);
-}
-
-static void format_release(struct task *task)
-{
-    struct format_task *t = CONTAINER_OF(task, struct format_task, task);
-    bytes_free(&t->content);
-}
-
-void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta, log_done_fn *done,
-                    void *ctx)
-{
-    static const struct task_ops task_ops = {format_run, format_finished, format_release};
-    ASSERT(dir->ready && done != NULL);
-    ASSERT(!uuid_is_zero(&meta->directory_id));
-    struct format_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
-    task->meta = *meta;
-    meta_format(meta, &task->content);
-    task->done = done;
-    task->ctx = ctx;
-    task_submit(&task->task, dir->bulk_queue);
 }
 
 const char *log_dir_path(const struct log_dir *dir)
@@ -211,11 +175,58 @@ void dir_entry_clear_manifest(struct dir_entry *entry)
     entry->manifest_capacity = 0;
 }
 
-void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes)
+void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry)
 {
-    volume_record_space(dir, free_bytes, total_bytes);
-    dir->space.sampled_ms = env_now_ms(dir->env);
-    if (free_bytes < set_aside_margin_bytes(total_bytes)) {
-        set_aside_reclaim(dir, 0);
+    if (entry->log == NULL) {
+        dir_entry_drop(dir, entry);
+    } else {
+        dir_entry_reset(entry);
     }
+    dir_purge_checkpoints(dir);
+}
+
+char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
+                      const char *suffix)
+{
+    struct uuid unique = env_random_uuid(dir->env);
+    char tail[64];
+    char name[256];
+    int length = snprintf(tail, sizeof tail, "-%d.", (int)partition);
+    for (int i = 0; i < 16; i++) {
+        length += snprintf(tail + length, sizeof tail - (size_t)length, "%02x", unique.bytes[i]);
+    }
+    length += snprintf(tail + length, sizeof tail - (size_t)length, "%s", suffix);
+    ASSERT(length > 0 && (size_t)length < sizeof tail);
+    /* As in Kafka, the topic name is shortened to keep the file name within 255 bytes. */
+    snprintf(name, sizeof name, "%.*s%s", 255 - length, topic, tail);
+    return path_join(dir->path, name);
+}
+
+/* The request is deferred, so that one checkpoint serves all logs that a metadata change affects.
+ */
+void journal_request_checkpoint(struct log_dir *dir)
+{
+    if (!list_empty(&dir->journal.logs)) {
+        dir->journal.checkpoint_requested = true;
+        dir->journal.checkpoint_is_urgent = true;
+        env_post(dir->env, &dir->journal.checkpoint_post);
+    }
+}
+
+bool journal_release(struct log *log, int64_t offset)
+{
+    const struct journal_member *member = &log->activity->journal;
+    if (member->first_offset >= offset || log->dir->failed) {
+        return true;
+    }
+    log->dir->journal.checkpoint_is_urgent = true;
+    if (!log->dir->journal.checkpoint_running || member->next_first_offset < offset) {
+        journal_request_checkpoint(log->dir);
+    }
+    return false;
+}
+
+bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)
+{
+    return sync_count >= SYNCFS_MIN_FILES && env_can_sync_all(dir->env);
 }

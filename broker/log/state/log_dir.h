@@ -18,6 +18,8 @@ enum {
     LOG_PATH_MAX = 4096,
     OPEN_FILES_DEFAULT = 256, /* default size of the file cache */
     OPEN_FILES_MIN = 4,
+    FILE_CACHE_RETRY_MS = 20,
+    DISK_SPACE_POLL_MS = 1000,
     HIGH_WATERMARK_CHECKPOINT_MS = 5000, /* replica.high.watermark.checkpoint.interval.ms */
     RECOVERY_CHECKPOINT_MS = 60000       /* log.flush.offset.checkpoint.interval.ms */
 };
@@ -228,8 +230,30 @@ struct dir_opening {
     int running;
 };
 
+/* The calls from the lower layers to lifecycle/, which knows all kinds of work (see the README).
+ * They are synchronous, run on the event loop, and are the same for every directory. */
+struct log_hooks {
+    /* Cancels the log's work, drops its unwritten batches and sets log->failed. */
+    void (*on_log_failure)(struct log *log, enum err error, const struct err_text *text);
+    /* dir->failed has been set. Stops the directory's work, and fails its logs. */
+    void (*on_dir_failure)(struct log_dir *dir, enum err error, const struct err_text *text);
+    /* dir->space.full has been set. Frees space, and resumes the writes once there is enough. */
+    void (*on_disk_full)(struct log_dir *dir, const struct err_text *text);
+    /* dir->checkpoints.completed has advanced. Resumes the work that waited for it. */
+    void (*on_checkpoint)(struct log_dir *dir);
+    /* A rename of the partition's directory has ended. Resumes opening the log. */
+    void (*on_rename)(struct log *waiting);
+    /* The entry is about to be freed. Drops the pointers to it. */
+    void (*on_entry_drop)(struct log_dir *dir, const struct dir_entry *entry);
+    /* Allocates an idle log's working state, and binds its deferred steps. See log_activate(). */
+    struct log_activity *(*activate)(struct log *log);
+    /* The deferred step that damage_schedule() requests. */
+    void (*repair_step)(struct env_timer *timer);
+};
+
 struct log_dir {
     struct env *env;
+    const struct log_hooks *hooks;
     char *path; /* constant, so worker threads may read it */
     void (*opened)(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found);
     void *ctx;
@@ -299,107 +323,15 @@ void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry);
 /* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
                       const char *suffix);
-void dir_close_step(struct env_post *post);
 /* Requests a write of the checkpoint files in `mask`. The write is durable once
  * checkpoints.completed reaches the returned number. */
 uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
-/* Updates the recovery point, high watermark and log start offset that will be checkpointed for a
- * partition from its log. Does nothing if the log is not open. */
-void dir_entry_refresh(struct dir_entry *entry);
-/* Requests a checkpoint of the log start offset, unless that offset is durable. */
-void log_checkpoint_start(struct log *log);
-void dir_init_checkpoints(struct log_dir *dir);
-void dir_start_checkpoints(struct log_dir *dir);
-void dir_stop_checkpoints(struct log_dir *dir);
-/* Collects the lines of the checkpoint files that `mask` selects, and remembers
- * which offsets are being written for each partition (the submitted_* fields of struct
- * dir_entry). */
-void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint lists[CHECKPOINTS]);
-/* Replaces the checkpoint files in `mask`. Worker threads only. */
-enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
-                              const struct checkpoint lists[CHECKPOINTS], int mask,
-                              struct err_text *text);
 extern const char *const dir_checkpoint_names[CHECKPOINTS];
-/* Removes a directory and its files after a delay. A failure is only logged. */
-void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int64_t delay_ms);
-/* Removes a partition directory. Segments go first, newest to oldest, and partition.metadata last,
- * so that a crash leaves a valid prefix of the log. Set `in_use` if the directory still has its
- * normal name rather than a -delete name; this adds an fsync before partition.metadata is removed.
- * Worker threads only. */
-enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text);
 
-void dir_drop_deletions(struct log_dir *dir);
-/* Starts all delayed deletions immediately. */
-void dir_run_deletions_now(struct log_dir *dir);
-/* Does the same only for these directories, whose paths are sorted bytewise. */
-void dir_run_deletions_of(struct log_dir *dir, const char *const *paths, size_t count);
-
-/* Caches `file` as the segment's open file and takes over the reference. */
-void file_cache_put(struct log *log, struct segment *segment, struct env_file *file);
-/* Frees a segment and removes its file from the cache. */
-void segment_free(struct segment *segment);
-/* Evicts the segment's file from the cache, if it is open. */
-void file_cache_evict(struct segment *segment);
-/* Reserves a file cache slot if the log's next write has to open a file. Returns true if the write
- * may start now. Otherwise the log's write queue is resumed when a slot becomes free. */
-bool file_cache_reserve(struct log *log);
-void file_cache_unreserve(
-    struct log *log); /* Releases the slot that file_cache_reserve reserved. */
-void file_cache_mark_busy(struct segment *segment);
-/* Returns true if another file fits in the cache, closing an idle file if necessary. */
-bool file_cache_make_space(struct log_dir *dir);
-void file_cache_mark_if_idle(struct log *log, struct segment *segment);
-/* Called after a log is synced. Makes its files evictable from the file cache, and resumes the
- * writes that are waiting to open a file. */
-void file_cache_on_sync(struct log *log);
-/* Starts the timer that closes idle files. */
-void file_cache_start(struct log_dir *dir);
-void file_cache_stop(struct log_dir *dir);
-
-/* Pins the segment's open file for a fetch response. Returns false if too many are pinned. */
-bool sendfile_tracker_add(struct log *log, struct segment *segment);
-/* Returns true if one more segment file may be pinned (kept open) for a zero-copy fetch
- * response. */
-bool sendfile_tracker_available(struct log_dir *dir);
-/* Unpins the segment files that no fetch response is sending any more. */
-void sendfile_tracker_sweep(struct log_dir *dir);
-/* Called before a segment file is evicted from the file cache. If a fetch response or a job still
- * uses the file, it keeps counting toward the open file limit. */
-void sendfile_tracker_on_evict(struct log_dir *dir, struct segment *segment);
-void sendfile_tracker_fini(struct log_dir *dir);
-
-/* Returns true if the partition directory exists. Otherwise schedules its creation, after which the
- * write queue resumes. */
-bool partition_ensure_created(struct log *log);
-
-/* Writes the copy of partition.metadata, if the item asks for it. Worker threads only. */
-enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, bool sync,
-                               struct err_text *text);
-
-/* Records a new sample of the volume's free space. */
-void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);
-bool disk_space_may_use_reserve(const struct log *log);
-/* Subtracts `bytes` from the free space estimate. Returns true if the write must measure the free
- * space first. */
-bool disk_space_charge(struct log *log, int64_t bytes);
-/* Measures the free space of an idle directory, whose disk other programs may fill or free. */
-void disk_space_refresh(struct log_dir *dir);
-/* Marks the directory as full, and polls until there is space to retry the failed writes. */
-void disk_space_mark_full(struct log_dir *dir, const struct err_text *text);
-/* Notifies the log's owner if queued batches are waiting for disk space. */
-void disk_space_notify_blocked(struct log *log);
-void disk_space_stop_polling(struct log_dir *dir);
-
-/* Schedules a sync of the log's unsynced records according to flush.messages and flush.ms. */
-void group_commit_schedule(struct log *log);
-void group_commit_cancel(struct log *log);
-/* Commits the log even if it has no unsynced records, so that it has a current commit point. */
-void group_commit_renew_point(struct log *log);
-/* Queues the log for the round that will write its batches: a group commit or a write round. */
-void group_commit_schedule_write(struct log *log);
-
-extern const struct sync_group_ops group_write_ops;
-extern const struct sync_group_ops group_commit_ops;
-extern const struct sync_group_ops journal_commit_ops;
-extern const struct sync_group_ops partition_create_ops;
-extern const struct sync_group_ops epoch_checkpoint_ops;
+/* Starts a checkpoint of the journal soon, if there is anything to release. */
+void journal_request_checkpoint(struct log_dir *dir);
+/* Returns true if the log has no unreleased entry below `offset`, or if the directory is offline.
+ * Otherwise it starts a checkpoint, after which the log's write queue and close step run again. */
+bool journal_release(struct log *log, int64_t offset);
+/* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
+bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);

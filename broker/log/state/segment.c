@@ -68,3 +68,12 @@ void segment_finish_time_index(struct segment *segment)
     index_add_time(&segment->index, segment->base_offset, segment->max_timestamp,
                    segment->max_timestamp_offset);
 }
+
+void snapshot_end(struct segment *segment, enum snapshot_state state)
+{
+    segment->snapshot = state;
+    if (segment->producers != NULL) {
+        producer_table_free(segment->producers);
+        MEM_FREE_AND_NULL(segment->producers);
+    }
+}

@@ -62,3 +62,11 @@ void segment_append(struct segment *segment, const struct batch *batch,
                     int32_t index_interval_bytes);
 /* Adds the final time index entry when the segment is rolled or closed. */
 void segment_finish_time_index(struct segment *segment);
+/* Frees the content of a pending snapshot. */
+void snapshot_end(struct segment *segment, enum snapshot_state state);
+
+/* Returns true for a batch that only occupies offsets. Consumers do not receive it. */
+static inline bool batch_is_placeholder(const struct batch *batch)
+{
+    return batch->records_count == 0 && batch->producer_id < 0;
+}

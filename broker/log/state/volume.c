@@ -2,6 +2,15 @@
 
 #include "broker/log/log_internal.h"
 
+enum { RESERVED_BYTES = 16 << 20 };
+
+/* Space is reserved for the metadata log, so that a broker with a full disk can still receive topic
+ * deletions and leader changes. */
+int64_t log_reserved_bytes(int64_t total_bytes)
+{
+    return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
+}
+
 struct log_dir *volume_next_dir(struct log_dir *dir, int *cursor)
 {
     while (*cursor < MAX(dir->set_aside.reviewer.dir_count, 1)) {

@@ -279,16 +279,6 @@ static void roll_by_age(struct log *log)
     }
 }
 
-void log_roll(struct log *log)
-{
-    ASSERT(log->state == LOG_OPEN);
-    const struct segment *active = log_active_segment(log);
-    if (arbiter_admits(log, ACCESS_STATE, NULL) && active != NULL && active->size > 0) {
-        write_queue_roll(log, active->end_offset);
-        write_queue_schedule(log);
-    }
-}
-
 /* Returns the offset up to which damage lets retention.ms delete, at most `limit`. A repair reveals
  * the timestamps of damaged batches. If none is expected, waiting would only fill the disk. */
 static int64_t limit_by_damage(const struct log *log, const struct log_view *view, int64_t limit)
@@ -411,5 +401,10 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
     while (below_start(log, count)) {
         count++;
     }
-    snapshot_cover_segments(log, count);
+    if (snapshot_is_due_for_deletion(log, count)) {
+        /* The state in memory is that of the log's end, so a segment has to end there. */
+        write_queue_roll(log, log_active_segment(log)->end_offset);
+        write_queue_schedule(log);
+        snapshot_cover_sealed_segments(log);
+    }
 }

@@ -684,27 +684,6 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
     return last_base_below(log, offset);
 }
 
-/* Returns true if no record appended after the latest truncation is durable yet. */
-static bool ends_at_truncation(const struct log *log)
-{
-    return log_is_truncating(log) || log->durable <= log->truncation->offset;
-}
-
-int64_t log_recoverable_end(const struct log *log)
-{
-    int64_t end = min_i64(log->durable, log->activity->journal.first_offset);
-    if (!ends_at_truncation(log)) {
-        return end;
-    }
-    /* Truncation fsyncs only the last segment. If an earlier segment has not been flushed yet, only
-     * the records before that segment are certain to survive a crash. */
-    end = min_i64(end, log->truncation->file_end_offset);
-    size_t i = log_first_unflushed(log);
-    return log->activity->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
-               ? end
-               : min_i64(end, log->segments[i]->base_offset);
-}
-
 static void request_truncation(struct log *log, int64_t offset, bool fully)
 {
     if (!log_is_truncating(log)) {
@@ -712,7 +691,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     }
     arbiter_report_change(log, fully ? 0 : last_base_below(log, offset));
     log_edit_truncation(log)->file_end_offset =
-        min_i64(ends_at_truncation(log) ? log->truncation->file_end_offset : offset,
+        min_i64(log_ends_at_truncation(log) ? log->truncation->file_end_offset : offset,
                 min_end_after_truncation(log, offset));
     log->generation++;
     log_edit_truncation(log)->stable_offset = 0;

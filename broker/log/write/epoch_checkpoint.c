@@ -175,3 +175,15 @@ const struct sync_group_ops epoch_checkpoint_ops = {.error_prefix =
                                                     .prepare = prepare_item,
                                                     .run = run_round,
                                                     .finish = finish_item};
+
+enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, bool sync,
+                               struct err_text *text)
+{
+    if (uuid_is_zero(&item->copied_id)) {
+        return ERR_NONE;
+    }
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(item->path, PARTITION_METADATA_FILE);
+    partition_metadata_format(&item->copied_id, &content);
+    return checked_file_put_copy(fs, path, &content, sync, text);
+}

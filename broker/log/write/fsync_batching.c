@@ -10,11 +10,6 @@ struct part_task {
     struct sync_part part;
 };
 
-bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)
-{
-    return sync_count >= SYNCFS_MIN_FILES && env_can_sync_all(dir->env);
-}
-
 static void check_member(const struct sync_member *member)
 {
     ASSERT((member->state == SYNC_QUEUED) == !list_empty(&member->node));
@@ -228,5 +223,21 @@ void sync_group_leave(struct sync_member *member)
     if (member->state == SYNC_QUEUED) {
         member->state = SYNC_IDLE;
         list_remove(&member->node);
+    }
+}
+
+bool segment_writes_succeeded(const struct sync_part *part)
+{
+    return !ARRAY_ANY(item, part->items, part->item_count,
+                      item->write.segment != NULL && !item->write.succeeded);
+}
+
+void segment_write_release(struct log_dir *dir, struct segment_write *write)
+{
+    if (write->segment != NULL) {
+        pending_batches_drop(dir, &write->batches, -1);
+        env_file_unref(write->file);
+        mem_free(write->path);
+        mem_free(write->log_path);
     }
 }

@@ -124,7 +124,7 @@ void sync_group_join(struct sync_group *group, struct sync_member *member);
 /* Removes a log from the queue for the next sync job. A job that is already running is not
  * affected. */
 void sync_group_leave(struct sync_member *member);
-/* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
-bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);
 /* Returns all items of the round as one part. */
 struct sync_part sync_round_as_part(struct sync_round *round);
+bool segment_writes_succeeded(const struct sync_part *part);
+void segment_write_release(struct log_dir *dir, struct segment_write *write);

@@ -7,7 +7,7 @@
  *
  * Failure modes: on a full disk the partial write is undone and the remaining writes are skipped.
  * Their batches return to the head of their queues, to be written at the same positions
- * (disk_space.c). Any other error takes the directory offline, and recovery removes the partial
+ * (disk_full.c). Any other error takes the directory offline, and recovery removes the partial
  * write at the next start. */
 #include "broker/log/write/group_write.h"
 
@@ -45,9 +45,37 @@ static bool is_space_check_due(const struct log *log, int64_t charged_bytes)
            log->dir->space.free_bytes % step_bytes + charged_bytes >= step_bytes;
 }
 
+/* Schedules a sync of every log regardless of flush.messages, because only synced files can be
+ * evicted from the cache. */
+static void sync_all_logs(struct log_dir *dir)
+{
+    journal_request_checkpoint(dir);
+    LIST_FOREACH(node, &dir->active.logs) {
+        group_commit_schedule(active_log_of(node));
+    }
+}
+
+static void wait_for_slot(struct log *log)
+{
+    struct log_dir *dir = log->dir;
+    bool first = list_empty(&dir->files.waiting_logs);
+    list_remove(&log_activate(log)->writer.file_wait_node);
+    list_push(&dir->files.waiting_logs, &log_activate(log)->writer.file_wait_node);
+    if (first) {
+        sync_all_logs(dir);
+        env_timer_after(dir->env, &dir->files.retry_timer, FILE_CACHE_RETRY_MS);
+    }
+    group_commit_schedule(log);
+    file_cache_wake_logs(dir);
+}
+
 bool segment_write_prepare(struct log *log, struct sync_item *item)
 {
-    if (!write_queue_is_ready(log) || !file_cache_reserve(log)) {
+    if (!write_queue_is_ready(log)) {
+        return false;
+    }
+    if (!file_cache_reserve(log)) {
+        wait_for_slot(log);
         return false;
     }
     struct segment_write *write = &item->write;
@@ -203,12 +231,6 @@ enum err segment_writes_run(const struct sync_part *part, struct env_fs *fs, str
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-bool segment_writes_succeeded(const struct sync_part *part)
-{
-    return !ARRAY_ANY(item, part->items, part->item_count,
-                      item->write.segment != NULL && !item->write.succeeded);
-}
-
 static void handle_full_disk(struct log *log, struct sync_item *item)
 {
     struct err_text text = item->round->task.text;
@@ -272,16 +294,6 @@ bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
     advance_log_end(log, write);
     write_queue_schedule(log);
     return true;
-}
-
-void segment_write_release(struct log_dir *dir, struct segment_write *write)
-{
-    if (write->segment != NULL) {
-        pending_batches_drop(dir, &write->batches, -1);
-        env_file_unref(write->file);
-        mem_free(write->path);
-        mem_free(write->log_path);
-    }
 }
 
 static void finish_item(struct log *log, struct sync_item *item, enum err error)

@@ -39,8 +39,6 @@ bool segment_write_prepare(struct log *log, struct sync_item *item);
 /* Performs the part's writes, on a worker thread. A full disk is not an error of the round: it
  * sets `text`, and the remaining writes do not succeed. */
 enum err segment_writes_run(const struct sync_part *part, struct env_fs *fs, struct err_text *text);
-bool segment_writes_succeeded(const struct sync_part *part);
 /* Applies the result on the event loop. `synced` means that the round synced the file after the
  * write. Returns true if the batches are now in the log. */
 bool segment_write_finish(struct log *log, struct sync_item *item, bool synced);
-void segment_write_release(struct log_dir *dir, struct segment_write *write);

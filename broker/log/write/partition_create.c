@@ -11,18 +11,6 @@
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 
-enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, bool sync,
-                               struct err_text *text)
-{
-    if (uuid_is_zero(&item->copied_id)) {
-        return ERR_NONE;
-    }
-    LOCAL_BYTES(content);
-    AUTO_FREE char *path = path_join(item->path, PARTITION_METADATA_FILE);
-    partition_metadata_format(&item->copied_id, &content);
-    return checked_file_put_copy(fs, path, &content, sync, text);
-}
-
 /* Creates a partition directory and its partition.metadata. An existing directory without segments
  * is reused, because an interrupted attempt may have left it. */
 static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool sync,

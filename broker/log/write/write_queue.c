@@ -7,6 +7,7 @@
  *
  * Failure modes: the batches stay queued while the disk is full or no file can be opened. */
 #include "broker/log/log_internal.h"
+#include "broker/log/state/batch_cache.h"
 
 /* Each segment costs several files and syncs, however little it holds. These limits apply when an
  * append would roll a segment that is smaller than the minimum of segment.bytes. */
@@ -65,6 +66,16 @@ void write_queue_roll(struct log *log, int64_t base_offset)
         snapshot_on_roll(log, active);
     }
     log_add_segment(log, segment_new(base_offset, env_timestamp_ms(log->env)));
+}
+
+void log_roll(struct log *log)
+{
+    ASSERT(log->state == LOG_OPEN);
+    const struct segment *active = log_active_segment(log);
+    if (arbiter_admits(log, ACCESS_STATE, NULL) && active != NULL && active->size > 0) {
+        write_queue_roll(log, active->end_offset);
+        write_queue_schedule(log);
+    }
 }
 
 /* Returns the base offset for a new segment, which is the end offset of the previous one. This
@@ -126,6 +137,31 @@ static bool admit_roll(struct log *log, const struct segment *active, const stru
     return false;
 }
 
+/* Caches the file position that a batch has just been given, and its bytes if the log has a tailing
+ * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */
+static void remember_batch(struct log *log, const struct pending_batch *pending)
+{
+    const struct batch *batch = &pending->batch;
+    if (batch_is_placeholder(batch)) {
+        /* Only a read job can omit this batch, and the cache must have no holes. */
+        position_cache_drop_before(&log->positions, batch_next_offset(batch));
+        return;
+    }
+    struct batch_position entry = {.base_offset = batch->base_offset,
+                                   .last_offset = batch_last_offset(batch),
+                                   .segment_base = pending->segment->base_offset,
+                                   .cache_address = BATCH_NOT_CACHED,
+                                   .appended_ms = env_now_ms(log->env),
+                                   .position = (int32_t)pending->position,
+                                   .size = batch->size & INT32_MAX};
+    if (log->cache_credit_bytes > 0) {
+        log->cache_credit_bytes -= (int32_t)batch->size;
+        entry.cache_address =
+            batch_cache_put(log->dir->batch_cache, pending->buf->data + pending->at, batch->size);
+    }
+    position_cache_push(&log->positions, &entry);
+}
+
 static void assign_position(struct log *log, struct pending_batch *pending)
 {
     const struct batch *batch = &pending->batch;
@@ -147,7 +183,7 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     segment_append(active, batch, index_interval_bytes);
     active->modified_ms = env_retention_start_ms(log->env);
     active->unchanged_since_ms = env_now_ms(log->env);
-    log_remember_batch(log, pending);
+    remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;
     list_push(&log_activate(log)->writer.batches, &pending->node);
 }
@@ -193,13 +229,7 @@ void write_queue_put_back(struct log *log, struct list *batches)
     }
 }
 
-struct pending_batch *write_queue_first(const struct log *log)
-{
-    const struct list *batches = &log->activity->writer.batches;
-    return list_empty(batches) ? NULL : CONTAINER_OF(batches->next, struct pending_batch, node);
-}
-
-static bool can_start_job(const struct log *log)
+bool write_queue_can_start_job(const struct log *log)
 {
     return !log->failed && arbiter_admits(log, ACCESS_APPEND, NULL) &&
            !log->activity->writer.busy && log->activity->closing.state == CLOSING_IDLE &&
@@ -208,50 +238,6 @@ static bool can_start_job(const struct log *log)
 
 bool write_queue_is_ready(const struct log *log)
 {
-    return !list_empty(&log->activity->writer.batches) && can_start_job(log) && log->created &&
-           (!log->dir->space.full || disk_space_may_use_reserve(log));
-}
-
-static void submit_rolls(struct log *log)
-{
-    if (log->dir->space.full) {
-        return;
-    }
-    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
-        struct segment *segment = log->segments[i];
-        if (segment->sealed && segment->exists && segment->end_offset <= log->written &&
-            arbiter_admits(log, ACCESS_INDEX, segment)) {
-            roll_submit(log, segment);
-        }
-    }
-}
-
-void write_queue_run(struct env_post *post)
-{
-    struct log *log = CONTAINER_OF(post, struct log_activity, writer.post)->log;
-    if (!can_start_job(log)) {
-        return;
-    }
-    bool has_work = !list_empty(&log->activity->writer.batches) || log_is_truncating(log);
-    if (has_work && log->dir->space.full && log->state == LOG_CLOSING) {
-        struct err_text text;
-        err_set(&text, "cannot close log %s: log directory %s is full", log->name, log->dir->path);
-        log_fail_alone(log, ERR_NO_SPACE, &text);
-        log_schedule_close_step(log);
-        return;
-    }
-    if (log->dir->space.full) {
-        disk_space_notify_blocked(log);
-    }
-    if (has_work && !partition_ensure_created(log)) {
-        return;
-    }
-    if (list_empty(&log->activity->writer.batches) && truncation_step(log)) {
-        return;
-    }
-    if (write_queue_is_ready(log)) {
-        group_commit_schedule_write(log);
-    }
-    submit_rolls(log);
-    retention_step(log);
+    return !list_empty(&log->activity->writer.batches) && write_queue_can_start_job(log) &&
+           log->created && (!log->dir->space.full || disk_space_may_use_reserve(log));
 }

@@ -21,6 +21,7 @@ static struct held_mark current_mark(const struct replica_manager *manager)
 void held_replicas_add_closed(struct replica *replica)
 {
     held_logs_add_closed(replica->log, current_mark(replica->manager));
+    log_free(replica->log);
 }
 
 struct unopened_search {

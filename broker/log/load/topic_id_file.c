@@ -1,5 +1,5 @@
 /* Checks and repairs partition.metadata when a log is opened. */
-#include "broker/log/files/topic_id_file.h"
+#include "broker/log/load/topic_id_file.h"
 
 /* Adds how many more characters of the topic id in a file match `id` than differ. */
 static enum err compare_id(struct env_fs *fs, const char *log_path, const char *name,

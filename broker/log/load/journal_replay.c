@@ -11,7 +11,7 @@
  * skipped if it is below the recovery point, or would overwrite other intact batches. A damaged
  * commit or a cut segment leaves a hole, which recovery lists as damage, because the entries after
  * it become commit points. A journal that was not replayed completely is set aside. */
-#include "broker/log/journal/journal_replay.h"
+#include "broker/log/load/journal_replay.h"
 
 #include "broker/log/dir/durability_marker.h"
 #include "broker/log/format/batch_scanner.h"
@@ -19,7 +19,7 @@
 #include "broker/log/format/commit_point.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/segment_file.h"
-#include "broker/log/files/topic_id_file.h"
+#include "broker/log/load/topic_id_file.h"
 #include "common/base/crc32c.h"
 #include "common/base/quantity.h"
 
