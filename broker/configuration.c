@@ -6,9 +6,12 @@
 #include "broker/config/config_report.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
+#include "broker/metadata/image.h"
+#include "broker/metadata/record_serde.h"
 #include "broker/os/file_watch.h"
 #include "broker/os/log_output.h"
 #include "broker/os/os.h"
+#include "broker/quorum/offline.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/security/jwt.h"
 #include "broker/security/own_login.h"
@@ -287,6 +290,46 @@ struct broker_settings *configuration_check(struct os *os, const struct options 
     return settings;
 }
 
+struct stored_users {
+    struct image *image;
+    bool has_records;
+    enum err error;
+};
+
+static void apply_user_record(void *ctx, const void *data, size_t size, int64_t offset)
+{
+    struct stored_users *users = ctx;
+    struct wire_in in = wire_in_of(data, size);
+    const struct record_type *type = NULL;
+    int16_t version = 0;
+    struct err_text text;
+    users->has_records = true;
+    if (users->error == ERR_NONE && record_get_frame(&in, &type, &version, &text) == ERR_NONE &&
+        (type->key == RECORD_USER_SCRAM_CREDENTIAL ||
+         type->key == RECORD_REMOVE_USER_SCRAM_CREDENTIAL)) {
+        users->error = image_apply_record(users->image, NULL, data, size, offset, 0, 0, &text);
+    }
+}
+
+/* A mismatch is only a warning, because the metadata of a stopped node may be out of date. */
+static void check_scram_logins(struct os *os, const struct broker_settings *settings,
+                               struct config_report *report)
+{
+    struct stored_users users = {.image = image_new()};
+    struct own_login_cache cache = {0};
+    struct err_text why;
+    bool needs_users = own_login_check_scram(settings, users.image, &cache, &why) != ERR_NONE;
+    if (needs_users &&
+        quorum_inspect(os_fs(os), settings->metadata_dir, apply_user_record, &users, NULL, &why) ==
+            ERR_NONE &&
+        users.has_records && users.error == ERR_NONE &&
+        own_login_check_scram(settings, users.image, &cache, &why) != ERR_NONE) {
+        config_report_add(report, CONFIG_WARNING, "%s, according to the metadata in %s", why.text,
+                          settings->metadata_dir);
+    }
+    image_free(users.image);
+}
+
 static void check_files(struct os *os, const struct broker_settings *settings,
                         struct config_report *report)
 {
@@ -298,6 +341,9 @@ static void check_files(struct os *os, const struct broker_settings *settings,
         check_stores(&reader, settings, false, report);
     }
     check_logins(settings, report);
+    if (report->totals[CONFIG_ERROR] == 0 && has_peers(settings)) {
+        check_scram_logins(os, settings, report);
+    }
     /* These are warnings, because the node starts and keeps trying to load the keys. */
     for (size_t i = 0; i < settings->listeners.count; i++) {
         const char *listener = settings->listeners.items[i].name;

@@ -104,10 +104,12 @@ def test_an_outdated_password_and_a_missing_file(tmp_path):
     def await_verdict(text):
         wait_for(text, lambda: text in console(cluster, 'broker', 'check', '2'))
     await_verdict('the cluster has no SCRAM-SHA-256 user with the name and the password')
+    assert 'has no SCRAM-SHA-256 user' in check_config(cluster.broker(2))[1]
     secrets.unlink()
     await_verdict('its settings are invalid')
     secrets.write_text('password=second\n')
     await_verdict('is safe to restart')  # Its links still fail, and the restart repairs them.
+    assert 'has no SCRAM-SHA-256 user' not in check_config(cluster.broker(2))[1]
     assert cluster.broker(2).stop() == 0
 
 
