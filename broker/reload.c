@@ -76,10 +76,29 @@ static void apply_passwords(struct settings *running, const struct settings *loa
     }
 }
 
+bool reload_is_outdated(const struct broker_settings *loaded, int64_t running_version,
+                        struct err_text *why)
+{
+    int64_t version = settings_int(loaded->values, "credentials.version");
+    if (version < running_version) {
+        err_set(why,
+                "the settings are from before a rotation (credentials.version is %" PRId64
+                " instead of %" PRId64 "): run `barnabasd setup` with the current files",
+                version, running_version);
+    }
+    return version < running_version;
+}
+
 const char *reload_configuration(struct os *os, const struct options *options,
                                  struct broker_settings *running, struct logger *logger)
 {
     struct broker_settings *loaded = configuration_load(os, options, logger);
+    struct err_text why;
+    if (loaded != NULL &&
+        reload_is_outdated(loaded, settings_int(running->values, "credentials.version"), &why)) {
+        logger_error(logger, "%s", why.text);
+        RELEASE_AND_NULL(broker_settings_free, loaded);
+    }
     if (loaded == NULL) {
         logger_error(logger,
                      "cannot reload the configuration; the previous settings stay in effect. "

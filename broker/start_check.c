@@ -10,6 +10,7 @@ enum { INTERVAL_MS = 300000, RETRY_MS = 30000 };
 
 struct check_result {
     bool has_dynamic_credentials;
+    int64_t credentials_version;      /* The one in use before the files were read. */
     struct broker_settings *settings; /* NULL if they are invalid, or no longer needed. */
     bool has_invalid_settings;
     struct err_text problem;
@@ -43,8 +44,9 @@ static bool has_dynamic_credentials(const struct settings *values)
 static void submit(void *ctx)
 {
     struct start_check *check = ctx;
-    check->next = (struct check_result){.has_dynamic_credentials =
-                                            has_dynamic_credentials(check->running->values)};
+    check->next = (struct check_result){
+        .has_dynamic_credentials = has_dynamic_credentials(check->running->values),
+        .credentials_version = settings_int(check->running->values, "credentials.version")};
     env_job_submit(os_env(check->os), check->queue, &check->job);
 }
 
@@ -63,6 +65,7 @@ static void compare_with_running(struct start_check *check, struct check_result 
     if (check->files_digest != 0 && check->files_digest != check->files.digest) {
         reload_list_restart_settings(check->running, loaded);
     }
+    (void)reload_is_outdated(loaded, result->credentials_version, &result->problem);
     if (loaded->node_id >= 0 && check->running->node_id >= 0 &&
         loaded->node_id != check->running->node_id) {
         err_set(&result->problem, "node.id is now %d, but the log directories belong to node %d",

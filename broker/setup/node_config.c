@@ -30,10 +30,18 @@ static bool is_truststore(int id)
     return id == SETUP_TRUSTSTORE || id == SETUP_PEER_TRUSTSTORE;
 }
 
+/* Returns 0 if the settings have no credentials.version. */
+static long find_credentials_version(const char *config)
+{
+    const char *line = strstr(config, "\ncredentials.version");
+    const char *equals = line != NULL ? strchr(line, '=') : NULL;
+    return equals != NULL ? strtol(equals + 1, NULL, 10) : 0;
+}
+
 /* Only the settings of a cluster with a generated revocation list have credentials.version. */
 static bool has_generated_crl(const char *config)
 {
-    return config != NULL && strstr(config, "\ncredentials.version") != NULL;
+    return config != NULL && find_credentials_version(config) > 0;
 }
 
 static enum err read_source(struct setup *setup)
@@ -114,8 +122,12 @@ static enum err plan_config(struct setup *setup)
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, NODE_FILE_CONFIG, &current));
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, copy_name, &previous));
     setup->installed_config = current;
+    /* A merge would take the old passwords of a file from before a rotation for the host's edits.
+     */
     setup->replaces_foreign_files =
-        previous == NULL || (current != NULL && strstr(current, "\ncluster.id") == NULL);
+        previous == NULL || (current != NULL && (strstr(current, "\ncluster.id") == NULL ||
+                                                 find_credentials_version(current) <
+                                                     find_credentials_version(previous)));
     if (current == NULL || setup->replaces_foreign_files) {
         return ERR_NONE;
     }

@@ -49,7 +49,7 @@ struct setup {
      * lets the next run tell the edits on this host from the changes of that file. */
     struct setup_file generated;
     const char *installed_config; /* NULL if there is none */
-    bool replaces_foreign_files;  /* The installed files, if any, are not from an earlier run. */
+    bool replaces_foreign_files;  /* The installed files, if any, are not from the last run. */
     bool has_older_certificate;   /* It expires before the installed one. */
     const char *overridden_keys;  /* ", KEY" for each edit on this host that is replaced */
     const char *initial_voters;   /* NULL unless the node helps to create the cluster */

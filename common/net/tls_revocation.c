@@ -93,8 +93,24 @@ bool net_tls_has_expired_crl(const struct net_tls *tls, struct err_text *why)
     return false;
 }
 
-/* A NULL `issuer` stands for any. */
-static int64_t find_highest_number(const struct net_tls *tls, const X509_NAME *issuer)
+static bool is_indirect(const X509_CRL *crl)
+{
+    ISSUING_DIST_POINT *scope =
+        X509_CRL_get_ext_d2i(crl, NID_issuing_distribution_point, NULL, NULL);
+    bool covers_other_issuers = scope != NULL && scope->indirectCRL > 0;
+    ISSUING_DIST_POINT_free(scope);
+    return covers_other_issuers;
+}
+
+/* The indirect list of `cluster init` continues its numbers when a new CA signs it. */
+static bool share_numbering(const X509_CRL *a, const X509_CRL *b)
+{
+    return X509_NAME_cmp(X509_CRL_get_issuer(a), X509_CRL_get_issuer(b)) == 0 ||
+           (is_indirect(a) && is_indirect(b));
+}
+
+/* Considers the lists that share their numbering with `related`, or all if that is NULL. */
+static int64_t find_highest_number(const struct net_tls *tls, const X509_CRL *related)
 {
     int64_t highest = 0;
     for (int i = 0; i < sk_X509_CRL_num(tls->crls); i++) {
@@ -102,7 +118,7 @@ static int64_t find_highest_number(const struct net_tls *tls, const X509_NAME *i
         ASN1_INTEGER *field = X509_CRL_get_ext_d2i(crl, NID_crl_number, NULL, NULL);
         int64_t number = 0;
         if (field != NULL && ASN1_INTEGER_get_int64(&number, field) == 1 &&
-            (issuer == NULL || X509_NAME_cmp(issuer, X509_CRL_get_issuer(crl)) == 0)) {
+            (related == NULL || share_numbering(related, crl))) {
             highest = MAX(highest, number);
         }
         ASN1_INTEGER_free(field);
@@ -120,15 +136,14 @@ bool net_tls_has_older_crl(const struct net_tls *current, const struct net_tls *
                            struct err_text *why)
 {
     for (int i = 0; i < sk_X509_CRL_num(next->crls); i++) {
-        const X509_NAME *issuer = X509_CRL_get_issuer(sk_X509_CRL_value(next->crls, i));
-        int64_t before = find_highest_number(current, issuer);
-        int64_t after = find_highest_number(next, issuer);
+        const X509_CRL *crl = sk_X509_CRL_value(next->crls, i);
+        int64_t before = find_highest_number(current, crl);
+        int64_t after = find_highest_number(next, crl);
         if (after > 0 && after < before) {
-            err_set(
-                why,
-                "ssl.crl.location has revocation list %" PRId64 ", but list %" PRId64
-                " of that CA is in use: install the newest list, or restart the node to go back",
-                after, before);
+            err_set(why,
+                    "ssl.crl.location has revocation list %" PRId64 ", but list %" PRId64
+                    " is in use: install the newest list, or restart the node to go back",
+                    after, before);
             return true;
         }
     }

@@ -8,6 +8,8 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_user_scram_credentials.h"
 #include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_delegation_token.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/base/advice.h"
@@ -16,10 +18,12 @@
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/responses/numbers.h"
 #include "console/cluster/session.h"
+#include "console/model/snapshot/model.h"
 #include "console/provision/random_text.h"
 
 /* `barnabasd setup` returns before the node has reloaded its files. */
 enum { REQUEST_TIMEOUT_MS = 20000, RELOAD_WAIT_MS = 3000, RETRY_MS = 250 };
+enum { SOURCE_DYNAMIC_BROKER = 2 };
 
 struct rotation {
     struct cluster_dir *dir;
@@ -65,9 +69,11 @@ static void on_statistics(void *ctx, const struct client_result *result)
         bool needs_restart = ARRAY_ANY(name, response->broker->restart_settings.items,
                                        MAX(response->broker->restart_settings.count, 0),
                                        wire_str_is(*name, "credentials.version"));
-        r->problem = needs_restart ? "needs a restart: run `barnabas cluster restart`"
-                                   : "does not use its current files: run `barnabasd setup` with "
-                                     "them, or reload it and read its log";
+        r->problem = needs_restart
+                         ? "has not applied its new settings: send it SIGHUP, or run `barnabas "
+                           "cluster restart` if `barnabasd setup` said that it needs a restart"
+                         : "does not use its current files: run `barnabasd setup` with "
+                           "them, or reload it and read its log";
     }
 }
 
@@ -132,12 +138,77 @@ static bool set_password(struct rotation *r, enum sasl_mechanism mechanism)
     return call(r, cluster_any(), WIRE_ALTER_USER_SCRAM_CREDENTIALS, &body, on_password);
 }
 
+static bool is_super_user(struct wire_str name)
+{
+    return wire_str_is(name, LAYOUT_ADMIN_USER) || wire_str_is(name, LAYOUT_NODE_USER);
+}
+
+static void on_tokens(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_delegation_token_response *response = result->response;
+    if (response == NULL) {
+        SET_PROBLEM(r, "cannot list the delegation tokens (%s): repeat the command",
+                    result->error_message);
+    } else if (ARRAY_ANY(token, response->tokens.items, MAX(response->tokens.count, 0),
+                         is_super_user(token->principal_name) ||
+                             is_super_user(token->token_requester_principal_name))) {
+        bytes_printf(&r->dir->warnings, "a super user owns or has created delegation tokens, which "
+                                        "a rotation does not end: review `barnabas token list`\n");
+    }
+}
+
+static void on_configs(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_configs_response *response = result->response;
+    if (response == NULL || response->results.count != 1 ||
+        response->results.items->error_code != KAFKA_NONE) {
+        r->problem = "cannot read the settings of a broker: run `barnabas cluster check`, and "
+                     "repeat the command";
+        return;
+    }
+    struct wire_str broker = response->results.items->resource_name;
+    FOR_EACH_ITEM(config, response->results.items->configs) {
+        const char *name =
+            arena_printf(&r->dir->arena, "%.*s", config->name.size, config->name.data);
+        if (config->config_source == SOURCE_DYNAMIC_BROKER && ends_with(name, "sasl.jaas.config")) {
+            bytes_printf(&r->dir->warnings,
+                         "broker %.*s has the dynamic setting %s, whose passwords a rotation does "
+                         "not replace: delete it unless it is yours\n",
+                         broker.size, broker.data, TEXT_SAFE(name));
+        }
+    }
+}
+
+/* The holder of an old credential can have stored a super user's login that `user list` omits. */
+static bool warn_of_stored_logins(struct rotation *r)
+{
+    FOR_EACH(node, r->dir->before.nodes, r->dir->before.node_count) {
+        struct describe_configs_request_resource resource = {
+            .resource_type = CONFIG_RESOURCE_BROKER,
+            .resource_name = wire_str(arena_printf(&r->dir->arena, "%d", node->id)),
+            .configuration_keys.count = -1};
+        struct describe_configs_request body = {.resources = {&resource, 1}};
+        if (node->is_broker &&
+            !call(r, cluster_node(node->id), WIRE_DESCRIBE_CONFIGS, &body, on_configs)) {
+            return false;
+        }
+    }
+    struct describe_delegation_token_request body = {.owners.count = -1};
+    return call(r, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, &body, on_tokens);
+}
+
 static bool leave_stage(struct rotation *r)
 {
     const struct credentials *before = &r->dir->before.credentials;
     const struct credentials *after = &r->dir->after.credentials;
     WIRE_MESSAGE(describe_cluster_request, body);
     if (!call(r, cluster_any(), WIRE_DESCRIBE_CLUSTER, &body, on_cluster) || !check_nodes(r)) {
+        return false;
+    }
+    if (after->stage == ROTATION_NONE && before->kinds != ROTATE_METRICS &&
+        !warn_of_stored_logins(r)) {
         return false;
     }
     /* The later stages set both credentials, which the holder of an old one may have changed. */

@@ -3,12 +3,15 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <time.h>
 
 #include "common/net/tls.h"
+#include "common/wire/node_conditions.h"
 #include "console/provision/host_name.h"
 
 /* A certificate starts a day early, so that a host whose clock is behind accepts it. */
 enum { CA_DAYS = 7305, BACKDATED_DAYS = 1, SERIAL_BITS = 127 };
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
 
 #define CA_NAME_PREFIX "Barnabas CA "
 
@@ -317,8 +320,8 @@ enum err certificates_check(const char *keystore, const char *truststore, const 
                                       .enable_tls12 = true,
                                       .enable_tls13 = true};
     struct net_tls *tls = NULL;
-    struct net_tls_validity validity = {0};
-    *out = (struct checked_certificates){keystore, truststore, 0};
+    struct net_tls_expiry expiry = {0};
+    *out = (struct checked_certificates){.keystore = keystore, .truststore = truststore};
     if (net_tls_open(&config, read_store, out, &tls, text) != ERR_NONE) {
         return ERR_INVALID;
     }
@@ -326,11 +329,14 @@ enum err certificates_check(const char *keystore, const char *truststore, const 
     LOCAL_BYTES(trusted);
     LOCAL_BYTES(identity);
     net_tls_export_pem(tls, &trusted, &identity);
-    (void)net_tls_validity(tls, &validity);
+    LOCAL_BYTES(subject);
+    (void)net_tls_describe_own(tls, &expiry, &subject);
+    int64_t left_ms = expiry.expires_ms - (int64_t)time(NULL) * 1000;
     net_tls_free(tls);
     *out = (struct checked_certificates){
         arena_printf(arena, "%.*s", (int)identity.size, (const char *)identity.data),
         arena_printf(arena, "%.*s", (int)trusted.size, (const char *)trusted.data),
-        validity.days_left};
+        (int)(left_ms / DAY_MS),
+        left_ms < node_condition_certificate_warning_ms(expiry.lifetime_ms)};
     return is_trusted ? ERR_NONE : ERR_INVALID;
 }

@@ -45,6 +45,7 @@ struct checked_certificates {
     const char *keystore;
     const char *truststore;
     int days_left;
+    bool expires_soon; /* by the rule of `cluster check` */
 };
 /* Returns ERR_INVALID unless a peer with `truststore` would now accept `keystore` from `host`. */
 enum err certificates_check(const char *keystore, const char *truststore, const char *host,

@@ -5,8 +5,6 @@
 #include "common/secrets/protected_path.h"
 #include "console/provision/certificates.h"
 
-enum { EXPIRY_WARNING_DAYS = 30 };
-
 static bool enters_stage(const struct preparation *p, enum rotation_stage stage,
                          enum rotation_kind kind)
 {
@@ -205,7 +203,7 @@ static enum err check_keystore(const struct preparation *p, struct keystore *k)
         if (e == ERR_NONE) {
             err_set(p->text, "its certificate expires in %d days", checked.days_left);
         }
-        if (e != ERR_NONE || checked.days_left <= EXPIRY_WARNING_DAYS) {
+        if (e != ERR_NONE || checked.expires_soon) {
             bytes_printf(&dir->warnings, "%s: %s; use %s\n", host, p->text->text,
                          k->is_given ? "--certificates" : "--renew");
         }

@@ -7,11 +7,13 @@ import hashlib
 import json
 import shutil
 import signal
+from pathlib import Path
 
 import pytest
 
 from tests.integration.test_setup import Site
 from tests.support import guide_steps
+from tests.support.certificates import Authority
 from tests.support.cluster import ANY_DISK_USAGE, Broker, Cluster, wait_for
 from tests.support.programs import BARNABAS
 from tests.support.software import KAFKA
@@ -42,6 +44,17 @@ class SecureSite(Site):
 
     def rotate(self, kinds='all', status=0):
         return self.init('--rotate', kinds, '--confirm', 'clients', status=status)
+
+    def complete_rotation(self, kinds):
+        """Takes node 1 through all stages, and returns both streams of the last command."""
+        for _ in range(3):
+            self.rotate(kinds)
+            self.reload(1)
+        return self.output('cluster', 'init', '--rotate', kinds, '--out', 'prod')
+
+    def follow(self, runbook, step):
+        block = guide_steps.block('runbooks.md', runbook, step).replace('in 1 2 3', 'in 1')
+        return self.run('bash', '-ec', 'PATH=%s:$PATH\n%s' % (Path(BARNABAS).parent, block))
 
     def open_ports(self, stolen, number=1):
         return stolen.open_ports(self.host(number), self.port)
@@ -229,6 +242,58 @@ def test_a_rotation_reaches_a_dedicated_controller_while_the_administrator_is_bl
     assert 'is complete' in output
     site.console('--command-config', 'prod/node.properties', 'user', 'unblock', 'admin')
     site.await_health()
+
+
+@pytest.mark.long
+def test_files_from_before_a_rotation_do_not_undo_it(site):
+    site.create(1, QUICK_REFUSAL, nodes=[1])
+    node, prefix = site.nodes[1], site.root / 'node1'
+    stolen = StolenFiles(site.root / 'prod', site.folder(1))
+    old_files = {path: path.read_text() for path in (prefix / 'broker.ini', *prefix.glob('*.pem'))}
+    output = site.complete_rotation('all')
+    assert 'is complete' in output and 'warning' not in output
+    for path, text in old_files.items():
+        path.write_text(text)
+    node.process.send_signal(signal.SIGHUP)
+    node.wait_log('has revocation list 1, but list')
+    wait_for('the warning', lambda: 'from before a rotation' in site.output('cluster', 'check', '--sample', '0'))
+    assert site.open_ports(stolen) == set()
+
+    site.reload(1)
+    assert node.stop() == 0
+    site.start(1)
+    assert site.open_ports(stolen) == set()
+
+
+@pytest.mark.slow
+def test_the_logins_that_an_intruder_has_stored_are_found(site):
+    site.create(1, QUICK_REFUSAL, '--config=delegation.token.secret.key=secret', nodes=[1])
+    setting = 'listener.name.clients.plain.sasl.jaas.config'
+    site.console('token', 'create')
+    site.console('broker', 'alter-config', '1', setting + '=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="x";')
+    output = site.complete_rotation('admin')
+    assert 'is complete' in output and 'token list' in output and setting in output
+
+    def intruder_logs_in():
+        return log_in(site.host(1), site.port, 'admin', 'long password', mechanism='SCRAM-SHA-512')
+    site.console('user', 'set-password', 'admin', 'scram-sha-512', data='long password\n')
+    wait_for("the intruder's password", intruder_logs_in)
+    assert setting in site.follow('A credential has leaked', 6)
+    assert not intruder_logs_in()
+
+    site.console('--command-config', 'prod/node.properties', 'user', 'delete', 'admin', '--confirm', 'admin')
+    site.follow('Locked-out administrator', 1)
+    site.await_health()
+
+
+def test_the_warning_of_a_kept_certificate_follows_its_lifetime(site):
+    authority = Authority()
+    (site.root / 'company').mkdir()
+    shutil.copy(authority.certificate, site.root / 'company/ca.pem')
+    for lifetime_days, warns in (7, False), (90, True):
+        shutil.copy(authority.issue(days=6, lifetime_days=lifetime_days).keystore, site.root / 'company/127.0.0.1.pem')
+        site.init('127.0.0.1', '--certificates', 'company')
+        assert ('certificate expires' in site.output('cluster', 'init', '--out', 'prod')) == warns
 
 
 def start_application(site, request):
