@@ -10,7 +10,9 @@ static const struct {
     [LINK_OK] = {"ok", ""},
     [LINK_REFUSED] = {"refused", "check the peer's listeners, advertised.listeners and connection "
                                  "limits, and the firewall rules for that port"},
-    [LINK_SILENT] = {"silent", "check the firewall rules and the route to that port"},
+    [LINK_SILENT] =
+        {"silent",
+         "check the route to that port for delay and packet loss, and the firewall rules"},
     [LINK_NAME] = {"name", "correct the DNS or hosts entry, or the peer's advertised address"},
     [LINK_CERTIFICATE] = {"certificate",
                           "check the names and dates of both nodes' TLS certificates, and their "

@@ -25,6 +25,9 @@ bool list_options_filter(struct table *t, const char *expression)
                     cells, "");
         return false;
     }
+    if (t->filter_note[0] != '\0') {
+        PRINT_ERROR("--filter %s", t->filter_note);
+    }
     if (t->undecided_count > 0) {
         PRINT_ERROR("--filter omits %zu row%s whose value is unknown (rates need --sample)",
                     t->undecided_count, text_plural((int64_t)t->undecided_count));

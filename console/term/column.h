@@ -43,7 +43,7 @@ struct cell {
 enum column_use {
     COLUMN_ALWAYS,
     COLUMN_BARNABAS,  /* Unless the cluster has only Kafka's APIs, which cannot supply it. */
-    COLUMN_ON_REQUEST /* As the sort column, or among the columns that do not fit. */
+    COLUMN_ON_REQUEST /* If sorted or filtered by, or among the columns that do not fit. */
 };
 
 struct column {

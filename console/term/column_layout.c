@@ -24,9 +24,14 @@ static bool is_supplied(const struct table *t, int c)
     return t->columns[c].use != COLUMN_BARNABAS || !model_has_only_kafka_apis(t->model);
 }
 
+static bool is_requested(const struct table *t, int c)
+{
+    return c == t->sort_column || t->is_compared[c];
+}
+
 bool layout_is_default_column(const struct table *t, int c)
 {
-    return is_supplied(t, c) && (t->columns[c].use != COLUMN_ON_REQUEST || c == t->sort_column);
+    return is_supplied(t, c) && (t->columns[c].use != COLUMN_ON_REQUEST || is_requested(t, c));
 }
 
 /* The following functions return one of the widths that a column can have. */
@@ -95,7 +100,8 @@ static int least_unless_name(const struct table *t, int c)
 static int rank_of(const struct table *t, int c)
 {
     bool decorative = t->content[c].is_meter && t->columns[c].title[0] == '\0';
-    return c == t->sort_column ? 0 : decorative ? MAX(t->columns[c].rank, 4) : t->columns[c].rank;
+    int rank = decorative ? MAX(t->columns[c].rank, 4) : t->columns[c].rank;
+    return c == t->sort_column ? 0 : t->is_compared[c] ? MIN(rank, 1) : rank;
 }
 
 /* Takes each excess cell from the column that is furthest above `floor`. */

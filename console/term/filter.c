@@ -21,6 +21,8 @@ struct term {
     double number;       /* The value in the column's unit. */
     bool has_regex;
     regex_t regex;
+    bool lacks_duration;   /* The last row had no duration that could exceed the value. */
+    int64_t omitted_count; /* The rows that were rejected for that reason alone. */
     /* Adjacent rows often have the same text, so each column's last mismatch is kept. */
     char mismatches[TABLE_MAX_COLUMNS][TEXT_MAX];
 };
@@ -381,6 +383,8 @@ static enum filter_result compare_value(const struct table *t, struct term *term
     enum field_unit unit;
     struct field_value value = column_read(&term->column, t->model, row, &arena, &unit);
     bool wants_none = str_equal(term->text, "none");
+    term->lacks_duration = value.number == MODEL_NONE && unit == UNIT_DURATION &&
+                           (term->orders & DIFFERENT) == GREATER && !term->is_negated;
     if (value.number == MODEL_NONE) {
         return result_of(term->orders == (wants_none ? EQUAL : DIFFERENT));
     }
@@ -402,16 +406,40 @@ static enum filter_result compare_value(const struct table *t, struct term *term
 enum filter_result filter_test(struct filter *f, const struct row *row)
 {
     enum filter_result result = FILTER_MATCHED;
+    struct term *lacking = NULL;
     FOR_EACH_MUTABLE(term, f->terms, f->term_count) {
         enum filter_result own = term->has_column ? compare_value(f->table, term, row)
                                                   : result_of(matches_row(f->table, term, row));
         if (own == FILTER_UNDECIDED) {
             result = own;
+        } else if (term->lacks_duration && lacking == NULL) {
+            lacking = term;
         } else if ((own == FILTER_MATCHED) == term->is_negated) {
             return FILTER_REJECTED;
         }
     }
+    if (lacking != NULL) {
+        lacking->omitted_count += result == FILTER_MATCHED;
+        return FILTER_REJECTED;
+    }
     return result;
+}
+
+bool filter_names_column(const struct filter *f, const struct column *column)
+{
+    return ARRAY_ANY(term, f->terms, f->term_count,
+                     term->has_column && str_equal(term->column.title, column->title));
+}
+
+void filter_describe_omitted(const struct filter *f, char out[TEXT_MAX])
+{
+    const struct term *term = ARRAY_FIND(t, f->terms, f->term_count, t->omitted_count > 0);
+    out[0] = '\0';
+    if (term != NULL) {
+        const char *name = filter_name_of(term->column.title, TEXT_BUFFER);
+        text_add(out, "omits %s row%s with no value for %s; %s=none selects those",
+                 TEXT_COUNT(term->omitted_count), text_plural(term->omitted_count), name, name);
+    }
 }
 
 /* Offers `name` in place of `typed`, which is the end of choices->word. */

@@ -16,6 +16,12 @@ struct filter *filter_new(const struct table *t, const char *expression,
                           struct filter_error *error);
 void filter_free(struct filter *f); /* Accepts NULL. */
 enum filter_result filter_test(struct filter *f, const struct row *row);
+/* Returns true if a term names this column of the table. */
+bool filter_names_column(const struct filter *f, const struct column *column);
+/* Says how many of the tested rows failed only because they have no duration to exceed a limit, or
+ * writes "". An operator may expect such a row: a topic that has been idle for longer than its
+ * retention has no record, and so no idle time. */
+void filter_describe_omitted(const struct filter *f, char out[TEXT_MAX]);
 
 /* Finds a column or a field by its heading or its key, and stores it as a bound column. Otherwise
  * returns false, and describes the mistake in `why`. */

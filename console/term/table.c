@@ -149,7 +149,7 @@ static void find_selected(struct table *t)
     }
 }
 
-static void refresh_shown(struct table *t)
+static void filter_rows(struct table *t)
 {
     AUTO_FREE bool *is_match = mem_array(t->row_count + 1, sizeof *is_match);
     t->shown = mem_realloc(t->shown, (t->row_count + 1) * sizeof *t->shown);
@@ -164,12 +164,24 @@ static void refresh_shown(struct table *t)
         t->undecided_count += result == FILTER_UNDECIDED;
         is_match[i] = result == FILTER_MATCHED;
     }
+    for (int c = 0; c < t->column_count; c++) {
+        t->is_compared[c] = filter != NULL && filter_names_column(filter, &t->columns[c]);
+    }
+    t->filter_note[0] = '\0';
+    if (filter != NULL) {
+        filter_describe_omitted(filter, t->filter_note);
+    }
     filter_free(filter);
     FOR_EACH(index, t->sorted, t->row_count) {
         if (is_match[*index]) {
             t->shown[t->shown_count++] = *index;
         }
     }
+}
+
+static void refresh_shown(struct table *t)
+{
+    filter_rows(t);
     find_selected(t);
     remember_selected(t);
 }
@@ -220,7 +232,13 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
     snprintf(t->filter, sizeof t->filter, "%s", expression);
     memset(t->content, 0, sizeof t->content);
     t->is_cursor_drawn = false;
-    refresh_shown(t);
+    filter_rows(t);
+    /* Otherwise the cursor would follow a row that a half-typed filter happened to match. */
+    if (t->rank != NULL && t->shown_count > 0 && find_remembered(t) == SIZE_MAX) {
+        t->moved = false;
+    }
+    find_selected(t);
+    remember_selected(t);
     if (t->filter_error.text[0] != '\0') {
         return ERR_FAIL(text, ERR_INVALID, "filter, at character %zu: %s",
                         t->filter_error.offset + 1, t->filter_error.text);

@@ -73,6 +73,8 @@ struct table {
     char filter[TABLE_FILTER_BYTES];
     struct filter_error filter_error;
     size_t undecided_count; /* The rows that the filter hides only because a value is unknown. */
+    char filter_note[TEXT_MAX];          /* See filter_describe_omitted(). */
+    bool is_compared[TABLE_MAX_COLUMNS]; /* The filter names the column, so it is hidden last. */
     /* The last filter. The "next match" key still uses it after the filter is cleared. */
     char search[TABLE_FILTER_BYTES];
     struct marks marks;

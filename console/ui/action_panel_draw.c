@@ -45,6 +45,8 @@ struct changes {
     struct name_set names;
     int name_cells; /* The width of the longest name. */
     int rest_cells; /* The width of the longest description, with the gap before it. */
+    /* Whole topics or groups lose data, so their names matter more than the descriptions. */
+    bool prefers_names;
 };
 
 /* Returns the partition number that ends `name`, with its dash, or the end of the name. */
@@ -76,14 +78,16 @@ static struct changes measure_changes(const struct action *a, int from, int to)
      */
     for (int i = 0, topics = 0; from < to && i < a->plan.row_count && topics < MAX_COMPARED_TOPICS;
          i += action_rows_of_topic(&a->plan, i), topics++) {
-        name_set_add(&all.names, a->plan.rows[i].partition < 0 ? "" : a->plan.rows[i].topic);
+        const struct action_row *row = &a->plan.rows[i];
+        name_set_add(&all.names, row->topic);
+        all.prefers_names |= row->partition < 0 && row->consequence != NULL;
     }
     name_set_finish(&all.names);
     return all;
 }
 
 /* Aligns a preview line with the others, and shortens it to `cells` terminal columns. The name is
- * shortened first, so that the description of the change stays visible. */
+ * usually shortened first, so that the description of the change stays visible. */
 static char *fit_change(const struct changes *all, const char *text, int cells, char out[TEXT_MAX])
 {
     enum { MIN_NAME_CELLS = 16 };
@@ -91,7 +95,8 @@ static char *fit_change(const struct changes *all, const char *text, int cells, 
     if (rest == NULL) {
         return text_fit(text, cells, TEXT_LEFT, out);
     }
-    int available = MAX(cells - all->rest_cells, MIN_NAME_CELLS);
+    int available =
+        MAX(cells - all->rest_cells, all->prefers_names ? cells * 2 / 3 : MIN_NAME_CELLS);
     char *name = TEXT_FORMAT("%.*s", (int)(rest - text), text);
     if (all->name_cells > available) {
         char *suffix = TEXT_FORMAT("%s", partition_suffix(name));

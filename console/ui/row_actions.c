@@ -317,7 +317,9 @@ static void chart_longer_time(struct ui *ui, UNUSED const struct object *o)
 
 static void chart_shorter_time(struct ui *ui, UNUSED const struct object *o)
 {
-    overview_chart_step_span(ui_view(ui), -1);
+    if (!overview_chart_step_span(ui_view(ui), -1)) {
+        UI_INFORM(ui, "this is the chart's shortest time; press < to look further back");
+    }
 }
 
 static void toggle_details(struct ui *ui, UNUSED const struct object *o)

@@ -439,6 +439,22 @@ static void draw_too_small(struct screen *s)
     screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge the window, or press q to quit.");
 }
 
+/* Counts the rows that the filter could not judge, from row `top` on. Returns the next row. */
+static int draw_filter_notes(const struct table *t, struct screen *s, int top, int bottom)
+{
+    enum { MIN_TABLE_ROWS = 3 };
+    if (t->filter_note[0] != '\0' && bottom - top > MIN_TABLE_ROWS) {
+        screen_put(s, top++, 0, STYLE_NORMAL, TEXT_FORMAT("The filter %s.", t->filter_note));
+    }
+    if (t->undecided_count > 0 && bottom - top > MIN_TABLE_ROWS) {
+        screen_put(s, top++, 0, STYLE_NORMAL,
+                   TEXT_FORMAT("The filter omits %s row%s whose value is unknown.",
+                               TEXT_COUNT(t->undecided_count),
+                               text_plural((int64_t)t->undecided_count)));
+    }
+    return top;
+}
+
 /* Draws the current view in the rows [top, bottom). */
 static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
 {
@@ -461,6 +477,7 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         struct area lines = {top, 0, MIN(bottom - top, most), screen_columns(s)};
         top += line->text[0] == '\0' ? 1 : panel_draw_text(s, lines, line->style, line->text);
     }
+    top = draw_filter_notes(&v->table, s, top, bottom);
     bottom -= detail_pane_draw(ui, s, (struct area){top, 0, bottom - top, screen_columns(s)});
     table_draw_in(&v->table, s, (struct area){top, 0, bottom - top, screen_columns(s)},
                   TABLE_TITLES | TABLE_CURSOR | TABLE_TARGETS);

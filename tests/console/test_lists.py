@@ -92,6 +92,7 @@ def test_topics_show_their_use(node, apis):
     assert [(t['records'], t['readers'], t['retention_ms']) for t in (new, old)] == [(3, 1, DAY_MS), (2, 0, None)]
     assert (new['idle_ms'] // DAY_MS, old['idle_ms'] // DAY_MS, empty['idle_ms']) == (0, 40, None)
     assert rows(node, 'topic', 'list', '--filter', 'idle>30d readers=0', '--columns', 'topic', *apis) == [dict(topic='old.v2')]
+    assert 'omits 1 row with no value for idle' in run(node, 'topic', 'list', '--filter', 'idle>30d v2', *apis)[2]
 
 
 def names(node, noun, expression):
@@ -302,3 +303,16 @@ def test_a_partition_is_described_with_its_keys_and_readers(node):
     describe = ('partition', 'describe', 'keyed-0', '--sample', '0')
     assert re.search(r'(?s)audit.*\nhot +3 [^\n]*75.0%', start(node, *describe).communicate()[0])
     assert 'audit' in [row['group'] for row in json.loads(start(node, *describe, '--format', 'json').communicate()[0])]
+
+
+@pytest.mark.slow
+def test_a_bulk_deletion_shows_the_prefix_of_long_names(node):
+    topics = ['prod.apac.commerce.catalog.thumbnail-%s.created' % size for size in 'abcdefghijkl']
+    with node.broker(1).connect() as conn:
+        conn.call('CreateTopics', 4, TimeoutMs=60000, Topics=[dict(Name=name, NumPartitions=1, ReplicationFactor=1) for name in topics])
+    terminal = node.terminal(columns=80, rows=24)
+    terminal.expect('Topics')
+    terminal.keys('3', '/thumbnail records=0', 'Enter')
+    terminal.expect(r'\b12 of \d+ rows')
+    terminal.keys('C-a', 'C-d')
+    terminal.expect(topics[0] + ' +held for')

@@ -254,9 +254,8 @@ static void explain_hot_partition(const struct subject *s, struct group_explanat
     add_member(s, ", but ", out->evidence);
     text_add(out->evidence, " reads %s, lag %s", TEXT_RATE(s->diagnosis->read_milli),
              TEXT_COUNT(o->lag));
-    advice_add(out->remedy, "; see its keys: barnabas topic consume --from %lld --to %lld %s:%d",
-               (long long)MAX(MAX(o->end_offset, 20) - 20, o->log_start_offset),
-               (long long)MAX(o->end_offset, 1) - 1, ADVICE_NAME(o->topic), (int)o->partition);
+    advice_add(out->remedy, "; see its keys: barnabas partition describe %s:%d",
+               ADVICE_NAME(o->topic), (int)o->partition);
 }
 
 static void explain_slow_member(const struct subject *s, struct group_explanation *out)

@@ -98,7 +98,8 @@ const char *security_hidden(const struct model *m, unsigned parts, char out[TEXT
         [MODEL_LOG_DIRS] = "disk use", [MODEL_REASSIGNMENTS] = "reassignments",
         [MODEL_QUORUM] = "quorum",     [MODEL_USERS] = "SCRAM credentials",
         [MODEL_ACLS] = "ACLs",         [MODEL_QUOTAS] = "quotas",
-        [MODEL_POLICIES] = "policies"};
+        [MODEL_POLICIES] = "policies", [MODEL_HEALING] = "self-healing",
+        [MODEL_RESTORES] = "restores"};
     const char *separator = "hidden by ACLs: ";
     out[0] = '\0';
     for (int i = 0; i < MODEL_PART_COUNT; i++) {

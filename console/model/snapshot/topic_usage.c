@@ -53,9 +53,12 @@ struct topic_readers *topic_usage_find_readers(const struct model *m)
     struct topic_readers *by_topic = mem_array((size_t)m->topic_count + 1, sizeof *by_topic);
     bool all_read = model_freshness_of(m, 1u << MODEL_GROUPS).complete &&
                     ARRAY_ALL(group, m->groups, m->group_count, group->offsets_state == MODEL_READ);
+    /* Without Describe on the cluster, which DescribeLogDirs needs too, ListGroups omits the
+     * unauthorized groups without an error. */
+    bool all_listed = m->parts[MODEL_LOG_DIRS].state != MODEL_UNAUTHORIZED;
     for (int i = 0; i < m->topic_count; i++) {
         by_topic[i].m = m;
-        by_topic[i].count = value_sum(0, all_read);
+        by_topic[i].count = value_sum(0, all_read && all_listed);
         by_topic[i].lag = value_number(all_read ? MODEL_NONE : MODEL_UNKNOWN);
     }
     for (int i = 0; i < m->group_count; i++) {

@@ -141,7 +141,12 @@ static void header_line(const struct view *v, struct view_head *h)
     if (s != NULL && s->error != NULL) {
         view_head_text(h, STYLE_WARNING, s->error);
     } else if (s == NULL || s->read_ms == 0) {
-        view_head_text(h, STYLE_DIM, "waiting for configs");
+        bool is_missing =
+            v->scope.topic != NULL && model_find_topic(v->model, v->scope.topic) == NULL;
+        view_head_text(h, STYLE_DIM,
+                       v->model->is_recorded ? "the recording does not contain these configs"
+                       : is_missing          ? NULL
+                                             : "waiting for configs");
     }
 }
 

@@ -25,7 +25,8 @@ static void summarize_row(const struct view_ops *list, const struct model *m, co
         column_fill(&column, m, row, &c);
         cell_group_digits(&c);
         if (c.number > 0) {
-            text_add(out->facts, ", %s%s%s", f->before, c.text, f->after);
+            bool is_singular = c.number == 1 && str_equal(f->after, " records");
+            text_add(out->facts, ", %s%s%s", f->before, c.text, is_singular ? " record" : f->after);
         }
     }
 }

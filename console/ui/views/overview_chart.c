@@ -61,12 +61,13 @@ int64_t overview_chart_span_ms(const struct view *v)
     return spans_ms[at];
 }
 
-void overview_chart_step_span(struct view *v, int step)
+bool overview_chart_step_span(struct view *v, int step)
 {
     int count = (int)ARRAY_LENGTH(spans_ms);
     int64_t span_ms = overview_chart_span_ms(v);
     int at = FIND_INDEX(i, count, spans_ms[i] == span_ms);
     v->chart.span_ms = spans_ms[MAX(MIN(at + step, count - 1), 0)];
+    return v->chart.span_ms != span_ms;
 }
 
 /* Draws a key and its label, ending before column `end`, and returns the column before them. */

@@ -7,6 +7,8 @@
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/view.h"
 
+enum { RATE_RANK = 5, KEPT_RATE_RANK = 3 };
+
 DEFINE_STYLE(style_topic, struct model_partition, it->topic->internal ? STYLE_DIM : STYLE_NORMAL)
 
 static void mark_leader(const struct row *row, struct cell *c)
@@ -92,13 +94,13 @@ static const struct column columns[] = {
     {FIELD(partition, "last_stable_offset"), 9, 0, TEXT_RIGHT, 11, style_stable,
      .use = COLUMN_ON_REQUEST},
     {FIELD(partition, "high_watermark"), 6, 0, TEXT_RIGHT, 4},
-    {FIELD(partition, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
+    {FIELD(partition, "rate_milli"), 5, 0, TEXT_RIGHT, RATE_RANK},
     TREND_COLUMN(5, trend_value),
     {FIELD(partition, "traffic_in"), 8, 0, TEXT_RIGHT, 6},
     {FIELD(partition, "traffic_out"), 9, 0, TEXT_RIGHT, 8, .use = COLUMN_BARNABAS},
     {"size", 9, 0, TEXT_RIGHT, 6, .value = size_value},
     {FIELD(partition, "age_ms"), 3, 0, TEXT_RIGHT, 10, .use = COLUMN_ON_REQUEST},
-    {"state", 16, 16, TEXT_LEFT, 3, .value = state_value},
+    {"state", 16, 16, TEXT_LEFT, 2, .value = state_value},
 };
 
 static const struct column tiering_columns[] = {
@@ -118,14 +120,23 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
            (s->reason == MODEL_REASON_NONE || model_reason_of_partition(s->reason, p));
 }
 
+static bool needs_room_for_faults(const struct model *m)
+{
+    return m->counted[MODEL_REASON_NOT_PREFERRED] > 0 || m->counted[MODEL_REASON_REASSIGNING] > 0 ||
+           m->counted[MODEL_REASON_SLOW_FOLLOWER] > 0 ||
+           ARRAY_ANY(b, m->brokers, m->broker_count, b->out_of_sync > 0);
+}
+
 static void load(struct view *v)
 {
     bool has_tiered_rows = false;
     /* The title already names a single topic. */
     v->table.columns[0].use = v->scope.topic != NULL ? COLUMN_ON_REQUEST : COLUMN_ALWAYS;
-    /* A broker's leaders are ranked by their rate, so a narrow window keeps that column. */
-    FOR_EACH_MUTABLE(c, v->table.columns, v->scope.is_leader_only ? v->table.column_count : 0) {
-        c->rank = str_equal(c->key, "rate_milli") ? 1 : c->rank;
+    /* The rows are ranked by their rate, so a narrow window keeps that column if it can. */
+    int rate_rank =
+        v->scope.is_leader_only || !needs_room_for_faults(v->model) ? KEPT_RATE_RANK : RATE_RANK;
+    FOR_EACH_MUTABLE(c, v->table.columns, v->table.column_count) {
+        c->rank = str_equal(c->key, "rate_milli") ? rate_rank : c->rank;
     }
     FOR_EACH(t, v->model->topics, v->model->topic_count) {
         bool hidden = t->internal && v->hide_internal;

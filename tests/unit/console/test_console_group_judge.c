@@ -338,7 +338,7 @@ static const struct workload workloads[] = {
     {"a hot key that is read", GROUP_CAUSE_NONE, "", 2, {150, 150}, {2, 100, 2, 2, 2, 2}},
     {"hot key", GROUP_CAUSE_HOT_PARTITION, "orders-1 receives 100", 2, {70, 70},
         {2, 100, 2, 2, 2, 2}},
-    {"hot key, one member", GROUP_CAUSE_HOT_PARTITION, "orders-1", 1, {70}, {2, 100, 2, 2, 2, 2}},
+    {"hot key, one member", GROUP_CAUSE_HOT_PARTITION, "partition describe orders:1", 1, {70}, {2, 100, 2, 2, 2, 2}},
     {"slow member", GROUP_CAUSE_SLOW_MEMBER, "m1@h reads", 3, {500, 20, 500}, EVEN},
     {"one consumer", GROUP_CAUSE_TOO_FEW_CONSUMERS, "at least 3 consumers", 1, {55}, EVEN},
     {"two consumers", GROUP_CAUSE_TOO_FEW_CONSUMERS, "at least 6 consumers", 2, {30, 30}, EVEN},

@@ -213,6 +213,10 @@ static void test_two_keys_show_the_latency_of_an_hour_ago(UNUSED void **state)
     assert_true(shows("peak 4.0 s, ") && shows(" broker 2 crashed "));
     keys("<<<");
     assert_true(shows("< > 24 h") && shows("4.0 s"));
+    keys(">>>>");
+    assert_false(shows("press <"));
+    keys(">");
+    assert_true(shows("press <"));
 }
 
 static void test_the_chart_offers_only_what_the_cluster_supplies(UNUSED void **state)

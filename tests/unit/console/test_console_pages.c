@@ -182,9 +182,25 @@ static void test_access_lists_only_the_acls_of_the_object(UNUSED void **state)
     }
 }
 
+static void test_settings_that_cannot_arrive_are_not_awaited(UNUSED void **state)
+{
+    struct model *draft = model_copy(model);
+    draft->is_recorded = true;
+    struct view *v = view_new(&VIEW_TARGET(VIEW_CONFIGS, .topic = "deleted"));
+    view_show(v, model);
+    assert_int_equal(view_head_of(v).count, 0);
+    show(draft);
+    view_show(v, ui.model);
+    struct view_head head = view_head_of(v);
+    assert_string_equal(head.lines[0].text, "the recording does not contain these configs");
+    view_free(v);
+}
+
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_settings_that_cannot_arrive_are_not_awaited, start,
+                                        stop),
         cmocka_unit_test_setup_teardown(test_the_interface_is_smaller_than_in_0_11, start, stop),
         cmocka_unit_test_setup_teardown(test_tab_cycles_and_escape_leaves_the_page, start, stop),
         cmocka_unit_test_setup_teardown(test_unavailable_tabs_are_hidden, start, stop),

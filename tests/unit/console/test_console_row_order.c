@@ -183,9 +183,62 @@ static void test_busy_rows_get_a_sparkline_with_their_first_rate(UNUSED void **s
                         sizeof(struct sparkline));
 }
 
+static void test_a_half_typed_filter_does_not_choose_the_row(UNUSED void **state)
+{
+    REFRESH(0, 0);
+    keys("3j/t15|t\n");
+    assert_string_equal(selected_name(), "t000");
+    keys("\033jj/t00\n");
+    assert_string_equal(selected_name(), "t002");
+}
+
+static void test_long_names_leave_room_for_the_ranked_and_filtered_columns(UNUSED void **state)
+{
+    struct model *draft = new_draft(0, (int64_t[TOPICS]){5000});
+    FOR_EACH_MUTABLE(t, draft->topics, TOPICS) {
+        t->name =
+            arena_printf(&draft->arena, "%s.commerce.checkout.order-placed.%s", t->name, t->name);
+    }
+    show_draft(draft);
+    keys("4");
+    assert_true(shows(" rec/s ") && shows(" state") && !shows(" LSO "));
+    keys("/lso>0\n");
+    assert_true(shows(" LSO ") && shows("The filter omits 200 rows whose value is unknown."));
+}
+
+static void test_an_idle_filter_counts_the_empty_topics(UNUSED void **state)
+{
+    struct model *draft = new_draft(0, (int64_t[TOPICS]){5000});
+    FOR_EACH(t, draft->topics, TOPICS) {
+        t->partitions->log_start_offset = 0;
+    }
+    show_draft(draft);
+    keys("3/idle>30d t00\n");
+    assert_true(shows("The filter omits 9 rows with no value for idle; idle=none selects those."));
+    keys("\033/idle<30d\n");
+    assert_false(shows("omits"));
+}
+
+static void test_hidden_groups_may_be_readers(UNUSED void **state)
+{
+    REFRESH(0, 0);
+    keys("3/readers=0\n");
+    assert_int_equal(ui_view(&ui)->table.shown_count, TOPICS);
+    struct model *draft = new_draft(0, (int64_t[TOPICS]){0});
+    draft->parts[MODEL_LOG_DIRS].state = MODEL_UNAUTHORIZED;
+    show_draft(draft);
+    assert_int_equal(ui_view(&ui)->table.undecided_count, TOPICS);
+}
+
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_hidden_groups_may_be_readers, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_half_typed_filter_does_not_choose_the_row, start,
+                                        stop),
+        cmocka_unit_test_setup_teardown(
+            test_long_names_leave_room_for_the_ranked_and_filtered_columns, start, stop),
+        cmocka_unit_test_setup_teardown(test_an_idle_filter_counts_the_empty_topics, start, stop),
         cmocka_unit_test_setup_teardown(test_a_pane_keeps_its_order_between_frames, start, stop),
         cmocka_unit_test_setup_teardown(test_only_the_screen_ranks_by_severity_traffic_and_name,
                                         start, stop),
