@@ -415,6 +415,8 @@ static void test_overview_opens_affected_objects(void **state)
         if (causes[i].group != NULL) {
             assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
             assert_string_equal(ui_view(&ui)->scope.group, "workers");
+        } else if (causes[i].reason == MODEL_REASON_DISK_FULL) {
+            assert_int_equal(ui_view(&ui)->id, VIEW_LOG_DIRS);
         } else {
             assert_int_equal(ui_view(&ui)->scope.reason, causes[i].reason);
             assert_int_equal(ui_view(&ui)->table.row_count, model->counted[causes[i].reason]);
