@@ -101,17 +101,16 @@ static bool is_active(const struct model_partition *part)
 static void select_in_turn(struct poll *p, struct rotation *rotation, size_t count,
                            bool only_active)
 {
-    uint32_t *costs = mem_array(count + 1, sizeof *costs);
-    bool has_costs = false;
+    uint32_t *costs = NULL; /* Usually the leaders report every partition. */
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
         FOR_EACH(part, t->partitions, model_active_count(t)) {
             if (!model_partition_is_reported(part) && (!only_active || is_active(part))) {
+                costs = costs != NULL ? costs : mem_array(count, sizeof *costs);
                 costs[mark_of(p, part) - p->sampling.marks] = 1;
-                has_costs = true;
             }
         }
     }
-    rotation_select(rotation, costs, has_costs ? count : 0, poll_budget(p), p->sampling.marks,
+    rotation_select(rotation, costs, costs != NULL ? count : 0, poll_budget(p), p->sampling.marks,
                     MARK_REPLICAS | MARK_WATERMARKS);
     mem_free(costs);
 }

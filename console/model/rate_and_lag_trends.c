@@ -9,6 +9,7 @@
 #include "console/model/rate_and_lag_trends.h"
 
 #include "common/base/hash.h"
+#include "common/base/uninitialized.h"
 #include "console/model/health/broker_slowness.h"
 #include "console/model/health/health.h"
 #include "console/model/change_events.h"
@@ -122,7 +123,7 @@ static struct time_series *find_series(struct trends *h, enum kind kind, int32_t
                                        int32_t broker, const char *first, const char *second,
                                        bool create)
 {
-    char key[1024];
+    UNINITIALIZED char key[1024];
     unsigned char tag = (unsigned char)kind;
     size_t first_size = strlen(first) + 1;
     size_t second_size = strlen(second) + 1;
@@ -270,6 +271,9 @@ static int64_t estimate_watermark(const struct time_series *t, int64_t at_ms)
 static void update_record_size(const struct trends *h, const struct model *m,
                                struct model_partition *p, struct entry *history)
 {
+    if (history == NULL && (p->record_bytes != 0 || p->high_watermark == 0)) {
+        return;
+    }
     const struct model_replica *leader = model_find_replica(p, p->leader);
     const struct model_broker *b = model_find_broker(m, p->leader);
     if (leader == NULL || b == NULL || leader->size_bytes <= 0) {

@@ -1,5 +1,6 @@
 #include "console/ui/ui.h"
 
+#include "common/base/uninitialized.h"
 #include "console/model/text/causes.h"
 #include "console/ui/ui_internal.h"
 
@@ -82,7 +83,7 @@ void ui_deliver_response(struct ui *ui, const struct action_response *response)
 
 static void summarize_causes(struct ui *ui)
 {
-    struct model_cause causes[MODEL_MAX_CAUSES];
+    UNINITIALIZED struct model_cause causes[MODEL_MAX_CAUSES];
     const struct model *m = ui_displayed_model(ui);
     int count = m == NULL ? 0 : model_causes(m, causes);
     ui->notice_count = ui->problem_count = 0;

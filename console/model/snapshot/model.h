@@ -702,7 +702,7 @@ struct model {
     int64_t spark_bytes[MODEL_SPARK_POINTS];
     int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times, or 0 in an old recording. */
     int spark_count;
-    const struct series *series; /* See cluster_series.h. A copy and a recording lack it. */
+    struct series *series; /* See cluster_series.h. A copy and a recording lack it. */
     /* The changes between snapshots that no node reports, newest first and at most
      * MODEL_MAX_EVENTS. Within one poll, broker events precede the partition events that they
      * cause. */

@@ -5,6 +5,7 @@
 
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
+#include "common/base/uninitialized.h"
 #include "console/base/advice.h"
 #include "console/model/health/broker_slowness.h"
 #include "console/model/health/follower_lag.h"
@@ -664,7 +665,7 @@ static void visit_selected(const struct model *m, const struct model_cause *c, c
 
 void model_visit_cause_objects(const struct model *m, cause_visitor *visit, void *ctx)
 {
-    struct model_cause causes[MODEL_MAX_CAUSES];
+    UNINITIALIZED struct model_cause causes[MODEL_MAX_CAUSES];
     int count = model_causes(m, causes);
     FOR_EACH(c, causes, count) {
         visit_selected(m, c, visit, ctx);

@@ -2,6 +2,7 @@
  * The shell and exports print them as a table, and the screen draws them among other panels. */
 #include "console/ui/views/overview.h"
 
+#include "common/base/uninitialized.h"
 #include "console/base/advice.h"
 #include "console/model/health/hot_partition.h"
 #include "console/model/health/voters.h"
@@ -170,10 +171,11 @@ static void add_hot_partition(struct view *v, struct overview_line *l)
 
 static void load(struct view *v)
 {
-    struct model_cause causes[MODEL_MAX_CAUSES];
+    UNINITIALIZED struct model_cause causes[MODEL_MAX_CAUSES];
     struct overview *o = mem_zalloc(sizeof *o);
     v->extra = o;
     int count = model_causes(v->model, causes);
+    o->lines = arena_array(&v->arena, (size_t)count + OVERVIEW_TOTALS, sizeof *o->lines);
     for (int i = 0; i < count; i++) {
         /* Nearly every cluster has idle groups. On the screen, the groups' panel counts them. */
         if (causes[i].reason == MODEL_REASON_GROUP_IDLE && v->is_on_screen) {

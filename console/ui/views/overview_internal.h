@@ -31,7 +31,7 @@ struct overview_ranking {
 
 /* Stored in view.extra. */
 struct overview {
-    struct overview_line lines[MODEL_MAX_CAUSES + OVERVIEW_TOTALS];
+    struct overview_line *lines; /* The causes, and then the totals. */
     int cause_count;
     struct overview_line hot_line;
     int idle_groups;
