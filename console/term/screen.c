@@ -387,6 +387,13 @@ void screen_resized(struct screen *s)
     int columns = 0;
     if (s->tty != NULL && tty_size(s->tty, &rows, &columns)) {
         resizeterm(rows, columns);
+        /* Curses writes to a pipe, so it has set the scrolling region for terminfo's 24 rows. Rows
+         * that it inserts would leave stale text below that region. */
+        if (capability_of("csr") != NULL) {
+            char *region = tiparm(capability_of("csr"), 0, rows - 1);
+            tty_put(s->tty,
+                    TEXT_FORMAT("%.*s", (int)strcspn(region, "$"), region)); /* No padding. */
+        }
         /* The window may have shrunk and grown again, losing content, so repaint it all. */
         clearok(curscr, TRUE);
     }
