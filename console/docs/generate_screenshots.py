@@ -24,6 +24,7 @@ from tests.support.tmux_driver import Terminal
 
 # The name, size and extra environment of each terminal.
 TERMINALS = [('80x24', 80, 24, []), ('132x38', 132, 38, []), ('200x50', 200, 50, []),
+             ('light-80x24', 80, 24, ["COLORFGBG='0;15'"]), ('light-200x50', 200, 50, ["COLORFGBG='0;15'"]),
              ('plain', 80, 24, ['LC_ALL=C', 'NO_COLOR=1'])]
 SETTINGS = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
             'transaction.state.log.num.partitions=4',
@@ -34,19 +35,20 @@ SECURITY = ['user create analytics', 'user create billing', 'user create shop sc
             'quota set user=analytics fetch=20MB request=50%', 'quota set user=* produce=100MB', 'quota set ip=10.1.4.2 connections=20']
 # Each scene is the name of a picture, followed by tmux key names or text to type.
 HEALTHY = [
-    ('brokers', '2'), ('menu', 'a'),
+    ('leaders-healthy', '6'), ('brokers', '2'), ('broker', 'Enter'), ('loggers', 'BTab', 'BTab'), ('menu', 'Escape', 'a'),
     ('topics', 'Escape', '3', 'j'), ('topic', 'Enter'), ('topic-configs', 'Escape', 'd'),
     ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
-    ('leader-picker', 'Escape', 'L'), ('leader-preview', 'Enter'), ('partition', 'Escape', '1', 'End', 'Up', 'Enter'),
+    ('leader-picker', 'Escape', 'L'), ('leader-preview', 'Enter'), ('partition', 'Escape', ':partition describe %s-%d' % HOT_PARTITION, 'Enter'),
     ('messages', 't'), ('message', 'Enter'), ('produce', 'Escape', 'a', 'republish', 'Enter', 'Enter'),
     ('search', 'Escape', '3', '/' + HOT_PARTITION[0], 'Enter', 't', '/:499.', 'Enter'), ('groups', '5'),
-    ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('reset-prompt', 'o', 'Tab'), ('reset-preview', 'Enter'),
+    ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('group-topics', 'Tab'), ('members', 'Tab'),
+    ('reset-prompt', 'BTab', 'BTab', 'o', 'Tab'), ('reset-preview', 'Enter'),
     ('clients', 'Escape', ':clients', 'Enter'), ('client', 'Enter'), ('quorum', 'Escape', '9'),
     ('configs', ':configs', 'Enter'), ('log-dirs', 'BTab'),
     ('log-dir', 'Enter'), ('help', '?'), ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'),
     ('drain-preview', 'broker drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'a', 'evacuate', 'Enter'),
     ('delete-preview', 'Escape', ':topic delete ' + TOPICS[-1], 'Enter'),
-    ('users', 'Escape', ':users', 'Enter', 'j'), ('acls', 'Tab'), ('quotas', 'Tab'),
+    ('users', 'Escape', ':users', 'Enter', 'j'), ('acls', 'Tab'), ('quotas', 'Tab'), ('policies', 'Tab'), ('tokens', 'Tab'),
     ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
     ('transactions', 'Escape', ':transactions', 'Enter'), ('transaction', 'Enter'), ('abort-preview', 'x'),
@@ -54,13 +56,15 @@ HEALTHY = [
     ('truncate-preview', 'Escape', ':topic truncate ' + TOPICS[0], 'Enter'), ('features', 'Escape', ':cluster list-features', 'Enter'),
     ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
     ('retention-preview', ':topic alter-config %s retention.ms=1m' % TOPICS[0], 'Enter'), ('links', 'Escape', ':links', 'Enter'),
+    ('set-aside', ':set-aside list', 'Enter'), ('failures', ':failures', 'Enter'),
     ('backups', ':backups', 'Enter'), ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
 CONNECT = [('connectors', ':connectors', 'Enter'),
            ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1')]
-BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
+BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('leaders', '6'),
+               ('partitions', '4', 'j'), ('events', '7'), ('incident', 'Enter'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38', 'connectors-80x24',
-             'menu-80x24']
+             'menu-80x24', 'leaders-80x24']
 
 
 class Tour:
@@ -123,7 +127,7 @@ class Tour:
             self.await_previews()
             self.scenes.append(scene)
             for terminal, (name, columns, rows, _) in zip(self.terminals, TERMINALS):
-                svg = terminal_svg.render(terminal.styled_screen(), columns, rows)
+                svg = terminal_svg.render(terminal.styled_screen(), columns, rows, light=name.startswith('light'))
                 (self.folder / ('%s-%s.svg' % (scene, name))).write_text(svg, encoding='utf-8')
 
 
@@ -162,7 +166,7 @@ def capture(tour):
 
 def write_contact_sheets(folder, scenes):
     for name, columns, rows, _ in TERMINALS:
-        per_row, per_sheet = (3, 12) if columns <= 80 else (2, 6) if columns <= 132 else (1, 2)
+        per_row, per_sheet = (3, 12) if columns <= 80 else (2, 6)
         for first in range(0, len(scenes), per_sheet):
             pictures = {scene: (folder / ('%s-%s.svg' % (scene, name))).read_text(encoding='utf-8') for scene in scenes[first:first + per_sheet]}
             subprocess.run(['rsvg-convert', '-o', folder / ('sheet-%s-%02d.png' % (name, first // per_sheet + 1))], check=True,
