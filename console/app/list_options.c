@@ -3,10 +3,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "console/app/csv_output.h"
 #include "console/base/clock.h"
-#include "console/base/json_strings.h"
-#include "console/model/text/gaps.h"
 #include "console/base/time_format.h"
 #include "console/term/column_layout.h"
 #include "console/term/filter.h"
@@ -111,23 +108,6 @@ bool list_options_apply(const struct options *o, struct table *t)
         fit_columns(t, terminal.ws_col);
     }
     return true;
-}
-
-bool list_options_print(const struct options *o, struct table *t)
-{
-    table_end(t);
-    bool is_valid = list_options_apply(o, t);
-    t->exports_columns |= t->fields == NULL;
-    struct view view = {.ops = &(struct view_ops){.fields = t->fields}, .table = *t};
-    if (is_valid && o->format == FORMAT_JSON) {
-        json_text_print_new(json_of_view(&view), stdout);
-    } else if (is_valid && o->format == FORMAT_CSV) {
-        csv_print(&view, &(struct gaps){0}, stdout);
-    } else if (is_valid) {
-        table_print(t, stdout);
-    }
-    table_free(t);
-    return is_valid;
 }
 
 void list_options_begin_output(const struct options *o)

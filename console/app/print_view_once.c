@@ -142,8 +142,8 @@ static bool print_model(const struct model *m, const struct view_target *target,
                         const struct options *o, const struct gaps *gaps, FILE *to)
 {
     /* The JSON of a flow covers its whole topic, so a partition has the table's columns instead. */
-    bool is_partition =
-        view_ops_of(target->id)->object == OBJECT_PARTITION && view_target_has_partition(target);
+    bool is_partition = view_ops_of(target->id)->object == OBJECT_PARTITION &&
+                        view_target_has_partition(view_ops_of(target->id), target);
     if (o->format == FORMAT_JSON && !list_options_are_given(o) && !is_partition) {
         json_print(m, target, gaps, to);
         return true;

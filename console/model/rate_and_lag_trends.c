@@ -271,9 +271,6 @@ static int64_t estimate_watermark(const struct time_series *t, int64_t at_ms)
 static void update_record_size(const struct trends *h, const struct model *m,
                                struct model_partition *p, struct entry *history)
 {
-    if (history == NULL && (p->record_bytes != 0 || p->high_watermark == 0)) {
-        return;
-    }
     const struct model_replica *leader = model_find_replica(p, p->leader);
     const struct model_broker *b = model_find_broker(m, p->leader);
     if (leader == NULL || b == NULL || leader->size_bytes <= 0) {
@@ -384,8 +381,11 @@ static void update_rates(struct trends *h, const struct model *m, struct model_p
         p->rate_milli = update_counter(h, m, p, committed, &watermarks);
         p->rate_milli = has_ends ? update_counter(h, m, p, written, &ends) : p->rate_milli;
     }
-    update_record_size(h, m, p,
-                       watermarks == NULL ? NULL : CONTAINER_OF(watermarks, struct entry, series));
+    if (watermarks != NULL) {
+        update_record_size(h, m, p, CONTAINER_OF(watermarks, struct entry, series));
+    } else if (p->record_bytes == 0 && p->high_watermark > 0) {
+        update_record_size(h, m, p, NULL);
+    }
     /* Each leader counts its own bytes. If the new leader reported before the metadata named it,
      * the history still holds the old leader's counters. */
     bool same_leader = model_partition_is_reported(before) && before->reporter == p->reporter;

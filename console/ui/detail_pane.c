@@ -43,7 +43,7 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     if (rows == 0) {
         return 0;
     }
-    struct view *preview = view_new_pane(v, to);
+    struct view *preview = view_new_pane(v, view_ops_of(to->id), to);
     bool boxed = body.rows >= VIEW_BOXED_ROWS;
     int visible = rows - 2 - boxed;
     if (preview->table.row_count > (size_t)visible) {

@@ -90,7 +90,8 @@ struct place {
 static enum object_kind find_object(const struct view_target *t)
 {
     bool is_pattern = t->topic != NULL && strpbrk(t->topic, "*?,") != NULL;
-    if (t->reason != MODEL_REASON_NONE || is_pattern || view_target_has_partition(t)) {
+    if (t->reason != MODEL_REASON_NONE || is_pattern ||
+        view_target_has_partition(view_ops_of(t->id), t)) {
         return OBJECT_NONE;
     }
     return t->group != NULL               ? OBJECT_GROUP

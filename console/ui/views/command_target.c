@@ -108,7 +108,8 @@ static bool topic_exists(const struct view_target *target, const struct model *m
                         t == NULL ? "not found" : t->error,
                         name_match_suggest_topic(m, target->topic, TEXT_BUFFER));
     }
-    if (view_ops_of(target->id)->object == OBJECT_PARTITION && view_target_has_partition(target) &&
+    if (view_ops_of(target->id)->object == OBJECT_PARTITION &&
+        view_target_has_partition(view_ops_of(target->id), target) &&
         model_find_partition(m, target->topic, target->partition) == NULL) {
         return ERR_FAIL(text, false, "partition %.249s-%d: not found", target->topic,
                         (int)target->partition);

@@ -440,7 +440,7 @@ static void draw_partitions(const struct view *v, struct screen *s, struct area 
 {
     struct view_target to;
     open_cell(v, table_selected(&v->table), &to);
-    struct view *list = view_new_pane(v, &to);
+    struct view *list = view_new_pane(v, &view_partitions, &to);
     table_draw_in(&list->table, s, area, TABLE_PLAIN_TITLES);
     view_free(list);
 }

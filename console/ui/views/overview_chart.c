@@ -117,7 +117,7 @@ static int list_marks(const struct view *v, struct arena *arena,
                       struct chart_mark marks[OVERVIEW_MAX_RANKED])
 {
     struct overview_ranking events;
-    overview_rank_events(v, &events);
+    overview_rank_events(v, overview_chart_span_ms(v), &events);
     for (int i = 0; i < events.count; i++) {
         const struct model_event *e = events.top[i].item;
         marks[i] = (struct chart_mark){e->at_ms, STYLE_DIM, NULL};

@@ -51,7 +51,8 @@ int64_t overview_chart_span_ms(const struct view *v);
 bool overview_is_incident(const struct model_event *e);
 /* Lists the most important events first: the problems in the chart's time, its other events, and
  * the problems of the last day. */
-void overview_rank_events(const struct view *v, struct overview_ranking *out);
+void overview_rank_events(const struct view *v, int64_t span_ms, struct overview_ranking *out);
+void overview_rank_objects(const struct view *v, struct overview *o);
 
 struct overview_health_rows {
     int least;  /* Enough for one row per warning or critical problem, and the selected one in full.

@@ -67,7 +67,7 @@ void overview_draw(struct view *v, struct screen *s, struct area area)
     int lists = overview_broker_lists(o, area, boxed);
     bool has_series = v->model->series != NULL || v->model->spark_count > 0;
     struct overview_ranking events;
-    overview_rank_events(v, &events);
+    overview_rank_events(v, overview_chart_span_ms(v), &events);
     struct band bands[BAND_COUNT] = {
         [HEALTH] = health_band(v, area, boxed),
         [TOTALS] = {overview_draw_totals, NULL, 1, 1, 0},

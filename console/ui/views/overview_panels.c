@@ -249,7 +249,7 @@ void overview_draw_events(const struct view *v, struct screen *s, struct area ar
                                view_column(&view_events, "object", 0),
                                view_column(&view_events, "event", 0)};
     columns[0].title = ""; /* Events need no line of column titles. */
-    overview_rank_events(v, &events);
+    overview_rank_events(v, overview_chart_span_ms(v), &events);
     events.count = MIN(events.count, panel_inside(area, boxed).rows);
     ARRAY_SORT(events.top, events.count, newest_first);
     draw_list(v, &(struct list){"Recent events", "", &events, VIEW_COLUMNS(columns)}, s, area,

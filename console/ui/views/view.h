@@ -310,12 +310,15 @@ bool view_by_name(const char *name, enum view_id *id);
 enum view_id view_id_of(const struct view_ops *ops);
 
 /* Returns true if the target is limited to one partition of its topic. */
-bool view_target_has_partition(const struct view_target *t);
+bool view_target_has_partition(const struct view_ops *ops, const struct view_target *t);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);
+/* Here and below, `ops` are those of to->id. */
+struct view *view_new_with_ops(const struct view_ops *ops, const struct view_target *to);
 /* Creates and loads a view for one frame below `parent`, which keeps the order of its rows. */
-struct view *view_new_pane(const struct view *parent, const struct view_target *to);
+struct view *view_new_pane(const struct view *parent, const struct view_ops *ops,
+                           const struct view_target *to);
 void view_free(struct view *v); /* Accepts NULL. */
 /* Refills the view from cluster state `m`, keeping the cursor, filter and sort order. The view
  * takes its own reference to `m`. */

@@ -103,7 +103,8 @@ static void test_a_pane_keeps_its_order_between_frames(UNUSED void **state)
 {
     for (int i = 0; i < 2; i++) {
         REFRESH(2000 * i, 100 + 20 * i, 110);
-        struct view *pane = view_new_pane(ui_view(&ui), &VIEW_TARGET(VIEW_PARTITIONS));
+        struct view *pane =
+            view_new_pane(ui_view(&ui), &view_partitions, &VIEW_TARGET(VIEW_PARTITIONS));
         expect_first(pane, "t001 t000");
         view_free(pane);
     }
