@@ -23,16 +23,19 @@ static void state_value(const struct row *row, struct cell *c)
     /* If no broker responds, a last known state of "up" cannot be trusted. */
     const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : broker_state_label(b);
     bool is_marked = model_is_in_maintenance(m, b->id);
+    bool is_full = str_equal(state, "up") && broker_full_dir(b) != NULL;
+    state = is_full ? "disk full" : state;
     if (is_marked) {
         cell_text(c,
                   str_equal(state, "up") ? "maintenance" : TEXT_FORMAT("%s, maintenance", state));
     } else {
         /* Where an evacuation leaves no mark, the lack of leaders is its only sign. */
         const char *idle = model_stores_intents(m) ? "idle" : "evacuated";
-        cell_text(c, !b->idle ? state : b->replicas > 0 ? idle : "empty");
+        cell_text(c, !b->idle || is_full ? state : b->replicas > 0 ? idle : "empty");
     }
     bool is_slow = broker_is_slow(b, SLOW_RESPONSES) || broker_is_slow(b, SLOW_FOLLOWER);
-    c->style = b->idle || (model_broker_responds(m, b->id) && (is_marked || is_slow))
+    c->style = is_full ? STYLE_CRITICAL
+               : b->idle || (model_broker_responds(m, b->id) && (is_marked || is_slow))
                    ? STYLE_WARNING
                : model_broker_responds(m, b->id) ? STYLE_GOOD
                                                  : STYLE_CRITICAL;

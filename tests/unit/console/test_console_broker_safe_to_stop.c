@@ -154,7 +154,7 @@ static void test_unresponsive_broker_is_not_up(void **state)
     model_unref(m);
     keys("2");
     assert_true(shows("no answer "));
-    assert_false(shows("  up "));
+    assert_false(shows("  up ") || shows(" disk full "));
     assert_true(shows("no reply for 12s"));
     assert_false(shows("  yes"));
     keys("1");

@@ -66,7 +66,7 @@ static void test_overview_has_no_empty_panel(void **state)
     (void)state;
     ui_show(&ui, model);
     assert_line("critical +broker 3 is down: 1 partition offline");
-    assert_line("broker 1 +up .* (99|100)%");
+    assert_line("broker 1 +disk full .* (99|100)%");
     keys("/down\n"); /* In a small window, the other problems would displace the last panels. */
     assert_line("Consumer lag");
     assert_line("workers +>=40");

@@ -320,7 +320,7 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     ui_show(&ui, unreachable);
     check("unreachable");
     assert_true(shows("incomplete"));
-    assert_false(shows(" up ") || shows("controller 1"));
+    assert_false(shows(" up ") || shows(" disk full ") || shows("controller 1"));
     keys("4je");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     free(dump());
@@ -332,7 +332,7 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     keys("2");
     check("unreachable-brokers");
-    assert_false(shows(" up "));
+    assert_false(shows(" up ") || shows(" disk full "));
     assert_false(shows("yes"));
     assert_int_equal(mismatches, 0);
     model_unref(unreachable);
