@@ -306,6 +306,9 @@ static void handle_partition(struct list_offsets *operation, const struct image_
         out->error_code = offset_unavailable_error(request);
         return;
     }
+    if (body->include_idle_time) {
+        out->min_idle_ms = log_min_idle_ms(log);
+    }
     start_lookup(operation, out, replica, requested->timestamp);
 }
 

@@ -281,6 +281,8 @@ int64_t log_assigned_end(const struct log *log);
 int64_t log_end(const struct log *log); /* the log end offset */
 int64_t log_durable_end(const struct log *log);
 int64_t log_bytes(const struct log *log); /* the total size of the .log files */
+/* Returns a lower bound of the time since the last append, whose records may have been deleted. */
+int64_t log_min_idle_ms(struct log *log);
 bool log_failed(const struct log *log);
 /* Returns true if the log rejects appends for lack of space. See also log_config.frees_space. */
 bool log_full(const struct log *log);

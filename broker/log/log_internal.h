@@ -236,6 +236,11 @@ struct log {
     struct log_removal removal;
     struct log_discarded discarded;
     struct damage_list *damage; /* NULL until the log needs it (repair/damage_list.h) */
+    /* The log has ended at `end_offset` since the Unix time `since_ms`, or longer. */
+    struct {
+        int64_t end_offset;
+        int64_t since_ms;
+    } idle;
 };
 
 extern const struct log_activity log_no_activity;

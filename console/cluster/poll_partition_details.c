@@ -99,6 +99,21 @@ enum {
     LOOKUPS_PER_POLL = 2000
 };
 
+static void add_timestamp(struct newest_record *newest, const struct model_partition *part,
+                          const struct list_offsets_response_partition *found)
+{
+    if (found->timestamp >= 0) {
+        newest->timestamp_ms = MAX(newest->timestamp_ms, found->timestamp);
+    } else if (found->min_idle_ms >= 0) {
+        newest->empty_since_ms = MAX(newest->empty_since_ms, clock_ms() - found->min_idle_ms);
+    } else if (part->high_watermark <= part->log_start_offset) {
+        newest->lacks_empty_since = true;
+    } else {
+        return;
+    }
+    newest->missing_count--;
+}
+
 static void on_timestamps(struct call *c, const void *response)
 {
     const struct list_offsets_response *r = response;
@@ -109,10 +124,10 @@ static void on_timestamps(struct call *c, const void *response)
             continue;
         }
         FOR_EACH_ITEM(found, from->partitions) {
-            if (found->error_code == KAFKA_NONE && found->timestamp >= 0) {
-                t->newest_record.timestamp_ms =
-                    MAX(t->newest_record.timestamp_ms, found->timestamp);
-                t->newest_record.missing_count--;
+            const struct model_partition *part =
+                model_find_partition(c->poll->draft, t->name, found->partition_index);
+            if (found->error_code == KAFKA_NONE && part != NULL) {
+                add_timestamp(&t->newest_record, part, found);
             }
         }
     }
@@ -120,7 +135,7 @@ static void on_timestamps(struct call *c, const void *response)
 
 static bool needs_lookup(const struct model *m, const struct model_topic *t, int64_t now_ms)
 {
-    return topic_usage_idle_ms(m, t) == MODEL_UNKNOWN &&
+    return !model_known(topic_usage_idle(m, t).number) && !topic_usage_has_current_lookup(t) &&
            value_is_complete(topic_usage_count_records(t)) &&
            (t->newest_record.missing_count == 0 ||
             llabs(now_ms - t->newest_record.requested_ms) >= LOOKUP_RETRY_MS);
@@ -128,12 +143,13 @@ static bool needs_lookup(const struct model *m, const struct model_topic *t, int
 
 static void add_lookup(struct list_offsets_builder *b, struct model_topic *t, int64_t now_ms)
 {
-    t->newest_record.requested_ms = now_ms;
-    t->newest_record.end_offset_sum = topic_usage_sum_end_offsets(t);
-    t->newest_record.timestamp_ms = MODEL_NONE;
-    t->newest_record.missing_count = 0;
+    t->newest_record = (struct newest_record){.requested_ms = now_ms,
+                                              .end_offset_sum = topic_usage_sum_end_offsets(t),
+                                              .timestamp_ms = MODEL_NONE,
+                                              .was_empty = topic_usage_is_empty(t)};
     FOR_EACH(part, t->partitions, t->partition_count) {
-        if (part->high_watermark > part->log_start_offset) {
+        /* A partition that was never written says nothing about the last write to the others. */
+        if (part->high_watermark > 0 || t->newest_record.end_offset_sum == 0) {
             list_offsets_builder_add(b, part->leader, t->name, part->partition);
             t->newest_record.missing_count++;
         }
@@ -159,7 +175,10 @@ void poll_request_newest_records(struct poll *p)
             struct call *c =
                 poll_call_new(p, leader, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_timestamps);
             c->at_ms = now_ms;
-            c->request = list_offsets_build(&b, i, -1, TIMESTAMP_LARGEST, &c->arena);
+            struct list_offsets_request *request =
+                list_offsets_build(&b, i, -1, TIMESTAMP_LARGEST, &c->arena);
+            request->include_idle_time = !p->scope.standard_apis;
+            c->request = request;
             c->optional = true;
             poll_call_send(c, LOOKUP_VERSION);
         }

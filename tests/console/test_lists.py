@@ -1,5 +1,6 @@
 """Filters, the options of the list commands and bulk changes, as console/docs/lists.md describes them."""
 import fcntl
+import glob
 import json
 import os
 import pty
@@ -90,9 +91,44 @@ def test_rates_need_a_sample_or_a_watch(node):
 def test_topics_show_their_use(node, apis):
     new, old, empty = rows(node, 'topic', 'list', '--filter', 'v2', *apis)
     assert [(t['records'], t['readers'], t['retention_ms']) for t in (new, old)] == [(3, 1, DAY_MS), (2, 0, None)]
-    assert (new['idle_ms'] // DAY_MS, old['idle_ms'] // DAY_MS, empty['idle_ms']) == (0, 40, None)
+    assert (new['idle_ms'] // DAY_MS, old['idle_ms'] // DAY_MS) == (0, 40)
+    assert empty['idle_ms'] is None if apis else 'idle_ms' in empty['lower_bounds']
     assert rows(node, 'topic', 'list', '--filter', 'idle>30d readers=0', '--columns', 'topic', *apis) == [dict(topic='old.v2')]
-    assert 'omits 1 row with no value for idle' in run(node, 'topic', 'list', '--filter', 'idle>30d v2', *apis)[2]
+    assert ('omits 1 row with no value for idle' if apis else 'omits 1 row whose value is unknown') in run(node, 'topic', 'list', '--filter', 'idle>30d v2', *apis)[2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('stop', ['stop', 'kill9'])
+def test_an_empty_topic_has_a_lower_bound_of_its_idle_time(stop):
+    cluster = Cluster(1, 'log.retention.check.interval.ms=100').start()
+    broker = cluster.broker(1)
+
+    def produce_old_record(topic, partition):
+        cluster.command('topic', 'produce', topic, '-p', partition, '--input-format', 'json',
+                        data=json.dumps(dict(value='x', timestamp_ms=int(time.time() * 1000) - 40 * DAY_MS)) + '\n')
+
+    for topic, retention_ms in ('expired', DAY_MS), ('mixed', -1), ('unused', -1):
+        cluster.command('topic', 'create', topic, '2', '1', 'retention.ms=%d' % retention_ms)
+    produce_old_record('expired', '0')
+    produce_old_record('mixed', '0')
+    cluster.until('the expiry', lambda: names(cluster, 'topic', 'expired records=0') and glob.glob(broker.data + '/expired-0/*1.log'))
+    assert names(cluster, 'topic', 'idle>20d') == ['mixed']
+    getattr(broker, stop)()
+    for path in glob.glob(broker.data + '/expired-0/*.log'):
+        os.utime(path, (time.time() - 23.5 * 86400,) * 2)
+    broker.start()
+    cluster.until('the bound', lambda: names(cluster, 'topic', 'idle>20d') == ['expired', 'mixed'])
+    assert '>=23d' in cluster.command('topic', 'list', '--sample', '0', '--columns', 'topic,idle')
+    assert names(cluster, 'topic', 'expired idle<30d') == names(cluster, 'topic', 'expired idle>30d') == []
+    delete = 'topic', 'delete', '--filter', 'idle>20d'
+    outdated = confirmation(cluster, *delete)
+    assert outdated[1].startswith('2-topics')
+    for topic, partition in ('expired', '0'), ('mixed', '1'):
+        cluster.command('topic', 'produce', topic, '-p', partition, data='a\n')
+        cluster.command('topic', 'truncate', topic + '-' + partition, '--confirm', topic)
+    assert names(cluster, 'topic', 'idle>1h') == []
+    run(cluster, *delete, *outdated)
+    assert names(cluster, 'topic', 'partitions=2') == ['expired', 'mixed', 'unused']
 
 
 def names(node, noun, expression):

@@ -70,6 +70,23 @@ static void end_opening(struct log *log)
     MEM_FREE_AND_NULL(log->opening);
 }
 
+/* The last segment file has either received the last append or was created after it. */
+static void restore_idle_time(struct log *log, const struct load *load)
+{
+    int64_t now_ms = env_retention_start_ms(log->env);
+    log->idle.end_offset = log->assigned;
+    log->idle.since_ms = now_ms;
+    if (load->segment_count == 0 || load->opened.truncated_bytes > 0) {
+        return;
+    }
+    const struct segment_summary *last = &load->segments[load->segment_count - 1];
+    int64_t file_ms = MAX(last->modified_ms, load->facts.last_modified_ms);
+    if (file_ms > 0 && last->end_offset == log->assigned) {
+        /* File times come from the wall clock, which may be behind the cluster's time. */
+        log->idle.since_ms = file_ms + MAX(now_ms - env_wall_ms(log->env), 0);
+    }
+}
+
 static void apply_load(struct log *log, struct load *load)
 {
     struct log_facts *facts = &load->facts;
@@ -93,6 +110,7 @@ static void apply_load(struct log *log, struct load *load)
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;
     log->durable = log->assigned;
+    restore_idle_time(log, load);
     log->journal_marker = facts->checkpoints.commit.marker;
     log->epochs = facts->epochs;
     facts->epochs = (struct epochs){0};

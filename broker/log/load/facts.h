@@ -100,6 +100,7 @@ struct segment_facts {
 
 /* Set `traits` and `checkpoints`, and zero the rest. */
 struct log_facts {
+    int64_t last_modified_ms; /* The Unix time of the last segment file, or 0 if it was not read. */
     struct log_traits traits;
     struct log_checkpoints checkpoints;
     struct log_files files;

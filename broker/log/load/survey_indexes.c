@@ -121,7 +121,7 @@ enum err survey_indexes_summarize(const struct survey *survey,
     return summarize(survey, context, file, size, summary);
 }
 
-bool survey_indexes_match_manifest(const struct survey *survey, const struct log_facts *facts)
+bool survey_indexes_match_manifest(const struct survey *survey, struct log_facts *facts)
 {
     const struct log_checkpoints *points = &facts->checkpoints;
     const struct log_files *files = &facts->files;
@@ -137,6 +137,9 @@ bool survey_indexes_match_manifest(const struct survey *survey, const struct log
                env_fs_open(survey->fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
                env_fs_size(survey->fs, file, &size, NULL) == ERR_NONE && size == k->size &&
                (i == 0 || points->manifest[i - 1].end_offset <= k->base_offset);
+        if (same && i + 1 == points->manifest_count) {
+            same = env_fs_modified(survey->fs, file, &facts->last_modified_ms, NULL) == ERR_NONE;
+        }
         env_file_unref(file);
     }
     return same;

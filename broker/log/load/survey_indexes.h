@@ -4,8 +4,9 @@
 
 #include "broker/log/load/survey.h"
 
-/* Returns true if the segment files match the manifest in names and sizes, and all have indexes. */
-bool survey_indexes_match_manifest(const struct survey *survey, const struct log_facts *facts);
+/* Returns true if the segment files match the manifest in names and sizes, and all have indexes.
+ * It then has set facts->last_modified_ms. */
+bool survey_indexes_match_manifest(const struct survey *survey, struct log_facts *facts);
 /* Fills facts->segments from the manifest. Returns false if the segments must be read instead. */
 bool survey_indexes_use_manifest(const struct survey *survey, struct log_facts *facts);
 /* Builds the summary of a segment of `size` bytes from its indexes and the batches after their last

@@ -147,6 +147,15 @@ int64_t log_end(const struct log *log)
     return log->written;
 }
 
+int64_t log_min_idle_ms(struct log *log)
+{
+    if (log->idle.end_offset != log->assigned) { /* A truncation has moved the end. */
+        log->idle.end_offset = log->assigned;
+        log->idle.since_ms = env_retention_start_ms(log->env);
+    }
+    return MAX(env_expiry_ms(log->env) - log->idle.since_ms, 0);
+}
+
 int64_t log_durable_end(const struct log *log)
 {
     return log->durable;

@@ -183,6 +183,8 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     segment_append(active, batch, index_interval_bytes);
     active->modified_ms = env_retention_start_ms(log->env);
     active->unchanged_since_ms = env_now_ms(log->env);
+    log->idle.end_offset = active->end_offset;
+    log->idle.since_ms = active->modified_ms;
     remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;
     list_push(&log_activate(log)->writer.batches, &pending->node);

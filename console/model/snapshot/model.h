@@ -325,12 +325,16 @@ struct model_partition {
 
 enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
 
-/* The last lookup of a topic's newest record; read it with topic_usage_idle_ms(). */
+/* The last lookup of a topic's newest record; read it with topic_usage_idle(). */
 struct newest_record {
     int64_t requested_ms;   /* Unix time, or 0 before the first lookup. */
     int64_t end_offset_sum; /* The sum of the high watermarks at that time. */
     int64_t timestamp_ms;   /* The largest in the responses, or MODEL_NONE. */
     int64_t missing_count;  /* The partitions whose timestamp has not arrived. */
+    /* The Unix time after which no partition without records was written, or 0 if none said so. */
+    int64_t empty_since_ms;
+    bool lacks_empty_since; /* The leader of such a partition does not report that time. */
+    bool was_empty;         /* The whole topic had no records. */
 };
 
 struct model_topic {

@@ -98,18 +98,32 @@ int64_t topic_usage_sum_end_offsets(const struct model_topic *t)
     return sum;
 }
 
-int64_t topic_usage_idle_ms(const struct model *m, const struct model_topic *t)
+bool topic_usage_is_empty(const struct model_topic *t)
+{
+    return t->error == NULL &&
+           ARRAY_ALL(p, t->partitions, t->partition_count,
+                     p->high_watermark >= 0 && p->high_watermark <= p->log_start_offset);
+}
+
+bool topic_usage_has_current_lookup(const struct model_topic *t)
+{
+    const struct newest_record *newest = &t->newest_record;
+    return newest->requested_ms != 0 && newest->missing_count == 0 &&
+           newest->was_empty == topic_usage_is_empty(t) &&
+           newest->end_offset_sum == topic_usage_sum_end_offsets(t);
+}
+
+struct field_value topic_usage_idle(const struct model *m, const struct model_topic *t)
 {
     if (ARRAY_ANY(p, t->partitions, model_active_count(t), p->rate_milli > 0)) {
-        return 0;
+        return value_number(0);
     }
-    if (t->error == NULL &&
-        ARRAY_ALL(p, t->partitions, t->partition_count,
-                  p->high_watermark >= 0 && p->high_watermark <= p->log_start_offset)) {
-        return MODEL_NONE;
+    const struct newest_record *newest = &t->newest_record;
+    bool has_time = model_known(newest->timestamp_ms) ||
+                    (newest->empty_since_ms > 0 && !newest->lacks_empty_since);
+    if (!has_time || !topic_usage_has_current_lookup(t)) {
+        return value_number(topic_usage_is_empty(t) ? MODEL_NONE : MODEL_UNKNOWN);
     }
-    bool is_current = t->newest_record.requested_ms != 0 && t->newest_record.missing_count == 0 &&
-                      model_known(t->newest_record.timestamp_ms) &&
-                      t->newest_record.end_offset_sum == topic_usage_sum_end_offsets(t);
-    return is_current ? MAX(model_now_ms(m) - t->newest_record.timestamp_ms, 0) : MODEL_UNKNOWN;
+    int64_t written_ms = MAX(newest->timestamp_ms, newest->empty_since_ms);
+    return value_sum(MAX(model_now_ms(m) - written_ms, 0), written_ms == newest->timestamp_ms);
 }

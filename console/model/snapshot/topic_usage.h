@@ -33,6 +33,11 @@ struct topic_readers *topic_usage_find_readers(const struct model *m);
 struct field_value topic_usage_count_records(const struct model_topic *t);
 /* Returns the sum of the high watermarks, or MODEL_UNKNOWN if one is unknown. */
 int64_t topic_usage_sum_end_offsets(const struct model_topic *t);
-/* Returns the age of the largest record timestamp: 0 while the topic has a produce rate, MODEL_NONE
- * without records, and MODEL_UNKNOWN unless every leader has responded since the last write. */
-int64_t topic_usage_idle_ms(const struct model *m, const struct model_topic *t);
+bool topic_usage_is_empty(const struct model_topic *t);
+/* Returns true if every leader has answered the lookup of the newest record, and the topic has been
+ * neither written nor emptied since. */
+bool topic_usage_has_current_lookup(const struct model_topic *t);
+/* Returns the age in ms of the largest record timestamp, or 0 while the topic has a produce rate.
+ * It is a lower bound if deleted records may have been newer. Without the leaders' answers, it is
+ * MODEL_NONE for an empty topic and otherwise MODEL_UNKNOWN. */
+struct field_value topic_usage_idle(const struct model *m, const struct model_topic *t);

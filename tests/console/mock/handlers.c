@@ -187,6 +187,7 @@ static void resolve_offset(const struct mock_call *call, const struct list_offse
      * too. */
     bool debugging = q->replica_id == -2;
     to->offset = to->timestamp = to->leader_epoch = -1;
+    to->min_idle_ms = -1;
     to->error_code = call->error;
     if (call->error != 0) {
         return;

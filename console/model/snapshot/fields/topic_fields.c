@@ -180,6 +180,9 @@ static struct field_table newest_record_fields = TABLE(
     {2, AT(end_offset_sum), FIELD_NUMBER},
     {3, AT(timestamp_ms), FIELD_QUANTITY},
     {4, AT(missing_count), FIELD_NUMBER},
+    {5, AT(empty_since_ms), FIELD_QUANTITY},
+    {6, AT(lacks_empty_since), FIELD_FLAG},
+    {7, AT(was_empty), FIELD_FLAG},
 );
 #undef OWNER
 
@@ -201,7 +204,7 @@ GETTER(get_topic_state,
 GETTER(get_topic_rate, model_topic_throughput(it).rate_milli)
 GETTER(get_topic_traffic_in, model_topic_throughput(it).bytes_in)
 GETTER(get_topic_records, topic_usage_count_records(it))
-GETTER(get_topic_idle, topic_usage_idle_ms(m, it))
+GETTER(get_topic_idle, topic_usage_idle(m, it))
 GETTER(get_topic_readers, PARENT(topic_readers)->count)
 GETTER(get_topic_consumer_lag, PARENT(topic_readers)->lag)
 struct field_table topic_fields = TABLE(
@@ -234,7 +237,8 @@ struct field_table topic_fields = TABLE(
     {DERIVED(get_topic_records), OUTPUT("records", COUNT, "records",
         "Offsets in the logs, including transaction markers and compacted records")},
     {DERIVED(get_topic_idle), OUTPUT("idle_ms", DURATION, "idle",
-        "Age of the largest record timestamp; 0 while records arrive, and `null` without records")},
+        "Age of the largest record timestamp; 0 while records arrive; a lower bound or "
+        "`null` without records")},
     {DERIVED(get_topic_readers), OUTPUT("readers", COUNT, "readers",
         "Groups with committed offsets or assigned partitions in the topic")},
     {DERIVED(get_topic_consumer_lag),
