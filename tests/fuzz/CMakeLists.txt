@@ -12,7 +12,8 @@ add_library(fuzz_forked STATIC forked_runs.c)
 target_link_libraries(fuzz_forked PUBLIC barnabas_flags base fuzz_untraced)
 if(BARNABAS_FUZZ)
   target_compile_definitions(fuzz_forked PRIVATE HAS_LIBFUZZER)
-  set_source_files_properties(forked_runs.c message_edits.c step_mutator.c PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize=all")
+  set_source_files_properties(forked_runs.c persistent_runs.c message_edits.c step_mutator.c
+    PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize=all")
   target_link_options(fuzz_forked INTERFACE -no-pie) # Relocated pages would make each fork slower.
   target_link_options(fuzz_untraced INTERFACE -Wl,--undefined=ignore_comparison)
   foreach(hook cov_trace_cmp1 cov_trace_cmp2 cov_trace_cmp4 cov_trace_cmp8 cov_trace_const_cmp1 cov_trace_const_cmp2
@@ -78,8 +79,10 @@ fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_cluster PkgConfig
 set(handler_steps handler_steps.c client_requests.c message_edits.c step_mutator.c ../broker/generated_requests.c
     ../broker/populated_broker_fixture.c ../broker/single_broker_fixture.c)
 fuzz_target(fuzz_handler_sequences SOURCES fuzz_handler_sequences.c ${handler_steps} USES fuzz_forked server simenv PkgConfig::CMOCKA)
-fuzz_target(fuzz_handlers SOURCES fuzz_handlers.c other_tenant.c ${handler_steps} USES fuzz_untraced server simenv PkgConfig::CMOCKA)
-fuzz_target(fuzz_login SOURCES fuzz_login.c ../broker/single_broker_fixture.c USES fuzz_untraced server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_handlers SOURCES fuzz_handlers.c other_tenant.c persistent_runs.c ${handler_steps}
+            USES fuzz_untraced server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_login SOURCES fuzz_login.c persistent_runs.c ../broker/single_broker_fixture.c
+            USES fuzz_untraced server simenv PkgConfig::CMOCKA)
 target_link_options(fuzz_login PRIVATE -Wl,--wrap=request_dispatch)
 fuzz_target(fuzz_console_responses SOURCES fuzz_console_responses.c console_commands.c message_edits.c step_mutator.c
             ../console/simulation/environment.c USES fuzz_untraced console_app build_version console_environment test_rng)

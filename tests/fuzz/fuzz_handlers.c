@@ -8,6 +8,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "tests/fuzz/handler_steps.h"
 #include "tests/fuzz/other_tenant.h"
+#include "tests/fuzz/persistent_runs.h"
 
 enum { INPUT_STEPS_MAX = 4, BROKER_STEPS_MAX = 1500, REMEMBERED_RESPONSES = 16 };
 
@@ -18,20 +19,28 @@ static struct tenant tenant;
 static size_t step_count;
 static FILE *history;
 
+/* The limit varies, because most mutations add a step, and all inputs would reach a fixed one. */
 struct step_limits step_mutator_limits(void)
 {
-    return (struct step_limits){.steps = INPUT_STEPS_MAX, .mutations = 2};
+    static size_t calls;
+    return (struct step_limits){.steps = 1 + calls++ % INPUT_STEPS_MAX, .mutations = 2};
 }
 
-static void replace_broker(void)
+void fuzz_tear_down(void)
 {
     if (run.broker != NULL) {
         handler_steps_finish(&run);
         handler_steps_free(&run);
     }
+}
+
+static void replace_broker(void)
+{
+    fuzz_tear_down();
     handler_steps_start(&run, "super.users=User:ANONYMOUS;User:forwarded");
     tenant = other_tenant_add(run.broker);
     run.clients[run.client_count++].tenant = &tenant;
+    persistent_runs_begin();
     step_count = 0;
     const char *path = getenv("FUZZ_HISTORY");
     if (path != NULL) {

@@ -11,6 +11,7 @@
 #include "common/wire/messages/sasl_authenticate.h"
 #include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/fuzz/persistent_runs.h"
 
 #define PASSWORD     "q7Zk2LwX9vRb4TnY8sHc"
 #define CLIENT_FIRST "n=cat,r=nonce"
@@ -215,6 +216,14 @@ static void start_broker(void)
         &(struct alter_user_scram_credentials_request){.upsertions = {&cat, 1}}, &arena);
     ASSERT(response->results.items->error_code == KAFKA_NONE);
     raw_conn_free(admin);
+    persistent_runs_begin();
+}
+
+void fuzz_tear_down(void)
+{
+    if (broker != NULL) {
+        RELEASE_AND_NULL(one_broker_free, broker);
+    }
 }
 
 static bool is_disconnected(UNUSED void *ctx)
@@ -241,7 +250,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(sim_run_until(broker->sim, is_disconnected, NULL, 2 * DEADLINE_MS, 0) &&
            !broker->stopped);
     if (++input_count % BROKER_INPUTS_MAX == 0) {
-        RELEASE_AND_NULL(one_broker_free, broker); /* Its simulated disk grows. */
+        fuzz_tear_down(); /* Its simulated disk grows. */
     }
     return 0;
 }
