@@ -166,7 +166,11 @@ struct raw_conn *raw_conn_new_as(struct one_broker *b, uint16_t port, const char
     struct conn *newest = NULL;
     LIST_FOREACH(node, &b->broker->sockets.conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        newest = strcmp(conn->peer.host, sim_node_host(b->client)) == 0 ? conn : newest;
+        /* The list is in the order of use, but the simulator assigns ports in ascending order. */
+        if (strcmp(conn->peer.host, sim_node_host(b->client)) == 0 &&
+            (newest == NULL || conn->peer.port > newest->peer.port)) {
+            newest = conn;
+        }
     }
     ASSERT(newest != NULL);
     conn_set_principal(newest, principal_new_user(user));
