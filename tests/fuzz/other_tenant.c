@@ -167,6 +167,7 @@ struct tenant other_tenant_add(struct populated_broker *b)
         add_group(&c, *name);
         add_transaction(&c, *name);
     }
+    add_offset(&c, HIDDEN "-empty", "topic-0"); /* The generated ListGroups selects this kind. */
     add_user(&c);
     add_references(&c);
     return tenant;
