@@ -412,7 +412,7 @@ static enum group_cause judge_cluster(const struct facts *f, struct group_diagno
  * may delete it later, because it deletes only whole segments. */
 static double find_deletion_ms(const struct model_offset *o, const struct model_partition *p)
 {
-    double in_ms = INFINITY;
+    double in_ms = (double)INFINITY;
     double write_milli =
         (double)MAX(model_known(o->write_milli) ? o->write_milli : p->rate_milli, 0);
     double read_milli = (double)MAX(o->rate_milli, 0);
@@ -432,7 +432,7 @@ static double find_deletion_ms(const struct model_offset *o, const struct model_
 
 static int64_t find_first_deletion_ms(const struct model *m, const struct model_group *g)
 {
-    double first_ms = INFINITY;
+    double first_ms = (double)INFINITY;
     const struct model_topic *topic = NULL;
     FOR_EACH(o, g->offsets, g->offset_count) {
         bool waits = o->lag > 0 && o->progress != MODEL_KEEPS_UP && !o->is_unsubscribed;
