@@ -204,9 +204,9 @@ static bool plan_topics(struct action_plan *plan, const struct action_spec *spec
         PLAN_EFFECT(plan, EFFECT_REMOVES_TOPIC, .topic = t->name, .row = row);
     }
     plan->irreversible = held_count == 0 ? "none of these topics is known to be held" : NULL;
-    plan->undo_limit =
-        arena_printf(&plan->arena, "for %d of %d, until the hold ends or the disk space is needed",
-                     held_count, plan->change_count);
+    plan->undo_limit = arena_printf(
+        &plan->arena, "for %d of %d, until the hold ends, or disk space or memory is needed",
+        held_count, plan->change_count);
     conclude(plan, "topic", "To delete one, name it in `topic delete`.");
     return true;
 }

@@ -77,10 +77,11 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     if (t->internal) {
         text_add(plan->notice, "Cannot delete an internal topic.");
     } else if (held != NULL && held->retention_ms > 0) {
-        text_add(plan->notice,
-                 "The records are held for %s, or until their disk space is needed. `barnabas "
-                 "topic purge %s` erases them sooner.",
-                 TEXT_AGE(held->retention_ms), TEXT_SAFE(t->name));
+        text_add(
+            plan->notice,
+            "The records are held for %s, or until their disk space or memory is needed. `barnabas "
+            "topic purge %s` erases them sooner.",
+            TEXT_AGE(held->retention_ms), TEXT_SAFE(t->name));
         plan->undo_limit = arena_printf(
             &plan->arena, "until %s at the latest",
             time_format_local(model_sum(m->taken_ms, held->retention_ms), TEXT_BUFFER));
