@@ -60,9 +60,9 @@ HEALTHY = [
     ('backups', ':backups', 'Enter'), ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
 CONNECT = [('connectors', ':connectors', 'Enter'),
-           ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1')]
+           ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1', 'Home')]
 BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('leaders', '6'),
-               ('partitions', '4', 'j'), ('events', '7'), ('incident', 'Enter'), ('playback', '1', '[')]
+               ('partitions', '4', 'g', 'j'), ('events', '7'), ('incident', '/fenced', 'Enter', 'Enter'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38', 'connectors-80x24',
              'menu-80x24', 'leaders-80x24']
 
@@ -161,7 +161,7 @@ def capture(tour):
     cluster.broker(4).kill9()
     tour.press('1')
     time.sleep(20)
-    tour.show([('overview-quorum-lost',), ('partitions-quorum-lost', '4')])
+    tour.show([('overview-quorum-lost',), ('partitions-quorum-lost', '4', 'Home')])
 
 
 def write_contact_sheets(folder, scenes):

@@ -187,6 +187,7 @@ static void label_ages(const struct plot *p)
     enum { LABEL_GAP_CELLS = 14 };
     static const int steps_s[] = {15, 30, 60, 120, 300, 900, 1800, 3600, 10800, 21600, 43200};
     int64_t least_s = p->span_ms * LABEL_GAP_CELLS / p->area.columns / 1000;
+    least_s = p->span_ms > 2 * MINUTE_MS ? MAX(least_s, 60) : least_s;
     const int *step_s = ARRAY_FIND(step, steps_s, ARRAY_LENGTH(steps_s), *step >= least_s);
     put_on_axis(p, p->area.columns - text_cells(" now"), STYLE_DIM, " now");
     for (int age_s = 0; step_s != NULL && (age_s += *step_s) < p->span_ms / 1000;) {

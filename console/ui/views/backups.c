@@ -5,10 +5,18 @@
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 
+/* For a topic without a backup, "none" would say that no record is at risk. */
+static void hide_none(UNUSED const struct row *row, struct cell *c)
+{
+    if (c->number == MODEL_NONE) {
+        cell_styled(c, STYLE_DIM, glyph(GLYPH_MISSING));
+    }
+}
+
 static const struct column columns[] = {
     {FIELD(backup, "topic"), 16, 0, TEXT_NAME, 0},
     {FIELD(backup, "state"), 13, 13, TEXT_LEFT, 0},
-    {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT, 0},
+    {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT, 0, hide_none},
     {FIELD(backup, "target_ms"), 6, 0, TEXT_RIGHT, 0},
     {FIELD(backup, "check_age_ms"), 7, 0, TEXT_RIGHT, 0},
     {FIELD(backup, "restore.restored_bytes"), 9, 0, TEXT_RIGHT, 2},

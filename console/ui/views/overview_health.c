@@ -15,7 +15,7 @@ enum {
     KEY_GAP_CELLS = 2,
     MAX_TEXT_ROWS = 3,
     MAX_REMEDY_ROWS = 8,
-    USUAL_NOTICES = 3,
+    USUAL_NOTICES = 6,
     BRIEF_NAME_CELLS = 30,
     TALL_VIEW_ROWS = 40 /* The first notice is shown in full even before the cursor moves. */
 };
@@ -169,7 +169,7 @@ static void shorten_symptoms(const struct model *m, struct overview_line *l, int
     }
     if (l->partition != NULL) {
         c->symptoms[strcspn(c->symptoms, ",")] = '\0';
-    } else if (g != NULL && model_known(model_group_lag(g)) && cells < OVERVIEW_WIDE_COLUMNS) {
+    } else if (g != NULL && model_known(model_group_lag(g))) {
         text_format(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
                     text_count(model_group_lag(g), text));
         c->symptoms[0] = text_cells(cause_text(c, text)) > cells ? '\0' : c->symptoms[0];
@@ -281,7 +281,8 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
     if (e.count == 0 && ((const struct overview *)v->extra)->cause_count == 0) {
         return (struct overview_health_rows){0};
     }
-    /* The largest cause decides, so that the panel keeps its size while the cursor moves. */
+    /* The largest cause decides, so that the panel keeps its size while the cursor moves among
+     * the problems, or among the notices. */
     for (int i = 0; i < e.count; i++) {
         int *extra = i < e.problems ? &problem_extra : &notice_extra;
         *extra = MAX(*extra, e.at[i].full_rows - 1);
@@ -291,7 +292,8 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
     /* Lines that need no action must not cost the only other line its remedy. */
     int actionable = ARRAY_SUM(int, entry, e.at, e.count, needs_action(entry->cause));
     bool is_one_group = actionable == 1 && e.at[0].cause->group != NULL;
-    int cursor_extra = v->table.moved || is_one_group ? notice_extra : 0;
+    int cursor_extra =
+        (v->table.moved && e.selected >= e.problems) || is_one_group ? notice_extra : 0;
     bool has_room = actionable <= 1 || area.rows >= TALL_VIEW_ROWS;
     int least = e.problems + MIN(notices, USUAL_NOTICES) + MAX(problem_extra, cursor_extra);
     return (struct overview_health_rows){

@@ -47,7 +47,7 @@ void overview_since_value(const struct row *row, struct cell *c);
 /* Returns the first command of a cause's remedy, sanitized and without "barnabas", or NULL. */
 char *overview_advised_command(const struct model_cause *c, char out[TEXT_MAX]);
 int64_t overview_chart_span_ms(const struct view *v);
-/* Returns true for a problem of the cluster, and false for a change or a problem of one group. */
+/* Returns true for a problem of the cluster, and false for a change or an application's problem. */
 bool overview_is_incident(const struct model_event *e);
 /* Lists the most important events first: the problems in the chart's time, its other events, and
  * the problems of the last day. */

@@ -39,7 +39,10 @@ static struct band health_band(const struct view *v, struct area area, bool boxe
     /* In an outage, the problems matter more than the panels at the bottom. */
     bool is_critical = model_evaluate_health(v->model) == MODEL_HEALTH_CRITICAL;
     int share = is_critical ? area.rows * 2 / 3 : area.rows * 2 / 5;
-    int min_rows = MIN(MAX(rows.least, MIN(rows.usual, share)), area.rows - 1);
+    /* An operator who has chosen the chart's series or time must see the chart. */
+    bool keeps_chart = v->chart.series != 0 || v->chart.span_ms != 0;
+    int most = area.rows - 1 - (keeps_chart ? MIN(MIN_CHART_ROWS + boxed, area.rows / 2) : 0);
+    int min_rows = MIN(MAX(rows.least, MIN(rows.usual, share)), most);
     return (struct band){overview_draw_health, NULL, min_rows, rows.wanted, 0};
 }
 

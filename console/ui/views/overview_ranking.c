@@ -44,7 +44,8 @@ void overview_rank_objects(const struct view *v, struct overview *o)
 
 bool overview_is_incident(const struct model_event *e)
 {
-    return e->severity > MODEL_HEALTH_OK && !starts_with(e->object, "group ");
+    return e->severity > MODEL_HEALTH_OK && !starts_with(e->object, "group ") &&
+           !starts_with(e->object, "connector ");
 }
 
 void overview_rank_events(const struct view *v, int64_t span_ms, struct overview_ranking *out)

@@ -21,7 +21,7 @@ static void mark_leader(const struct row *row, struct cell *c)
             c->brief_bytes = strlen(c->text);
             text_add(c->text, " (preferred %d)", (int)p->replicas[0].broker);
         }
-        c->style = STYLE_WARNING;
+        c->style = STYLE_NOTICE;
     }
 }
 
@@ -68,7 +68,8 @@ static void state_value(const struct row *row, struct cell *c)
     if (fault == MODEL_HEALTHY && !silent && model_quorum_is_lost(row->owner)) {
         cell_styled(c, STYLE_WARNING, "no controller");
     } else if (fault == MODEL_HEALTHY && !silent && blocked != NULL) {
-        cell_styled(c, STYLE_WARNING, model_offset_status(blocked, TEXT_BUFFER));
+        cell_styled(c, STYLE_NOTICE, model_offset_status(blocked, TEXT_BUFFER));
+        c->brief_bytes = strlen("blocked by txn");
     } else if (model_is_reassigning(p) && fault == MODEL_HEALTHY && !silent) {
         cell_styled(c, STYLE_WARNING, "moving");
     } else if (model_is_reassigning(p)) {

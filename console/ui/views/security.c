@@ -73,7 +73,7 @@ static void rules_value(const struct row *row, struct cell *c)
         text_add(c->text, "%d allow%s", list.count - denials, denials > 0 ? ", " : "");
     }
     if (denials > 0) {
-        CELL_ADD(c, STYLE_WARNING, "%d deny", denials);
+        CELL_ADD(c, STYLE_EMPHASIS, "%d deny", denials);
     }
 }
 

@@ -60,7 +60,7 @@ static const struct column list_columns[] = {
     {FIELD(transaction, "producer_epoch"), 5, 0, TEXT_RIGHT, 7},
     {FIELD(transaction, "partitions"), 5, 0, TEXT_RIGHT, 1},
     {"partitions", 14, 48, TEXT_LEFT, 6, .value = partitions_value},
-    {"waiting groups", 14, 32, TEXT_NAME, 5, .value = groups_value},
+    {"waiting groups", 14, 32, TEXT_NAME, 3, .value = groups_value},
 };
 
 static void load_list(struct view *v)

@@ -219,6 +219,16 @@ static void test_two_keys_show_the_latency_of_an_hour_ago(UNUSED void **state)
     assert_true(shows("press <"));
 }
 
+static void test_problems_do_not_displace_a_chosen_chart(UNUSED void **state)
+{
+    struct model *m = with_stalled_groups();
+    m->spark_count = 1;
+    show(m);
+    assert_true(shows("service-4 is stalled"));
+    keys("f");
+    assert_true(shows("Bytes/s in") && shows("broker 3 is down"));
+}
+
 static void test_the_chart_offers_only_what_the_cluster_supplies(UNUSED void **state)
 {
     show(with_series(false));
@@ -259,6 +269,7 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_two_keys_show_the_latency_of_an_hour_ago, start, stop),
         cmocka_unit_test_setup_teardown(test_the_chart_offers_only_what_the_cluster_supplies, start,
                                         stop),
+        cmocka_unit_test_setup_teardown(test_problems_do_not_displace_a_chosen_chart, start, stop),
         cmocka_unit_test_setup_teardown(test_the_chart_says_whose_past_it_lacks, start, stop),
     };
     return screen_columns(screen) < 80 ? 0 : cmocka_run_group_tests_name(name, tests, NULL, NULL);
