@@ -96,6 +96,7 @@ enum {
     TIMESTAMP_LARGEST = -3,
     LOOKUP_VERSION = 7,
     LOOKUP_RETRY_MS = 30000,
+    IDLE_CHECK_POLLS = 4,
     LOOKUPS_PER_POLL = 2000
 };
 
@@ -135,7 +136,7 @@ static void on_timestamps(struct call *c, const void *response)
 
 static bool needs_lookup(const struct model *m, const struct model_topic *t, int64_t now_ms)
 {
-    return !model_known(topic_usage_idle(m, t).number) && !topic_usage_has_current_lookup(t) &&
+    return !topic_usage_has_current_lookup(t) && !model_known(topic_usage_idle(m, t).number) &&
            value_is_complete(topic_usage_count_records(t)) &&
            (t->newest_record.missing_count == 0 ||
             llabs(now_ms - t->newest_record.requested_ms) >= LOOKUP_RETRY_MS);
@@ -164,7 +165,11 @@ void poll_request_newest_records(struct poll *p)
     int64_t now_ms = clock_ms();
     int64_t budget = p->scope.everything ? INT64_MAX : LOOKUPS_PER_POLL;
     FOR_EACH_MUTABLE(t, p->draft->topics, p->scope.topic_settings ? p->draft->topic_count : 0) {
-        if (budget > 0 && needs_lookup(p->draft, t, now_ms)) {
+        /* Checking a topic reads all its partitions, so the idle ones take turns. */
+        bool is_due = !t->is_idle || t->newest_record.requested_ms == 0 || p->scope.everything ||
+                      p->is_refresh ||
+                      (p->round + (uint64_t)(t - p->draft->topics)) % IDLE_CHECK_POLLS == 0;
+        if (budget > 0 && is_due && needs_lookup(p->draft, t, now_ms)) {
             add_lookup(&b, t, now_ms);
             budget -= t->newest_record.missing_count;
         }

@@ -3,49 +3,18 @@
 #include "common/base/crc32c.h"
 
 struct held_rank {
-    uint64_t key; /* A hash of the row's id. A collision can only misplace a row. */
+    uint32_t name_hash; /* Of the row's id. A collision can only misplace a row. */
+    int64_t number;
+    size_t index; /* Of the row, in the last sort. */
     int64_t severity;
     int64_t traffic;
     int64_t confirmed_ms; /* When the traffic was last at least half of the held value. */
 };
 
-DEFINE_ORDER(by_key, struct held_rank, COMPARE(a->key, b->key));
-
-static int compare_ranks(const void *left, const void *right, void *held)
-{
-    const struct held_rank *a = (struct held_rank *)held + *(const size_t *)left;
-    const struct held_rank *b = (struct held_rank *)held + *(const size_t *)right;
-    return a->severity != b->severity ? COMPARE(b->severity, a->severity)
-           : a->traffic != b->traffic ? COMPARE(b->traffic, a->traffic)
-                                      : COMPARE(a, b);
-}
-
-/* Makes o->held[i] the entry of rows[i]. Usually it is that already. */
-static void align_entries(struct row_order *o, const struct row *rows, size_t count)
-{
-    AUTO_FREE uint64_t *keys = mem_alloc((count + 1) * sizeof *keys);
-    bool is_aligned = count == o->count;
-    uint64_t name_hash = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (i == 0 || rows[i].id.name != rows[i - 1].id.name) {
-            name_hash = crc32c(rows[i].id.name, strlen(rows[i].id.name));
-        }
-        keys[i] = name_hash << 32 ^ (uint64_t)rows[i].id.number;
-        is_aligned = is_aligned && keys[i] == o->held[i].key;
-    }
-    if (is_aligned) {
-        return;
-    }
-    AUTO_FREE struct held_rank *before = o->held;
-    ARRAY_SORT(before, o->count, by_key);
-    o->held = mem_array(count + 1, sizeof *o->held);
-    for (size_t i = 0; i < count; i++) {
-        struct held_rank fresh = {.key = keys[i]};
-        const struct held_rank *found = ARRAY_SEARCH(&fresh, before, o->count, by_key);
-        o->held[i] = found != NULL ? *found : fresh;
-    }
-    o->count = count;
-}
+DEFINE_ORDER(by_name, struct held_rank, COMPARE(a->name_hash, b->name_hash));
+DEFINE_ORDER(by_id, struct held_rank, by_name(a, b), COMPARE(a->number, b->number));
+DEFINE_ORDER(by_rank, struct held_rank, COMPARE(b->severity, a->severity),
+             COMPARE(b->traffic, a->traffic), COMPARE(a->index, b->index));
 
 static void update_entry(struct held_rank *held, struct row_rank rank, int64_t now_ms)
 {
@@ -59,33 +28,58 @@ static void update_entry(struct held_rank *held, struct row_rank rank, int64_t n
     held->severity = rank.severity;
 }
 
+/* Adds the rows of o->held to `out`, which starts with the other rows. */
+static void place_held_rows(struct row_order *o, size_t idle_count, size_t *out)
+{
+    ARRAY_SORT(o->held, o->count, by_rank);
+    size_t leading = ARRAY_SUM(size_t, held, o->held, o->count, held->severity >= 0);
+    memmove(out + leading, out, idle_count * sizeof *out);
+    for (size_t i = 0; i < o->count; i++) {
+        out[i < leading ? i : i + idle_count] = o->held[i].index;
+        o->problem_count += o->held[i].severity > 0;
+        o->busy_count += o->held[i].traffic > 0;
+    }
+    ARRAY_SORT(o->held, o->count, by_id);
+}
+
+/* Most rows of a large cluster are idle. Those get no entry, and are in order already. */
 void row_order_sort(struct row_order *o, const struct row *rows, size_t count,
                     row_rank_function *rank, int64_t now_ms, size_t *out)
 {
-    align_entries(o, rows, count);
-    o->problem_count = o->busy_count = 0;
-    size_t first_idle = 0;
-    size_t end_idle = count;
+    struct row_order before = *o;
+    struct held_rank fresh = {0};
     struct row_rank current = {0};
+    bool is_name_held = false;
+    size_t capacity = 0;
+    size_t idle_count = 0;
+    *o = (struct row_order){0};
     for (size_t i = 0; i < count; i++) {
-        struct held_rank *held = &o->held[i];
-        if (current.traffic != ROW_NAME_IS_IDLE || rows[i].id.name != rows[i - 1].id.name) {
+        bool is_new_name = i == 0 || rows[i].id.name != rows[i - 1].id.name;
+        if (is_new_name) {
+            fresh.name_hash = crc32c(rows[i].id.name, strlen(rows[i].id.name));
+            is_name_held = ARRAY_SEARCH(&fresh, before.held, before.count, by_name) != NULL;
+        }
+        if (is_new_name || current.traffic != ROW_NAME_IS_IDLE) {
             current = rank(&rows[i]);
         }
-        update_entry(held, current, now_ms);
-        o->problem_count += held->severity > 0;
-        o->busy_count += held->traffic > 0;
-        if (held->severity != 0 || held->traffic > 0) {
-            out[held->severity < 0 ? --end_idle : first_idle++] = i;
+        if (!is_name_held && current.severity == 0 && current.traffic <= 0) {
+            out[idle_count++] = i;
+            continue;
+        }
+        fresh.number = rows[i].id.number;
+        const struct held_rank *found = ARRAY_SEARCH(&fresh, before.held, before.count, by_id);
+        struct held_rank held = found != NULL ? *found : fresh;
+        held.index = i;
+        update_entry(&held, current, now_ms);
+        if (held.severity != 0 || held.traffic > 0) {
+            *MEM_PUSH(o->held, o->count, capacity) = held;
+        } else {
+            out[idle_count++] = i;
         }
     }
-    /* Most rows of a large cluster are idle, and those are in order already. */
-    qsort_r(out, first_idle, sizeof *out, compare_ranks, o->held);
-    qsort_r(out + end_idle, count - end_idle, sizeof *out, compare_ranks, o->held);
-    for (size_t i = 0; first_idle < end_idle; i++) {
-        if (o->held[i].severity == 0 && o->held[i].traffic == 0) {
-            out[first_idle++] = i;
-        }
+    row_order_clear(&before);
+    if (o->count > 0) {
+        place_held_rows(o, idle_count, out);
     }
 }
 

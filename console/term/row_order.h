@@ -23,7 +23,7 @@ typedef struct row_rank row_rank_function(const struct row *row);
 
 /* A zeroed struct holds no values. */
 struct row_order {
-    struct held_rank *held; /* One for each row of the last sort. */
+    struct held_rank *held; /* The rows with traffic or a severity, by id. */
     size_t count;
     size_t problem_count;
     size_t busy_count;

@@ -156,7 +156,8 @@ static void filter_rows(struct table *t)
     t->shown_count = t->undecided_count = 0;
     /* A view may have changed its columns, so the filter is compiled each time. */
     struct filter *filter = filter_new(t, t->filter, &t->filter_error);
-    for (size_t i = 0; filter != NULL && i < t->row_count; i++) {
+    bool shows_all = t->filter[0] == '\0' && t->keep == NULL;
+    for (size_t i = 0; filter != NULL && !shows_all && i < t->row_count; i++) {
         const struct row *row = &t->rows[i];
         bool is_kept = t->keep == NULL || t->keep(row) ||
                        row_selection_has(&t->also_kept, row->id.name, row->id.number);
@@ -173,7 +174,7 @@ static void filter_rows(struct table *t)
     }
     filter_free(filter);
     FOR_EACH(index, t->sorted, t->row_count) {
-        if (is_match[*index]) {
+        if (shows_all || is_match[*index]) {
             t->shown[t->shown_count++] = *index;
         }
     }

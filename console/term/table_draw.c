@@ -8,8 +8,9 @@
 #include "console/term/table.h"
 
 enum {
-    METER_STRETCH_CELLS = 8, /* How far a meter may exceed max_cells to use spare space. */
-    MAX_SAMPLED_NAMES = 512  /* Bounds the cost of a frame, whatever the size of the table. */
+    METER_STRETCH_CELLS = 8,  /* How far a meter may exceed max_cells to use spare space. */
+    MAX_COMPARED_NAMES = 512, /* Bounds the cost of a frame, whatever the size of the table. */
+    SAMPLED_NAMES = 128       /* In a larger table, these suffice to find the common prefix. */
 };
 
 /* One frame of a table. */
@@ -35,7 +36,8 @@ static void collect_names(struct frame *f, int c)
 {
     const struct table *t = f->table;
     struct cell cell;
-    for (size_t i = 0; i < t->row_count; i += t->row_count / MAX_SAMPLED_NAMES + 1) {
+    size_t step = t->row_count <= MAX_COMPARED_NAMES ? 1 : t->row_count / SAMPLED_NAMES;
+    for (size_t i = 0; i < t->row_count; i += step) {
         table_get_cell(t, c, &t->rows[i], &cell);
         name_set_add(&f->names[c], cell.text);
     }
