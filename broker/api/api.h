@@ -41,6 +41,7 @@ struct api_context {
     struct client_quotas *quotas;
     struct client_table *clients;
     struct telemetry *telemetry;
+    struct metadata_cache *metadata_cache;
     uint64_t quota_tickets;    /* The latest request->quota_ticket. */
     struct counters *counters; /* The same as env->counters. */
     bool rack_aware;           /* replica.selector.class is RackAwareReplicaSelector */

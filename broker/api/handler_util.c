@@ -56,13 +56,18 @@ bool api_is_this_node(const struct request *request, struct wire_str name)
     return wire_str_is(name, id);
 }
 
-const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id)
+static const struct image_endpoint *live_endpoint(const struct request *request,
+                                                  const struct image_broker *broker)
 {
-    const struct image_broker *broker = image_broker(request_image(request), broker_id);
     if (broker == NULL || broker->fenced) {
         return NULL;
     }
     return image_broker_endpoint(broker, request->context.listener_name);
+}
+
+const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id)
+{
+    return live_endpoint(request, image_broker(request_image(request), broker_id));
 }
 
 int32_t api_offline_replicas(struct request *request, const struct image_partition *partition,
@@ -73,7 +78,7 @@ int32_t api_offline_replicas(struct request *request, const struct image_partiti
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         int32_t id = partition->replicas.ids[i];
         const struct image_broker *broker = image_broker(request_image(request), id);
-        if (api_endpoint(request, id) == NULL ||
+        if (live_endpoint(request, broker) == NULL ||
             !image_has_directory(broker, &partition->directories[i])) {
             (*ids)[count++] = id;
         }

@@ -6,21 +6,23 @@
  * UNKNOWN_TOPIC_OR_PARTITION until the topic exists. */
 
 #include "broker/api/handlers.h"
+#include "broker/api/metadata_cache.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/config/broker_config.h"
 #include "broker/rpc/topic_creator.h"
 #include "common/base/config.h"
+#include "common/base/uninitialized.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/metadata.h"
-
-enum { PARTITIONS_PER_STEP = 8 };
 
 struct fill {
     struct request *request;
     struct metadata_response *response;
     /* The topic of the response's last entry, until all of its partitions are described. */
     const struct image_topic *topic;
+    struct wire_encoded_array *blocks; /* The partitions of that entry. */
+    uint64_t cache_generation;         /* The generation that has the brokers of request_image(). */
     struct topic_cursor all_topics;
     int32_t next_requested;
     int32_t creations_left;
@@ -40,15 +42,21 @@ static int32_t keep_reachable(const struct request *request, int32_t *ids, int32
     return kept;
 }
 
+static bool is_redirected(const struct request *request, const struct uuid *topic_id,
+                          const struct image_partition *partition)
+{
+    return partition->leader == request->api->broker_id &&
+           replicas_should_redirect(request->api->replicas, topic_id, partition->partition);
+}
+
+/* The result is cached, so the cache's key or may_use_cache() must cover every input. */
 static void fill_partition(struct request *request, struct metadata_response_partition *out,
                            const struct uuid *topic_id, const struct image_partition *partition)
 {
-    bool is_leader = partition->leader == request->api->broker_id;
-    out->partition_index = partition->partition;
-    out->leader_id = partition->leader;
-    out->leader_epoch = partition->leader_epoch;
-    bool redirect = is_leader && replicas_should_redirect(request->api->replicas, topic_id,
-                                                          partition->partition);
+    *out = (struct metadata_response_partition){.partition_index = partition->partition,
+                                                .leader_id = partition->leader,
+                                                .leader_epoch = partition->leader_epoch};
+    bool redirect = is_redirected(request, topic_id, partition);
     /* If this broker's leadership information may be stale, disconnect the client so that it
      * fetches metadata from another broker. */
     request->close_after_response = request->close_after_response || redirect;
@@ -89,23 +97,73 @@ static void begin_topic(struct fill *fill, const struct image_topic *topic)
     out->topic_id = topic->id;
     out->is_internal = api_topic_internal(topic->name);
     out->topic_authorized_operations = topic_operations(fill->request, out->name);
-    fill->topic = topic;
+    struct arena *arena = &fill->request->arena;
+    size_t block_count = (size_t)howmany(topic->partition_count, METADATA_BLOCK_PARTITIONS);
+    fill->blocks = arena_alloc(arena, sizeof *fill->blocks);
+    fill->blocks->parts = arena_array(arena, block_count, sizeof(struct wire_encoded_items *));
+    out->partitions.items = (void *)fill->blocks;
+    out->partitions.count = WIRE_ARRAY_IS_ENCODED;
+    fill->topic = block_count > 0 ? topic : NULL;
+}
+
+/* Returns true if the request describes these partitions as the committed image does. */
+static bool may_use_cache(const struct fill *fill, int32_t first, int32_t count)
+{
+    const struct api_context *api = fill->request->api;
+    const struct image_topic *topic = fill->topic;
+    /* A large request has an earlier image, which shares the topics that have not changed. */
+    if (fill->cache_generation != metadata_cache_generation(api->metadata_cache) ||
+        (request_image(fill->request) != api->image &&
+         image_topic_by_id(api->image, &topic->id) != topic)) {
+        return false;
+    }
+    return !replicas_may_redirect(api->replicas) ||
+           !ARRAY_ANY(partition, topic->partitions + first, count,
+                      is_redirected(fill->request, &topic->id, *partition));
+}
+
+static const struct wire_encoded_items *encode_block(const struct fill *fill, int32_t first,
+                                                     int32_t count)
+{
+    struct request *request = fill->request;
+    UNINITIALIZED struct metadata_response_partition items[METADATA_BLOCK_PARTITIONS];
+    for (int32_t i = 0; i < count; i++) {
+        fill_partition(request, &items[i], &fill->topic->id, fill->topic->partitions[first + i]);
+    }
+    return wire_encode_items(&wire_metadata_response, request->encode_version,
+                             &wire_struct_metadata_response_partition, items, count,
+                             &request->arena);
+}
+
+/* The request gets a copy, so that a slow client keeps no memory of the cache alive. */
+static const struct wire_encoded_items *get_cached_block(const struct fill *fill, int32_t first,
+                                                         int32_t count)
+{
+    struct request *request = fill->request;
+    struct metadata_cache *cache = request->api->metadata_cache;
+    struct metadata_cache_key key = {{fill->topic->id, first / METADATA_BLOCK_PARTITIONS},
+                                     request->encode_version,
+                                     request->context.listener_name};
+    int64_t now_ms = env_now_ms(request->api->env);
+    const struct wire_encoded_items *block = metadata_cache_get(cache, &key, now_ms);
+    if (block != NULL) {
+        return arena_dup(&request->arena, block, block->object_bytes);
+    }
+    block = encode_block(fill, first, count);
+    metadata_cache_put(cache, &key, block, now_ms);
+    return block;
 }
 
 static void add_partitions(struct fill *fill)
 {
-    const struct image_topic *topic = fill->topic;
-    struct metadata_response_topic *out =
-        &fill->response->topics.items[fill->response->topics.count - 1];
-    if (out->partitions.count == 0) {
-        API_RESERVE(fill->request, out->partitions, topic->partition_count);
+    int32_t first = fill->blocks->part_count * METADATA_BLOCK_PARTITIONS;
+    int32_t count = MIN(fill->topic->partition_count - first, METADATA_BLOCK_PARTITIONS);
+    fill->blocks->parts[fill->blocks->part_count++] = may_use_cache(fill, first, count)
+                                                          ? get_cached_block(fill, first, count)
+                                                          : encode_block(fill, first, count);
+    if (first + count == fill->topic->partition_count) {
+        fill->topic = NULL;
     }
-    for (int n = 0; n < PARTITIONS_PER_STEP && out->partitions.count < topic->partition_count;
-         n++) {
-        int32_t i = out->partitions.count++;
-        fill_partition(fill->request, &out->partitions.items[i], &topic->id, topic->partitions[i]);
-    }
-    fill->topic = out->partitions.count < topic->partition_count ? topic : NULL;
 }
 
 /* Returns false if no topic is left. */
@@ -286,6 +344,8 @@ void api_metadata(struct request *request)
     struct fill *fill = arena_alloc(&request->arena, sizeof *fill);
     fill->request = request;
     fill->response = response;
+    ASSERT(image == request->api->image);
+    fill->cache_generation = metadata_cache_generation(request->api->metadata_cache);
     API_RESERVE(request, response->brokers, image_broker_count(image));
     FOR_EACH_BROKER(broker, image) {
         const struct image_endpoint *endpoint = api_endpoint(request, broker->id);

@@ -47,6 +47,8 @@ static const struct planned_spec {
     [PLANNED_QUOTA_STATE] = {"quota state", AT_START, 1, 1, 256 * KIB, .max = 16 * MIB},
     [PLANNED_HISTORY] = {"history", AT_START, 1, 1, 512 * KIB, .max = 4 * MIB},
     [PLANNED_TOPIC_CREATIONS] = {"topics to create", ON_BROKER, 1, 1, 256 * KIB, .max = 16 * MIB},
+    [PLANNED_METADATA_CACHE] = {"Metadata responses", ON_BROKER | AT_START, 1, 1, 0,
+                                .max = 32 * MIB},
     [PLANNED_BATCH_CACHE] = {"batch cache", ON_BROKER | AT_START, 2, 1, 256 * KIB,
                              .setting = "log.batch.cache.bytes"},
     [PLANNED_COMPACTION_MAP] = {"compaction maps", ON_BROKER | PER_LOG_DIR | IS_CEILING, 8, 1, MIB,

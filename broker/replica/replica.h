@@ -239,6 +239,8 @@ bool replicas_leader_is_isolated(struct replica_manager *manager, const struct u
  * controller and its followers. */
 bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
+/* If this returns false, so does replicas_should_redirect() for every partition. */
+bool replicas_may_redirect(const struct replica_manager *manager);
 
 /* Records an authorized Fetch request from another broker. `probe_timeout_ms` is the request's
  * contact_timeout_ms, which is positive in a probe (see peer_contact.c). */

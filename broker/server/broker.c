@@ -2,6 +2,7 @@
 #include "broker/server/broker.h"
 
 #include "broker/api/fetch_session.h"
+#include "broker/api/metadata_cache.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/history/metadata_events.h"
 #include "broker/log/state/batch_cache.h"
@@ -104,6 +105,7 @@ static void free_client_state(struct broker *broker)
     RELEASE_AND_NULL(client_quotas_free, broker->api.quotas);
     RELEASE_AND_NULL(client_table_free, broker->api.clients);
     RELEASE_AND_NULL(telemetry_free, broker->api.telemetry);
+    RELEASE_AND_NULL(metadata_cache_free, broker->api.metadata_cache);
 }
 
 void broker_free(struct broker *broker)

@@ -8,6 +8,7 @@
  * of them or none. As in Kafka, ACLs take effect one at a time in log order, and the replicas
  * follow the image. The controller responds only after the last step. */
 
+#include "broker/api/metadata_cache.h"
 #include "broker/history/metadata_events.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/image.h"
@@ -184,6 +185,7 @@ static enum outcome switch_image(struct publication *p)
     struct broker *broker = p->broker;
     image_replace(broker->image, p->next_image);
     p->next_image = NULL;
+    metadata_cache_apply(broker->api.metadata_cache, &p->changes);
     client_quotas_apply(broker->api.quotas, &p->changes);
     api_statistics_apply(&broker->api, &p->changes);
     bool was_caught_up = broker->has_caught_up;

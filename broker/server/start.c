@@ -2,6 +2,7 @@
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
 #include "broker/api/fetch_session.h"
 #include "broker/api/local_request.h"
+#include "broker/api/metadata_cache.h"
 #include "broker/api/throttling.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
@@ -528,6 +529,8 @@ static void init_api(struct broker *broker)
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
     broker->api.quotas = client_quotas_new(
         broker->settings->values, (size_t)memory_plan_value(broker->settings, PLANNED_QUOTA_STATE));
+    broker->api.metadata_cache =
+        metadata_cache_new((size_t)memory_plan_value(broker->settings, PLANNED_METADATA_CACHE));
     broker->api.clients = client_table_new();
     broker->api.telemetry = telemetry_new(broker->env);
     scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);

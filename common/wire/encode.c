@@ -3,6 +3,7 @@
 #include "common/wire/codec_table.h"
 #include "common/base/uninitialized.h"
 #include "common/base/utf8.h"
+#include "common/wire/encode.h"
 
 struct encoder {
     struct wire_out *out;
@@ -118,10 +119,28 @@ static ALWAYS_INLINE void put_value(struct encoder *e, const struct wire_field *
     }
 }
 
+static void put_encoded_array(struct encoder *e, const struct wire_encoded_array *array)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < array->part_count; i++) {
+        count += array->parts[i]->count;
+    }
+    put_length(e, count, e->flexible, 4);
+    for (int32_t i = 0; i < array->part_count; i++) {
+        const struct wire_encoded_items *part = array->parts[i];
+        ASSERT(part->version == e->version);
+        wire_put_raw(e->out, part->errors + part->error_count, part->encoded_bytes);
+    }
+}
+
 static ALWAYS_INLINE void put_field(struct encoder *e, const struct wire_field *f, const void *at)
 {
     if (f->flags & WIRE_ARRAY) {
         const struct wire_array *array = at;
+        if (array->count == WIRE_ARRAY_IS_ENCODED) {
+            put_encoded_array(e, array->items);
+            return;
+        }
         if (array->count < (wire_field_is_nullable(f, e->version) ? -1 : 0) ||
             (array->count > 0 && array->items == NULL)) {
             fail_unsupported(e, f);
@@ -271,6 +290,38 @@ const char *wire_encode_fields(const struct wire_message *m, int16_t version, co
     struct encoder e = {out, version, wire_message_flexible(m, version), NULL};
     put_struct(&e, &m->body, msg);
     return e.failed != NULL ? e.failed->name : NULL;
+}
+
+const struct wire_encoded_items *wire_encode_items(const struct wire_message *message,
+                                                   int16_t version, const struct wire_struct *type,
+                                                   const void *items, int32_t count,
+                                                   struct arena *arena)
+{
+    ASSERT(strcmp(type->fields[0].name, "error_code") == 0);
+    LOCAL_WIRE_OUT(out);
+    LOCAL_BYTES(errors);
+    struct encoder e = {&out, version, wire_message_flexible(message, version), NULL};
+    for (int32_t i = 0; i < count; i++) {
+        const void *item = (const uint8_t *)items + (size_t)i * type->size_bytes;
+        put_struct(&e, type, item);
+        if (*(const enum kafka_error *)item != KAFKA_NONE) {
+            bytes_append(&errors, item, sizeof(enum kafka_error));
+        }
+    }
+    ASSERT(count > 0 && e.failed == NULL && out.splice_count == 0);
+    size_t object_bytes = sizeof(struct wire_encoded_items) + errors.size + out.bytes.size;
+    struct wire_encoded_items *part = arena_alloc(arena, object_bytes);
+    *part = (struct wire_encoded_items){.object_bytes = (uint32_t)object_bytes,
+                                        .encoded_bytes = (uint32_t)out.bytes.size,
+                                        .count = count,
+                                        .version = version,
+                                        .error_count =
+                                            (int32_t)(errors.size / sizeof(enum kafka_error))};
+    if (errors.size > 0) {
+        memcpy(part->errors, errors.data, errors.size);
+    }
+    memcpy(part->errors + part->error_count, out.bytes.data, out.bytes.size);
+    return part;
 }
 
 enum err wire_encode(const struct wire_message *m, int16_t version, const void *msg,

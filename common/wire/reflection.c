@@ -1,6 +1,7 @@
 #include "common/wire/reflection.h"
 
 #include "common/wire/codec_table.h"
+#include "common/wire/encode.h"
 
 struct wire_value wire_value_of(const struct wire_message *message, int16_t version, void *at)
 {
@@ -212,6 +213,26 @@ void wire_value_reject(struct wire_value result, struct wire_value requested,
     }
 }
 
+static void add_errors(int64_t *counts, int size, enum kafka_error code, int32_t amount)
+{
+    if (counts != NULL) {
+        counts[code >= 0 && code + 1 < size ? code + 1 : 0] += amount;
+    }
+}
+
+static void count_encoded_errors(const struct wire_encoded_array *array, int64_t *counts, int size,
+                                 enum kafka_error *last)
+{
+    for (int32_t i = 0; i < array->part_count; i++) {
+        const struct wire_encoded_items *part = array->parts[i];
+        add_errors(counts, size, KAFKA_NONE, part->count - part->error_count);
+        for (int32_t k = 0; k < part->error_count; k++) {
+            *last = part->errors[k];
+            add_errors(counts, size, *last, 1);
+        }
+    }
+}
+
 static enum kafka_error count_errors(const struct wire_struct *type, int16_t version,
                                      const uint8_t *from, int64_t *counts, int size)
 {
@@ -222,12 +243,13 @@ static enum kafka_error count_errors(const struct wire_struct *type, int16_t ver
             (strcmp(f->name, "error_code") == 0 || strcmp(f->name, "partition_error_code") == 0)) {
             enum kafka_error code = *(const int16_t *)at;
             last = code != 0 ? code : last;
-            if (counts != NULL) {
-                counts[code >= 0 && code + 1 < size ? code + 1 : 0]++;
-            }
+            add_errors(counts, size, code, 1);
         } else if (f->kind == WIRE_KIND_STRUCT && (f->flags & WIRE_ARRAY) &&
                    wire_field_exists(f, version)) {
             const struct wire_array *array = at;
+            if (array->count == WIRE_ARRAY_IS_ENCODED) {
+                count_encoded_errors(array->items, counts, size, &last);
+            }
             for (int32_t i = 0; i < array->count; i++) {
                 const uint8_t *item =
                     (const uint8_t *)array->items + (size_t)i * f->type->size_bytes;

@@ -12,6 +12,7 @@
 #include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/checkers/metadata_responses.h"
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/epoch_jumps.h"
@@ -766,6 +767,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     lost_records_begin(run);
     pipelining_observe(run);
     decisions_observe(run);
+    metadata_responses_observe(run);
     handover_checker_observe(run);
     struct disaster *next = run_phases(run, lost);
     bool has_ended_early = has_ended(run);
@@ -794,6 +796,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     stats->reads += history_read_count(run->history);
     pipelining_observe(NULL);
     decisions_observe(NULL);
+    metadata_responses_observe(NULL);
     handover_checker_observe(NULL);
     simulation_fini(run);
     mem_free(run);

@@ -105,14 +105,18 @@ void replicas_resign_unlisted(struct replica_manager *manager,
     }
 }
 
+bool replicas_may_redirect(const struct replica_manager *manager)
+{
+    return manager->isolation.detected_ms >= 0 || manager->isolation.resigned_count > 0;
+}
+
 /* Looks up a replica whose leadership may be stale. In the normal case, when the broker is in
  * contact with the cluster and has resigned no leadership, returns NULL without a lookup. This
  * keeps Metadata requests fast, since they call this for every partition. */
 static const struct replica *find_if_any_isolated(struct replica_manager *manager,
                                                   const struct uuid *topic_id, int32_t partition)
 {
-    bool any = manager->isolation.detected_ms >= 0 || manager->isolation.resigned_count > 0;
-    return any ? replicas_find(manager, topic_id, partition) : NULL;
+    return replicas_may_redirect(manager) ? replicas_find(manager, topic_id, partition) : NULL;
 }
 
 static bool has_outdated_metadata(const struct replica *replica)
