@@ -173,14 +173,15 @@ struct request {
     int64_t session_end_ms; /* When the SASL session expires, or INT64_MAX. */
     int64_t throttled_until_ms; /* 0 unless the client has exceeded a quota. */
     int64_t throttled_total_ms;
-    unsigned throttled_kinds;     /* A bit for each enum quota_kind that has delayed the client. */
-    uint64_t quota_ticket;        /* The order among requests that have waited for a quota, or 0. */
-    const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
-    void *conn;                   /* Private to broker/connections. NULL if `local` is set. */
-    struct local_request *local;  /* Set if this broker sent the request to itself. */
-    struct list *share_sessions;  /* The share sessions that end with the connection. */
-    struct list node;             /* Entry in the connection's request queue. */
-    struct env_send_part *pieces; /* The encoded response. The array is in the arena. */
+    unsigned throttled_kinds;    /* A bit for each enum quota_kind that has delayed the client. */
+    uint64_t quota_ticket;       /* The order among requests that have waited for a quota, or 0. */
+    const char *quota_client_id; /* The client id as a C string, once a quota has needed it. */
+    void *conn;                  /* Private to broker/connections. NULL if `local` is set. */
+    struct local_request *local; /* Set if this broker sent the request to itself. */
+    struct list *share_sessions; /* The share sessions that end with the connection. */
+    struct fetch_set **kept_fetch; /* The connection's field of this name, or NULL. */
+    struct list node;              /* Entry in the connection's request queue. */
+    struct env_send_part *pieces;  /* The encoded response. The array is in the arena. */
     int piece_count;
     /* The API version in which the response is encoded. It equals the request's version, except
      * that an ApiVersions request of an unknown version gets a version 0 response. */

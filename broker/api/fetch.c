@@ -87,12 +87,6 @@ struct request *fetch_part_request(const struct fetch_part *part)
     return part->set->fetch->poll.request;
 }
 
-bool fetch_reads_committed(const struct request *request)
-{
-    const struct fetch_request *body = request->body;
-    return body->isolation_level == 1 && fetch_replica_id(request) < 0;
-}
-
 static void drop_results(struct fetch *fetch, bool has_responded)
 {
     LIST_DRAIN(part, &fetch->touched, struct fetch_part, touched) {
@@ -118,18 +112,11 @@ static void detach(struct fetch *fetch, bool has_responded)
     list_splice(&set->due, &fetch->served);
     drop_results(fetch, has_responded);
     set->fetch = NULL;
+    set->poll = NULL;
     long_poll_stop(&fetch->poll);
     env_timer_cancel(fetch->poll.request->api->env, &fetch->remote_timer);
     if (fetch->reading) {
         log_read_cancel(&fetch->read.log);
-    }
-}
-
-static void release(struct fetch_set *set)
-{
-    if (set->session == NULL) {
-        fetch_set_free(set);
-        mem_free(set);
     }
 }
 
@@ -150,6 +137,7 @@ static void attach(struct fetch *fetch)
     struct fetch_set *set = fetch->set;
     ASSERT(set->fetch == NULL);
     set->fetch = fetch;
+    set->poll = &fetch->poll;
     const struct fetch_request *body = request->body;
     set->window.limit_bytes = MAX(body->max_bytes, 1);
     set->window.partition_max_responses = body->partition_max_responses;
@@ -203,10 +191,10 @@ static void on_cancel(struct request *request)
     struct fetch *fetch = request->state;
     struct fetch_set *set = fetch->set;
     detach(fetch, false);
-    if (set->session != NULL && !fetch->incremental) { /* The client never learns its id. */
+    if (set->session == NULL) {
+        fetch_sessionless_free(set);
+    } else if (!fetch->incremental) { /* The client never learns its id. */
         fetch_session_end(request->api->fetch_sessions, set->session);
-    } else {
-        release(set);
     }
 }
 
@@ -252,8 +240,13 @@ static void respond(struct fetch *fetch)
     }
     detach(fetch, true);
     attach_next(set);
-    request_respond(request, response);
-    release(set);
+    /* A client must not make the broker keep partitions that are unknown or denied. */
+    bool has_errors = fetch->urgent || fetch->unknown > 0;
+    bool is_kept = set->session != NULL || (!has_errors && fetch_sessionless_keep(request, set));
+    request_respond(request, response); /* This may free the connection, and a set that it keeps. */
+    if (!is_kept) {
+        fetch_sessionless_free(set);
+    }
 }
 
 void fetch_respond_now(struct fetch_part *part)
@@ -274,21 +267,6 @@ void fetch_error(struct fetch_part *part, enum kafka_error error)
     part->result->out.log_start_offset = -1;
     part->needs_recheck = true;
     fetch_respond_now(part);
-}
-
-static void reset_out(struct fetch_part *part)
-{
-    struct fetch_response_partition *out = &part->result->out;
-    *out = (struct fetch_response_partition){.partition_index = part->requested.partition};
-    out->aborted_transactions.count = fetch_reads_committed(fetch_part_request(part)) ? 0 : -1;
-    out->preferred_read_replica = -1;
-    out->damage_end_offset = -1;
-    out->diverging_epoch.epoch = -1;
-    out->diverging_epoch.end_offset = -1;
-    out->current_leader.leader_id = -1;
-    out->current_leader.leader_epoch = -1;
-    out->snapshot_id.end_offset = -1;
-    out->snapshot_id.epoch = -1;
 }
 
 static const struct image_topic *topic_of(const struct fetch_part *part)
@@ -332,7 +310,8 @@ static struct replica *check_partition(struct fetch *fetch, struct fetch_part *p
     fetch_sessions_count_check(request->api->fetch_sessions);
     part->needs_recheck = false;
     part->changed = false;
-    reset_out(part);
+    fetch_response_init_entry(&part->result->out, part->requested.partition,
+                              fetch_reads_committed(request));
     /* Look up the topic on every check, because the metadata may have changed. */
     const struct image_topic *topic = topic_of(part);
     part->topic_id = topic != NULL ? topic->id : uuid_zero();
@@ -698,6 +677,7 @@ static void begin_pass(struct long_poll *poll)
     ASSERT(list_empty(&fetch->todo) && list_empty(&fetch->served));
     cpu_cache_load(fetch, offsetof(struct fetch, read.log.text));
     load_checked_partitions(fetch);
+    fetch_set_prefetch(fetch->set, offsetof(struct fetch_part, result));
     fetch->urgent = has_too_many_waiting(fetch);
     if (!list_empty(&fetch->set->unapplied)) {
         apply_next_request(fetch);
@@ -713,20 +693,6 @@ static void begin_pass(struct long_poll *poll)
     fetch->unknown = 0;
     fetch->behind = false;
     fetch->awaits_remote = false;
-}
-
-void fetch_wake(struct fetch *fetch)
-{
-    long_poll_wake(&fetch->poll);
-}
-
-static struct fetch_set *new_sessionless_set(struct request *request)
-{
-    struct fetch_set *set = mem_zalloc(sizeof *set);
-    fetch_set_init(set, request->header.api_version >= 13);
-    fetch_set_update(set, request->body);
-    request->state_bytes = (size_t)set->bytes;
-    return set;
 }
 
 /* The state of a request is many times its size. Followers are exempt, because they cannot send
@@ -801,7 +767,11 @@ void api_fetch(struct request *request)
     }
     const struct fetch_request *body = request->body;
     struct fetch_set *set = NULL;
+    struct fetch_set *kept = fetch_sessionless_take(request); /* A session may need its memory. */
     enum kafka_error error = fetch_session_resolve(request, &set);
+    if (error != KAFKA_NONE || set != NULL) {
+        RELEASE_AND_NULL(fetch_sessionless_free, kept);
+    }
     if (error != KAFKA_NONE) {
         respond_error(request, error);
         return;
@@ -815,7 +785,8 @@ void api_fetch(struct request *request)
     fetch->read.needs_aborted = fetch_reads_committed(request);
     fetch->read.done = on_read;
     fetch->incremental = set != NULL && body->session_epoch > 0;
-    fetch->set = set != NULL ? set : new_sessionless_set(request);
+    fetch->set =
+        set != NULL ? set : fetch_sessionless_begin(request, kept, fetch_consumer_is_still_served);
     list_init(&fetch->queued);
     list_init(&fetch->unapplied);
     list_init(&fetch->touched);

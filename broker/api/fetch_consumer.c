@@ -31,9 +31,9 @@ static bool is_better_replica(const struct read_replica *a, const struct read_re
 }
 
 /* Returns the broker that the consumer should fetch from, or -1 to serve it from this replica. */
-static int32_t preferred_replica(const struct fetch_part *part, const struct replica *replica)
+static int32_t preferred_replica(struct request *request, const struct fetch_part *part,
+                                 const struct replica *replica)
 {
-    struct request *request = fetch_part_request(part);
     const struct fetch_request *body = request->body;
     if (!request->api->rack_aware || body->rack_id.size <= 0 ||
         in_rack(request, request->api->broker_id)) {
@@ -77,13 +77,27 @@ static bool diverges(struct fetch_part *part, const struct log *log)
     return false;
 }
 
+static enum kafka_error check_replica(const struct request *request, const struct fetch_part *part,
+                                      const struct replica *replica)
+{
+    bool needs_leader = request->header.api_version < ANY_REPLICA_VERSION ||
+                        replica_leader_id(replica) == request->api->broker_id;
+    return replica_check(replica, part->requested.current_leader_epoch, needs_leader);
+}
+
+bool fetch_consumer_is_still_served(struct request *request, const struct fetch_part *part)
+{
+    return check_replica(request, part, part->replica) == KAFKA_NONE &&
+           replica_high_watermark(part->replica) == part->sent_high_watermark &&
+           preferred_replica(request, part, part->replica) < 0;
+}
+
 bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
 {
     bool any_replica = fetch_part_request(part)->header.api_version >= ANY_REPLICA_VERSION;
     bool is_leader = replica_leader_id(replica) == fetch_part_request(part)->api->broker_id;
     replica_prioritize(replica);
-    enum kafka_error error =
-        replica_check(replica, part->requested.current_leader_epoch, is_leader || !any_replica);
+    enum kafka_error error = check_replica(fetch_part_request(part), part, replica);
     if (error != KAFKA_NONE) {
         fetch_error(part, error);
         return false;
@@ -97,7 +111,8 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
     part->result->limit_offset = fetch_reads_committed(fetch_part_request(part))
                                      ? log_last_stable_offset(log, part->result->out.high_watermark)
                                      : part->result->out.high_watermark;
-    part->result->out.preferred_read_replica = any_replica ? preferred_replica(part, replica) : -1;
+    part->result->out.preferred_read_replica =
+        any_replica ? preferred_replica(fetch_part_request(part), part, replica) : -1;
     if (part->result->out.preferred_read_replica >= 0) {
         part->needs_recheck = true;
         fetch_respond_now(part);

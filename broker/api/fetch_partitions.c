@@ -1,6 +1,8 @@
 /* The set of partitions of a Fetch request or fetch session. */
 #include "broker/api/fetch.h"
+#include "broker/api/long_poll.h"
 #include "broker/memory/account.h"
+#include "common/base/cpu_cache.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
@@ -18,8 +20,8 @@ static void on_watch(struct replica_watch *watch)
     struct fetch_part *part = CONTAINER_OF(watch, struct fetch_part, watch);
     part->changed = true;
     fetch_part_queue(part);
-    if (part->set->fetch != NULL) {
-        fetch_wake(part->set->fetch);
+    if (part->set->poll != NULL) {
+        long_poll_wake(part->set->poll);
     }
 }
 
@@ -50,6 +52,13 @@ static int64_t part_bytes(size_t key_size)
 {
     return memory_block_bytes(sizeof(struct fetch_part) + key_size) +
            memory_block_bytes(sizeof(struct fetch_result)) + MEMORY_HASH_ITEM_BYTES;
+}
+
+int32_t fetch_count_partitions(const struct fetch_request *body)
+{
+    int64_t count =
+        ARRAY_SUM(int64_t, topic, body->topics.items, body->topics.count, topic->partitions.count);
+    return count < INT32_MAX ? (int32_t)count : INT32_MAX;
 }
 
 int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
@@ -105,6 +114,7 @@ void fetch_set_free(struct fetch_set *set)
     HASH_FOREACH(part, set->parts) {
         part_free(part);
     }
+    MEM_FREE_AND_NULL(set->listed);
     RELEASE_AND_NULL(session_clock_unref, set->pulse);
 }
 
@@ -186,6 +196,77 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
     }
 }
 
+/* Compares the fields that the check of a consumer's partition reads. */
+static bool is_same_request(const struct fetch_request_partition *old,
+                            const struct fetch_request_partition *requested)
+{
+    return old->fetch_offset == requested->fetch_offset &&
+           old->current_leader_epoch == requested->current_leader_epoch &&
+           old->last_fetched_epoch == requested->last_fetched_epoch &&
+           old->partition_max_bytes == requested->partition_max_bytes;
+}
+
+/* Clients repeat or rotate the order of their partitions, so trying the successor of the previous
+ * partition in the last request saves most hash lookups. `next` is that successor's index. */
+static struct fetch_part *find_or_add_listed(struct fetch_set *set, const struct bytes *key,
+                                             int32_t *next)
+{
+    struct fetch_part *part =
+        set->listed_count > 0 ? set->listed[*next < set->listed_count ? *next : 0] : NULL;
+    if (part == NULL || part->key_size != key->size ||
+        memcmp(part->key, key->data, key->size) != 0) {
+        part = find_or_add_part(set, key->data, key->size);
+    }
+    *next = part->position + 1;
+    return part;
+}
+
+static bool is_listed(const struct fetch_part *part, struct fetch_part **listed, int32_t count)
+{
+    return part->position < count && listed[part->position] == part;
+}
+
+void fetch_set_replace(struct fetch_set *set, const struct fetch_request *body)
+{
+    ASSERT(set->session == NULL && set->fetch == NULL);
+    LOCAL_BYTES(key);
+    int32_t capacity = fetch_count_partitions(body);
+    struct fetch_part **listed = mem_array((size_t)capacity, sizeof(struct fetch_part *));
+    int32_t count = 0;
+    int32_t next = 0;
+    FOR_EACH_ITEM(topic, body->topics) {
+        (void)key_of(set, &key, topic->topic, &topic->topic_id, 0);
+        FOR_EACH_ITEM(requested, topic->partitions) {
+            memcpy(key.data, &requested->partition, sizeof requested->partition);
+            struct fetch_part *part = find_or_add_listed(set, &key, &next);
+            if (!is_listed(part, listed, count)) {
+                part->position = count;
+                listed[count++] = part;
+            }
+            if (!part->is_at_end || !is_same_request(&part->requested, requested)) {
+                update_part(part, requested);
+            }
+        }
+    }
+    for (int32_t i = 0; i < set->listed_count; i++) {
+        if (!is_listed(set->listed[i], listed, count)) {
+            part_free(set->listed[i]);
+        }
+    }
+    mem_free(set->listed);
+    set->listed = listed;
+    set->listed_count = count;
+}
+
+void fetch_set_prefetch(const struct fetch_set *set, size_t field_offset)
+{
+    enum { PARTS_MAX = 64 };
+    for (int32_t i = 0; i < MIN(set->listed_count, PARTS_MAX); i++) {
+        cpu_cache_load((const char *)set->listed[i] + field_offset,
+                       sizeof(struct fetch_part) + sizeof(struct uuid) - field_offset);
+    }
+}
+
 void fetch_set_recheck_all(struct fetch_set *set)
 {
     for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
@@ -248,6 +329,13 @@ struct uuid fetch_part_topic_id(const struct fetch_part *part)
     return id;
 }
 
+int32_t fetch_part_index(const struct fetch_part *part)
+{
+    int32_t index = 0;
+    memcpy(&index, part->key, sizeof index);
+    return index;
+}
+
 bool fetch_part_changed(const struct fetch_part *part)
 {
     const struct fetch_response_partition *out = &part->result->out;
@@ -284,6 +372,8 @@ void fetch_part_mark_sent(struct fetch_part *part)
     bool error = part->result->out.error_code != KAFKA_NONE;
     part->sent_high_watermark = error ? -1 : part->result->out.high_watermark;
     part->sent_log_start = error ? -1 : part->result->out.log_start_offset;
+    part->is_at_end = !error && part->requested.fetch_offset == part->sent_high_watermark &&
+                      part->result->out.last_stable_offset == part->sent_high_watermark;
     part->sent_lowest_clean = part->result->out.lowest_clean_offset;
     part->sent_lowest_in_sync_clean = part->result->out.lowest_in_sync_clean_offset;
     if (!error) {

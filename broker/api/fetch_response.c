@@ -7,9 +7,28 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 
+void fetch_response_init_entry(struct fetch_response_partition *out, int32_t partition,
+                               bool reads_committed)
+{
+    *out = (struct fetch_response_partition){.partition_index = partition};
+    out->aborted_transactions.count = reads_committed ? 0 : -1;
+    out->preferred_read_replica = -1;
+    out->damage_end_offset = -1;
+    out->diverging_epoch.epoch = -1;
+    out->diverging_epoch.end_offset = -1;
+    out->current_leader.leader_id = -1;
+    out->current_leader.leader_epoch = -1;
+    out->snapshot_id.end_offset = -1;
+    out->snapshot_id.epoch = -1;
+}
+
 /* Appends pointers to the partitions of the response to `chosen`. */
 static void select_partitions(struct fetch_set *set, struct list *checked, struct bytes *chosen)
 {
+    if (set->listed_count > 0) {
+        bytes_append(chosen, set->listed, (size_t)set->listed_count * sizeof(struct fetch_part *));
+        return;
+    }
     if (checked == NULL) {
         for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
             bytes_append(chosen, &part, sizeof(struct fetch_part *));
@@ -31,6 +50,9 @@ static void add_leader_hints(struct request *request, struct fetch_response *res
 {
     for (int32_t i = 0; i < part_count; i++) {
         struct fetch_part *part = parts[i];
+        if (part->result == NULL) {
+            continue;
+        }
         struct api_leader leader = api_leader_hint(
             request, &part->topic_id, part->requested.partition, part->result->out.error_code);
         part->result->out.current_leader.leader_id = leader.id;
@@ -99,6 +121,17 @@ static struct fetch_response_partition put_part(struct request *request, struct 
     return part->result->out;
 }
 
+static void put_idle_part(const struct request *request, const struct fetch_part *part,
+                          struct fetch_response_partition *out)
+{
+    ASSERT(part->is_at_end);
+    request_metrics_fetched(request, &part->topic_id, KAFKA_NONE, 0);
+    fetch_response_init_entry(out, fetch_part_index(part), fetch_reads_committed(request));
+    out->high_watermark = part->sent_high_watermark;
+    out->last_stable_offset = part->sent_high_watermark;
+    out->log_start_offset = part->sent_log_start;
+}
+
 static void put_parts(struct request *request, struct fetch_response *response,
                       struct fetch_part **parts, int32_t count)
 {
@@ -118,7 +151,11 @@ static void put_parts(struct request *request, struct fetch_response *response,
         out->topic_id = fetch_part_topic_id(parts[i]);
         API_ARRAY(request, out->partitions, end - i);
         for (int32_t k = 0; i < end; i++, k++) {
-            out->partitions.items[k] = put_part(request, parts[i]);
+            if (parts[i]->result != NULL) {
+                out->partitions.items[k] = put_part(request, parts[i]);
+            } else {
+                put_idle_part(request, parts[i], &out->partitions.items[k]);
+            }
         }
     }
     ASSERT(topic == topics);

@@ -8,7 +8,7 @@
  *
  * A request is served without a session if it lists a topic that the client may not read, or if
  * there is no slot or no memory. Sessions are only a cache, so they get at most half of the memory
- * for state. An eighth of the slots is reserved for principals that have few.
+ * for state. Slots are unlimited by default. An eighth is reserved for principals that have few.
  *
  * When there is no slot, a session that has been idle for two minutes is evicted, or else one of
  * lower priority (Kafka's FetchSessionCacheShard.tryEvict), which a consumer may take only from its
@@ -28,6 +28,8 @@
 #include "common/wire/messages/fetch.h"
 
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
+/* The memory may hold too many sessions to free in one turn. */
+enum { SWEEP_MAX_SESSIONS = 1000, SWEEP_PAUSE_MS = 10 };
 enum { EVICT_AFTER_MS = 120000, EVICTION_BACKOFF_MS = 1000 };
 enum { EPOCH_NONE = -1, EPOCH_FULL = 0 };
 enum { CACHED_NAME_MAX_BYTES = 255 };
@@ -60,7 +62,8 @@ struct fetch_session {
     int64_t created_ms;
     int64_t used_ms;
     struct fetch_set set;
-    struct list used; /* Entry in the cache's LRU list, or in its list of ended sessions. */
+    struct list used;     /* Entry in the cache's LRU list, or in its list of ended sessions. */
+    struct list follower; /* Entry in the cache's `followers`. */
     UT_hash_handle hh;
 };
 
@@ -69,6 +72,7 @@ struct fetch_sessions {
     int32_t slots;
     struct fetch_session *by_id; /* A hash table of all sessions. */
     struct list used;            /* All sessions, least recently used first. */
+    struct list followers;       /* The sessions of followers. */
     struct session_owner *owners;
     struct list ended; /* Sessions that are freed in slices. They stay charged until then. */
     struct turn free_turn;
@@ -108,6 +112,7 @@ struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
     cache->free_turn = (struct turn){.run = free_ended_sessions, .activity = "Fetch"};
     list_init(&cache->ended);
     list_init(&cache->used);
+    list_init(&cache->followers);
     return cache;
 }
 
@@ -119,6 +124,7 @@ void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *sessi
         mem_free(session->owner);
     }
     HASH_DEL(cache->by_id, session);
+    list_remove(&session->follower);
     list_remove(&session->used);
     list_push(&cache->ended, &session->used);
     if (!session->priority.privileged && session->set.bytes <= FREE_AT_ONCE_BYTES) {
@@ -224,15 +230,25 @@ static void expire_idle_sessions(struct env_timer *timer)
     struct fetch_sessions *cache = CONTAINER_OF(timer, struct fetch_sessions, sweep);
     struct memory_usage usage = memory_budget_usage(cache->env, MEMORY_FETCH_SESSIONS);
     bool is_large = usage.bytes > LARGE_CACHE_BYTES || usage.bytes > usage.share_bytes / 4;
-    LIST_FOREACH_ENTRY(session, &cache->used, struct fetch_session, used) {
-        if (session->priority.privileged
-                ? is_idle_for(cache, session, FOLLOWER_IDLE_MS)
-                : is_large && is_idle_for(cache, session, EVICT_AFTER_MS)) {
+    LIST_FOREACH_ENTRY(session, &cache->followers, struct fetch_session, follower) {
+        if (is_idle_for(cache, session, FOLLOWER_IDLE_MS)) {
             fetch_session_end(cache, session);
         }
     }
+    int expired = 0;
+    LIST_FOREACH_ENTRY(session, &cache->used, struct fetch_session, used) {
+        if (!is_large || expired == SWEEP_MAX_SESSIONS ||
+            env_now_ms(cache->env) - session->used_ms <= EVICT_AFTER_MS) {
+            break;
+        }
+        if (is_idle_for(cache, session, EVICT_AFTER_MS)) {
+            fetch_session_end(cache, session);
+            expired++;
+        }
+    }
     if (cache->by_id != NULL) {
-        env_timer_after(cache->env, timer, SWEEP_EVERY_MS);
+        env_timer_after(cache->env, timer,
+                        expired == SWEEP_MAX_SESSIONS ? SWEEP_PAUSE_MS : SWEEP_EVERY_MS);
     }
 }
 
@@ -311,13 +327,6 @@ static int32_t new_id(struct fetch_sessions *cache)
     return id;
 }
 
-static int32_t count_partitions(const struct fetch_request *body)
-{
-    int64_t count =
-        ARRAY_SUM(int64_t, topic, body->topics.items, body->topics.count, topic->partitions.count);
-    return count < INT32_MAX ? (int32_t)count : INT32_MAX;
-}
-
 /* Omitting only the denied partitions is not possible: the client would believe that the session
  * has them, and would not get their records once it is granted access. */
 static bool may_read_all(const struct request *request)
@@ -390,7 +399,7 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     const struct fetch_request *body = request->body;
     int32_t replica_id = fetch_replica_id(request);
     bool by_id = request->header.api_version >= 13;
-    struct priority candidate = {.size = count_partitions(body)};
+    struct priority candidate = {.size = fetch_count_partitions(body)};
     candidate.privileged = replica_id >= 0 &&
                            image_broker(request->api->image, replica_id) != NULL &&
                            may_replicate(request);
@@ -413,6 +422,10 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     session->set.pulse = candidate.privileged ? session_clock_new() : NULL;
     session->set.is_pipelined = candidate.privileged && body->is_pipelined;
     list_init(&session->used);
+    list_init(&session->follower);
+    if (candidate.privileged) {
+        list_push(&cache->followers, &session->follower);
+    }
     HASH_ADD_INT(cache->by_id, id, session);
     add_to_owner(cache, session, account);
     fetch_set_update(&session->set, body);

@@ -76,10 +76,10 @@ const struct setting_def table_server[] = {
     TEXT("max.connections.per.ip.overrides", STRING, "", IMPLEMENTED, CLUSTER,
          "Connection limits for host names or IP addresses, as a list of HOST:COUNT. They override "
          "max.connections.per.ip."),
-    NUMBER("max.incremental.fetch.session.cache.slots", INT, "1000", 0, INT32_MAX, "", IMPLEMENTED,
-           0,
+    NUMBER("max.incremental.fetch.session.cache.slots", INT, "2147483647", 0, INT32_MAX, "",
+           IMPLEMENTED, 0,
            "The maximum number of incremental fetch sessions that the broker keeps in its cache "
-           "(KIP-227)."),
+           "(KIP-227). By default only client.memory.max.bytes limits them."),
     NUMBER("max.request.entries", INT, "20000", 1, INT32_MAX, "", IMPLEMENTED, OURS | UNLISTED,
            "The number of array entries that a request may have in addition to eight for each "
            "partition in the cluster. A request about groups, transactions, configs or ACLs may "

@@ -11,6 +11,7 @@
 #include "broker/connections/client_connection.h"
 
 #include "broker/api/fetch.h"
+#include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
@@ -357,6 +358,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
         (int16_t)(frame->size >= sizeof(int16_t) ? frame->data[0] << 8 | frame->data[1] : -1);
     request->conn = conn;
     request->share_sessions = &conn->share_sessions;
+    request->kept_fetch = &conn->kept_fetch;
     list_init(&request->node);
     list_init(&request->jobs);
     return request;
@@ -687,6 +689,7 @@ static void conn_free(struct conn *conn)
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
     client_unbind(&conn->counted_as, env_now_ms(conn->server->env));
     shares_on_disconnect(conn->server->api->shares, &conn->share_sessions);
+    fetch_sessionless_free(conn->kept_fetch);
     request_memory_detach(conn);
     client_backlog_detach(conn);
     connection_metrics_detach(conn);

@@ -17,7 +17,9 @@ struct conn {
     struct list node; /* Entry in server->conns, which is ordered least recently used first. */
     struct list unidentified_node; /* Entry in listener->unidentified, or empty. */
     int64_t used_ms;
-    struct list share_sessions;  /* The share sessions that this connection has opened. */
+    struct list share_sessions; /* The share sessions that this connection has opened. */
+    /* The partitions of the last Fetch without a session, or NULL. */
+    struct fetch_set *kept_fetch;
     struct list requests;        /* Pending requests, in order of arrival. */
     struct memory_charge charge; /* For the connection itself. */
     struct client_binding counted_as;

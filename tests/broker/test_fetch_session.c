@@ -432,6 +432,27 @@ static void test_sessions_are_limited_in_bytes(void **state)
     fixture_free(s);
 }
 
+/* Kafka's default is 1,000 sessions. */
+static void test_only_memory_limits_sessions_by_default(void **state)
+{
+    (void)state;
+    struct fixture *s =
+        fixture_new(71, (const char *[]){"client.memory.max.bytes.per.principal=24000000", NULL});
+    int count = 0;
+    while (open_session(s) != 0) {
+        assert_true(++count < 10000);
+        if (count % 1000 == 0) { /* A raw_conn holds a limited number of responses. */
+            raw_conn_free(s->conn);
+            s->conn = raw_conn_new(s->server);
+        }
+    }
+    assert_true(count > 2000);
+    one_broker_run(s->server, 135000);
+    assert_true(fetch_sessions_count(s->server->broker->api.fetch_sessions) <= count / 2);
+    assert_true(open_session(s) != 0);
+    fixture_free(s);
+}
+
 static void test_denied_partitions_are_not_cached(void **state)
 {
     (void)state;
@@ -488,6 +509,7 @@ TEST_MAIN()
         cmocka_unit_test(test_abandoned_follower_sessions_expire),
         cmocka_unit_test(test_a_principal_cannot_take_or_evict_the_slots_of_others),
         cmocka_unit_test(test_sessions_are_limited_in_bytes),
+        cmocka_unit_test(test_only_memory_limits_sessions_by_default),
         cmocka_unit_test(test_denied_partitions_are_not_cached),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

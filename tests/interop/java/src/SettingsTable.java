@@ -43,6 +43,8 @@ public class SettingsTable {
         // Barnabas limits the memory and the time for receiving requests by default.
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
+        // Memory limits fetch sessions.
+        intend("default", "max.incremental.fetch.session.cache.slots");
         // Kafka is limited only by the size of its heap.
         intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal", "max.request.entries", "node.memory.max.bytes");
         // Kafka does not choose the assignor's thread by the size of the group.
