@@ -1,7 +1,7 @@
 """Renders the main screens and dialogs of the console in colour, at each terminal size.
 
 The script starts the realistic cluster of the console's tests, tours the console in tmux, kills brokers and tours it again.
-It takes about five minutes and needs tmux and kcat. It writes one SVG file for each picture. If rsvg-convert is installed, it
+It takes about seven minutes and needs tmux and kcat. It writes one SVG file for each picture. If rsvg-convert is installed, it
 also writes PNG contact sheets, named sheet-SIZE-NUMBER.png.
 
     BARNABAS_BUILD=build/release python3 -m console.docs.generate_screenshots
@@ -140,7 +140,7 @@ def capture(tour):
         cluster.command(*line.split(), data=os.urandom(16).hex())
     tour.start_consoles()
     print('collecting data for the graphs', flush=True)
-    time.sleep(60)
+    time.sleep(120)  # The stalled group's backlog, written at once, must have left the chart when a broker is killed.
     tour.show([('overview-healthy',)] + HEALTHY)
     tour.connect.fail('review-moderation', 1)
     tour.show(CONNECT)
