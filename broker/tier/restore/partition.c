@@ -8,6 +8,7 @@
  * until the metadata shows it. */
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
+#include "broker/log/write/txn_marker.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
@@ -249,6 +250,16 @@ static void supervise_restore(struct partition_restore *r)
     }
 }
 
+/* Returns true if the log lacks a marker that ends a transaction or resets the producer state. */
+static bool lacks_markers(const struct log *log)
+{
+    size_t count = log_producers(log, NULL);
+    AUTO_FREE struct log_producer *producers = mem_array(count + 1, sizeof *producers);
+    (void)log_producers(log, producers);
+    return log_last_stable_offset(log, log_end(log)) < log_end(log) ||
+           ARRAY_ANY(p, producers, count, p->id != PRODUCER_RESET_ID);
+}
+
 struct partition_restore *
 partition_restore_start(struct tier *tier, const struct restore_target *target, bool *must_load)
 {
@@ -268,7 +279,7 @@ partition_restore_start(struct tier *tier, const struct restore_target *target, 
     /* An unclean election can undo a partition while the others are being restored. */
     *must_load = topic->state != RESTORE_DONE &&
                  (!r->status.is_done || log_end(target->log) < r->status.end_offset ||
-                  log_last_stable_offset(target->log, log_end(target->log)) < log_end(target->log));
+                  lacks_markers(target->log));
     r->status.is_done = !*must_load;
     r->report_after_ms = env_now_ms(tier->env) + RESTORE_REPORT_MS;
     restore_continue(r, *must_load ? restore_load_log : await_topic);
