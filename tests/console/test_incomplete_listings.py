@@ -27,7 +27,7 @@ LISTINGS = OF_GROUP | ALL_GROUPS | SIZES | BROKER_CONFIGS | UNAFFECTED
 OTHERS = {'cluster list', 'cluster list-links', 'cluster list-events', 'change list', 'change describe', 'subscription list', 'topic describe-schema', 'transaction describe',
           'user list', 'user list-blocked', 'schema list', 'schema describe', 'connector list', 'connector describe', 'client list-failures',
           'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list-deleted', 'set-aside list',
-          'backup describe', 'connector list-offsets', 'connector list-plugins'}
+          'backup describe', 'connector list-offsets', 'connector list-plugins', 'partition describe'}
 FORMATS = 'table', 'json', 'csv'
 
 # Broker 1 alone has the topic "first". Broker 3 leads a partition of "orders", and coordinates no group.
