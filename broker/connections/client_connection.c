@@ -11,7 +11,6 @@
 #include "broker/connections/client_connection.h"
 
 #include "broker/api/fetch.h"
-#include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
