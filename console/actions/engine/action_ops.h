@@ -123,21 +123,28 @@ struct action_ops {
 #define ACTION_READS_GROUP  .is_fresh = action_group_fresh, .awaited_node = "the group coordinator"
 #define ACTION_READS_QUORUM .is_fresh = action_quorum_fresh, .awaited_node = "the active controller"
 
+struct action_registration {
+    const struct action_ops *ops;
+    const struct action_registration *next;
+};
+
+/* Keeps the pointer. Only ACTION_REGISTER calls this, before main(). */
+void action_kind_register(struct action_registration *registration);
+
 /* Follows the definition of each table that has a name, so that journal entries can be traced back
- * to their kind. The linker collects the pointers in one section, as with FreeBSD's linker sets. */
+ * to their kind. */
 #define ACTION_REGISTER(ops)                                                                       \
-    static const struct action_ops *const ops##_registration                                       \
-        __attribute__((used, retain, section("action_kinds"))) = &(ops)
+    static struct action_registration ops##_registration;                                          \
+    __attribute__((constructor)) static void ops##_register(void)                                  \
+    {                                                                                              \
+        action_kind_register(&ops##_registration);                                                 \
+    }                                                                                              \
+    static struct action_registration ops##_registration = {&(ops), NULL}
 /* Starts the definition of a table that a header declares, and registers it. A static table uses
  * ACTION_REGISTER instead. */
 #define ACTION_KIND(ops)                                                                           \
     ACTION_REGISTER(ops);                                                                          \
     const struct action_ops ops
-/* The bounds of that section. They are weak because a program may have no kinds. */
-extern const struct action_ops *const action_kinds_begin[] __asm__("__start_action_kinds")
-    __attribute__((weak));
-extern const struct action_ops *const action_kinds_end[] __asm__("__stop_action_kinds")
-    __attribute__((weak));
 
 /* Returns a registered kind with this name, or NULL. Kinds may share a name if they are undone and
  * resumed in the same way. */

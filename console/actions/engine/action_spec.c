@@ -3,12 +3,20 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 
+static const struct action_registration *kinds;
+
+void action_kind_register(struct action_registration *registration)
+{
+    static const struct action_registration **end = &kinds;
+    *end = registration;
+    end = &registration->next;
+}
+
 const struct action_ops *action_kind_named(const char *name)
 {
-    for (const struct action_ops *const *kind = action_kinds_begin; kind != action_kinds_end;
-         kind++) {
-        if (strcmp((*kind)->name, name) == 0) {
-            return *kind;
+    for (const struct action_registration *kind = kinds; kind != NULL; kind = kind->next) {
+        if (strcmp(kind->ops->name, name) == 0) {
+            return kind->ops;
         }
     }
     return NULL;
