@@ -1,5 +1,7 @@
 #include "broker/monitoring.h"
 
+#include <dependencies.h>
+
 #include "broker/config/metrics_config.h"
 #include "broker/config/sasl_config.h"
 #include "broker/os/metrics_endpoint.h"
@@ -150,7 +152,10 @@ enum err monitoring_start(struct os *os, const struct broker_settings *settings,
     monitoring->broker = broker;
     refresh(monitoring);
     struct err_text cause = {""};
-    enum err error = metrics_endpoint_open(os, &config, &monitoring->endpoint, &cause);
+    /* A build without the library has no endpoint, and has refused the setting. */
+    enum err error = HAVE_MICROHTTPD
+                         ? metrics_endpoint_open(os, &config, &monitoring->endpoint, &cause)
+                         : ERR_UNSUPPORTED;
     if (error != ERR_NONE) {
         err_set(text,
                 "cannot serve metrics on %s: %s; set metrics.listener to a free port and an "
@@ -169,7 +174,7 @@ enum err monitoring_start(struct os *os, const struct broker_settings *settings,
 
 void monitoring_stop(struct monitoring *monitoring)
 {
-    if (monitoring != NULL) {
+    if (HAVE_MICROHTTPD && monitoring != NULL) {
         metrics_endpoint_close(monitoring->endpoint);
         jaas_free(&monitoring->users);
         mem_free(monitoring);

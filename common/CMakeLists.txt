@@ -1,6 +1,4 @@
-pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET GLOBAL openssl>=3)
-
-foreach(dir base jvm aws wire acl placement sasl kerberos regex providers tls_config secrets client net)
+foreach(dir base libraries jvm aws wire acl placement sasl kerberos regex providers tls_config secrets client net)
   add_subdirectory(${dir})
 endforeach()
 

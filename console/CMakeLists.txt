@@ -1,14 +1,3 @@
-pkg_check_modules(NCURSESW REQUIRED IMPORTED_TARGET GLOBAL ncursesw)
-pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
-pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
-pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
-pkg_check_modules(YAML REQUIRED IMPORTED_TARGET GLOBAL yaml-0.1)
-pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET GLOBAL libarchive)
-find_library(JQ_LIBRARY jq REQUIRED) # Debian 12 has no pkg-config file for it.
-find_program(PROTOC protoc REQUIRED)
-
 set(protobuf ${CMAKE_CURRENT_SOURCE_DIR}/records/protobuf)
 set(builtin_imports ${CMAKE_CURRENT_BINARY_DIR}/builtin_imports.c)
 add_custom_command(
@@ -29,9 +18,9 @@ module(console_model FOLDERS model USES console_text)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW PkgConfig::LIBUV)
 module(console_config FOLDERS cluster/config USES console_model aws oauth_client sasl_client client net_layers net providers secrets
-  LINKS PkgConfig::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
+  LINKS Headers::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire LINKS PkgConfig::JANSSON)
-module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::CURL)
+module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
   LINKS PkgConfig::PROTOBUF_C)
@@ -48,7 +37,7 @@ module(console_provision FOLDERS provision USES console_config LINKS PkgConfig::
 module(console_views FOLDERS ui/views USES console_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_journal console_views)
 module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart console_provision
-  LINKS PkgConfig::ARCHIVE PkgConfig::LIBUV PkgConfig::JANSSON)
+  LINKS Headers::ARCHIVE PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 install(TARGETS barnabas RUNTIME DESTINATION bin COMPONENT barnabas)

@@ -50,6 +50,7 @@ TESTS_BY_SOURCE = {
     'common/client': 'ui_with_faulty_cluster secure_connection',
     'common/jvm': '',
     'common/kerberos': 'kerberos',
+    'common/libraries': 'kerberos s3_contract metrics_endpoint bundle',
     'common/net': 'tls jks secure_connection',
     'common/placement': 'drain_and_spread integration/self_healing advice',
     'common/providers': 'secure_connection',

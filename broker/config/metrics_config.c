@@ -1,6 +1,7 @@
 #include "broker/config/metrics_config.h"
 
 #include "broker/config/sasl_config.h"
+#include "common/libraries/libraries.h"
 #include "common/sasl/password_hash.h"
 
 #define USERS_SETTING "listener.name.metrics.plain.sasl.jaas.config"
@@ -83,9 +84,13 @@ static const char *find_mistake(const struct broker_settings *bs)
 
 enum err metrics_config_check(const struct broker_settings *bs, struct err_text *text)
 {
-    const char *mistake = is_enabled(bs) ? find_mistake(bs) : NULL;
+    if (!is_enabled(bs)) {
+        return ERR_NONE;
+    }
+    const char *mistake = find_mistake(bs);
     if (mistake != NULL) {
         err_set(text, "metrics.security.protocol: %s", mistake);
     }
-    return mistake != NULL ? ERR_INVALID : ERR_NONE;
+    return mistake != NULL ? ERR_INVALID
+                           : library_load(&library_microhttpd, "metrics.listener", text);
 }

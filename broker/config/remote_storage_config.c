@@ -3,6 +3,7 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/config_report.h"
 #include "broker/config/loader_internal.h"
+#include "common/libraries/libraries.h"
 
 #define ROOT             "rsm.config.storage.root"
 #define MANAGER          "remote.log.storage.manager.class.name"
@@ -206,6 +207,8 @@ static void check_s3(const struct checker *checker, const struct s3_config *s3)
     if (s3->bucket == NULL) {
         return;
     }
+    struct err_text text = {""};
+    require(checker, library_load(&library_curl, "S3", &text) == ERR_NONE, BUCKET, text.text);
     require(checker,
             strlen(s3->bucket) <= 255 && strchr(ALPHANUMERIC, s3->bucket[0]) != NULL &&
                 consists_of(s3->bucket, ALPHANUMERIC ".-_"),

@@ -156,7 +156,7 @@ static enum err read_oauth(const struct broker_settings *bs, const char *listene
         err_set(text, "nodes log in to listener %s with OAUTHBEARER: set sasl.oauthbearer.%s",
                 listener, missing);
     }
-    return missing != NULL ? ERR_INVALID : ERR_NONE;
+    return missing != NULL ? ERR_INVALID : sasl_mechanism_load(SASL_OAUTHBEARER, text);
 }
 
 static enum err read_kerberos(const struct broker_settings *bs, const char *listener,
@@ -298,8 +298,8 @@ static struct oauth_config read_oauth_config(const struct broker_settings *bs, c
     return config;
 }
 
-static enum err check_oauth(const struct broker_settings *bs, const char *listener,
-                            struct err_text *text)
+static enum err check_oauth_settings(const struct broker_settings *bs, const char *listener,
+                                     struct err_text *text)
 {
     struct oauth_config config = read_oauth_config(bs, listener);
     const char *url = config.jwks_url;
@@ -326,7 +326,7 @@ static enum err check_oauth(const struct broker_settings *bs, const char *listen
 struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const char *listener)
 {
     struct oauth_config config = read_oauth_config(bs, listener);
-    if (check_oauth(bs, listener, NULL) != ERR_NONE) {
+    if (check_oauth_settings(bs, listener, NULL) != ERR_NONE) {
         config.jwks_url = config.jwks_path = NULL;
     }
     return config;
@@ -448,6 +448,13 @@ static enum err check_plain(const struct broker_settings *bs, const char *listen
     jaas_free(&jaas);
     return has_users ? ERR_NONE
                      : report_missing_jaas(listener, SASL_PLAIN, "user_NAME=\"PASSWORD\"", text);
+}
+
+static enum err check_oauth(const struct broker_settings *bs, const char *listener,
+                            struct err_text *text)
+{
+    RETURN_IF_ERROR(check_oauth_settings(bs, listener, text));
+    return sasl_mechanism_load(SASL_OAUTHBEARER, text);
 }
 
 static enum err check_kerberos(const struct broker_settings *bs, const char *listener,

@@ -5,11 +5,12 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/security/tls_settings.h"
+#include "common/sasl/mechanism.h"
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/request_response.h"
 
-enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+enum { OPERATION_SET = 0, OPERATION_DELETE = 1, OPERATION_APPEND = 2 };
 
 struct node_config_check {
     struct env *env;
@@ -34,7 +35,27 @@ struct proposal {
     struct arena arena;
     struct replaced_value *replaced;
     bool may_change_logins;
+    struct err_text missing_library; /* Empty unless a proposed SASL mechanism lacks its library. */
 };
+
+static void load_mechanisms(struct proposal *proposal, struct wire_str name, struct wire_str value)
+{
+    const char *key = wire_str_dup(&proposal->arena, name);
+    if (proposal->layer != SETTING_LAYER_BROKER || !proposal->may_change_logins ||
+        value.size <= 0 ||
+        !(ends_with(key, "sasl.enabled.mechanisms") ||
+          ends_with(key, "sasl.mechanism.inter.broker.protocol"))) {
+        return;
+    }
+    const char *names = wire_str_dup(&proposal->arena, value);
+    struct err_text *failure = &proposal->missing_library;
+    for (enum sasl_mechanism m = 1; m < SASL_MECHANISMS && failure->text[0] == '\0'; m++) {
+        if (strstr(names, sasl_mechanism_name(m)) != NULL &&
+            sasl_mechanism_load(m, failure) != ERR_NONE) {
+            err_wrap(failure, "%.150s", key);
+        }
+    }
+}
 
 /* Applies a TLS setting or a size. Invalid values are left for the controller to reject. */
 static void propose(struct proposal *proposal, struct wire_str name, struct wire_str value)
@@ -42,6 +63,7 @@ static void propose(struct proposal *proposal, struct wire_str name, struct wire
     struct arena *arena = &proposal->arena;
     struct replaced_value old = {proposal->replaced, proposal->layer, wire_str_dup(arena, name),
                                  NULL};
+    load_mechanisms(proposal, name, value);
     struct setting_info info;
     const struct setting_def *def = settings_table_resolve(proposal->table, old.key);
     if (def == NULL || (strncmp(def->name, "ssl.", 4) == 0
@@ -81,6 +103,9 @@ static void propose_changes(struct proposal *proposal, const struct request *req
                 propose(proposal, resource->configs.items[k].name,
                         operation == OPERATION_SET ? resource->configs.items[k].value
                                                    : WIRE_STR_NULL);
+            } else if (operation == OPERATION_APPEND) {
+                load_mechanisms(proposal, resource->configs.items[k].name,
+                                resource->configs.items[k].value);
             }
         }
     }
@@ -146,6 +171,7 @@ static struct node_config_check *check_listeners(const struct api_context *api,
 {
     struct node_config_check *check =
         MEM_NEW(struct node_config_check, .env = api->env, .done = done, .ctx = ctx);
+    check->failure = proposal->missing_library;
     env_post_init(&check->completion, complete);
     struct channel_config listeners[TLS_LISTENERS_MAX];
     size_t count = tls_settings_listeners(api->settings, listeners);
@@ -188,8 +214,9 @@ struct node_config_check *node_config_check_start(struct request *request, env_t
             propose_changes(&proposal, request, node);
         }
     }
+    bool has_result = proposal.replaced != NULL || proposal.missing_library.text[0] != '\0';
     struct node_config_check *check =
-        proposal.replaced != NULL ? check_listeners(api, &proposal, done, ctx) : NULL;
+        has_result ? check_listeners(api, &proposal, done, ctx) : NULL;
     /* Stored values that do not fit can be corrected one at a time. */
     if (check != NULL && memory_plan_excess_bytes(api->settings, NULL) > old_excess_bytes) {
         memory_plan_excess_bytes(api->settings, &check->failure);

@@ -1,6 +1,6 @@
-/* Checks the TLS stores and the sizes that an AlterConfigs or IncrementalAlterConfigs request
- * proposes for this node, before the controller stores the change (KIP-226). Only this node can
- * read its files and knows its memory limit. */
+/* Checks the TLS stores, the SASL mechanisms and the sizes that an AlterConfigs or
+ * IncrementalAlterConfigs request proposes for this node, before the controller stores the change
+ * (KIP-226). Only this node can read its files and knows its memory limit. */
 #pragma once
 
 #include "broker/api/api.h"

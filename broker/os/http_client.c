@@ -3,7 +3,6 @@
  * Each thread keeps one multi handle, which holds its open connections, until the thread ends. The
  * multi interface is used because curl_easy_perform() checks for cancellation only once a second.
  */
-#include <curl/curl.h>
 #include <netdb.h>
 #include <time.h>
 
@@ -11,6 +10,7 @@
 #include "broker/os/os_internal.h"
 #include "common/base/version.h"
 #include "common/client/http_request.h"
+#include "common/libraries/libcurl.h"
 #include "common/net/tls.h"
 
 enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 256 * 1024 };
@@ -89,17 +89,11 @@ static enum err load_stores(struct env_fs *fs, const struct http_request *reques
     return ERR_NONE;
 }
 
-static void set_blob(CURL *curl, CURLoption option, const struct bytes *pem)
-{
-    struct curl_blob blob = {pem->data, pem->size, CURL_BLOB_COPY};
-    curl_easy_setopt(curl, option, pem->size > 0 ? &blob : NULL);
-}
-
 void os_http_close_connections(void)
 {
     forget_stores();
     if (thread_connections != NULL) {
-        curl_multi_cleanup(thread_connections);
+        libcurl()->curl_multi_cleanup(thread_connections);
         thread_connections = NULL;
     }
 }
@@ -107,7 +101,7 @@ void os_http_close_connections(void)
 static int get_status(CURL *curl)
 {
     long status = 0;
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    LIBCURL_GETINFO(curl, CURLINFO_RESPONSE_CODE, &status);
     return (int)status;
 }
 
@@ -129,12 +123,42 @@ static size_t on_data(char *data, size_t item_bytes, size_t count, void *ctx)
     return size;
 }
 
+/* Copies the value of the first header line that starts with `prefix`, if the value fits. */
+static void copy_header(const char *line, const char *prefix, char *to, size_t capacity)
+{
+    if (to[0] != '\0' || strncasecmp(line, prefix, strlen(prefix)) != 0) {
+        return;
+    }
+    const char *value = line + strlen(prefix);
+    value += strspn(value, " \t");
+    size_t size = strlen(value);
+    while (size > 0 && isspace((unsigned char)value[size - 1])) {
+        size--;
+    }
+    if (size < capacity) {
+        snprintf(to, capacity, "%.*s", (int)size, value);
+    }
+}
+
+static size_t on_header(char *data, size_t item_bytes, size_t count, void *ctx)
+{
+    struct http_response *response = ctx;
+    AUTO_FREE char *line = str_from_bytes(data, item_bytes * count);
+    if (starts_with(line, "HTTP/")) { /* Any earlier headers belong to an interim response. */
+        *response = (struct http_response){0};
+    }
+    copy_header(line, "Content-Range:", response->content_range, sizeof response->content_range);
+    copy_header(line, "ETag:", response->etag, sizeof response->etag);
+    copy_header(line, "Date:", response->date, sizeof response->date);
+    return item_bytes * count;
+}
+
 static struct curl_slist *make_headers(const struct http_request *request)
 {
     /* Without this line, libcurl waits for "100 Continue" before it sends a large body. */
-    struct curl_slist *headers = curl_slist_append(NULL, "Expect:");
+    struct curl_slist *headers = libcurl()->curl_slist_append(NULL, "Expect:");
     for (size_t i = 0; request->headers != NULL && request->headers[i] != NULL; i++) {
-        headers = curl_slist_append(headers, request->headers[i]);
+        headers = libcurl()->curl_slist_append(headers, request->headers[i]);
     }
     return headers;
 }
@@ -142,10 +166,10 @@ static struct curl_slist *make_headers(const struct http_request *request)
 static void set_method(CURL *curl, const struct http_request *request)
 {
     if (strcmp(request->method, "PUT") == 0 || strcmp(request->method, "POST") == 0) {
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_size);
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body_size > 0 ? request->body : "");
+        LIBCURL_SETOPT(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_size);
+        LIBCURL_SETOPT(curl, CURLOPT_POSTFIELDS, request->body_size > 0 ? request->body : "");
     }
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
+    LIBCURL_SETOPT(curl, CURLOPT_CUSTOMREQUEST, request->method);
 }
 
 static void set_options(struct transfer *transfer)
@@ -154,36 +178,27 @@ static void set_options(struct transfer *transfer)
     CURL *curl = transfer->curl;
     set_method(curl, request);
     http_request_set_url(curl, request->url, NULL, request->is_aws);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    LIBCURL_SETOPT(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     char agent[64]; /* libcurl copies it. */
     snprintf(agent, sizeof agent, "barnabasd/%s", version_release());
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, agent);
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* Do not wait for a name lookup that hangs. */
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
-                     (long)(request->timeout_ms < INT32_MAX ? request->timeout_ms : INT32_MAX));
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long)STALL_BYTES_PER_SECOND);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(HTTP_STALL_MS / 1000));
-    curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->cause);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, request->skips_verification ? 0L : 1L);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, request->skips_verification ? 0L : 2L);
+    LIBCURL_SETOPT(curl, CURLOPT_USERAGENT, agent);
+    LIBCURL_SETOPT(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
+    LIBCURL_SETOPT(curl, CURLOPT_LOW_SPEED_LIMIT, (long)STALL_BYTES_PER_SECOND);
+    LIBCURL_SETOPT(curl, CURLOPT_LOW_SPEED_TIME, (long)(HTTP_STALL_MS / 1000));
+    LIBCURL_SETOPT(curl, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
+    LIBCURL_SETOPT(curl, CURLOPT_ERRORBUFFER, transfer->cause);
+    LIBCURL_SETOPT(curl, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+    LIBCURL_SETOPT(curl, CURLOPT_HEADERFUNCTION, on_header);
+    LIBCURL_SETOPT(curl, CURLOPT_HEADERDATA, transfer->response);
+    LIBCURL_SETOPT(curl, CURLOPT_WRITEFUNCTION, on_data);
+    LIBCURL_SETOPT(curl, CURLOPT_WRITEDATA, transfer);
+    LIBCURL_SETOPT(curl, CURLOPT_SSL_VERIFYPEER, request->skips_verification ? 0L : 1L);
+    LIBCURL_SETOPT(curl, CURLOPT_SSL_VERIFYHOST, request->skips_verification ? 0L : 2L);
     if (request->tls.enable_tls13 && !request->tls.enable_tls12) {
-        curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
+        LIBCURL_SETOPT(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
     }
-    if (thread_stores.trusted.size > 0) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    }
-    set_blob(curl, CURLOPT_CAINFO_BLOB, &thread_stores.trusted);
-    set_blob(curl, CURLOPT_SSLCERT_BLOB, &thread_stores.identity);
-    set_blob(curl, CURLOPT_SSLKEY_BLOB, &thread_stores.identity);
     if (request->bypasses_proxy) {
-        curl_easy_setopt(curl, CURLOPT_PROXY, "");
+        LIBCURL_SETOPT(curl, CURLOPT_PROXY, "");
     }
 }
 
@@ -191,38 +206,21 @@ static CURLcode perform(const struct transfer *transfer)
 {
     CURLM *multi = thread_connections;
     CURLcode code = CURLE_ABORTED_BY_CALLBACK;
-    CURLMcode state = curl_multi_add_handle(multi, transfer->curl);
+    CURLMcode state = libcurl()->curl_multi_add_handle(multi, transfer->curl);
     while (state == CURLM_OK && !http_is_cancelled(transfer->request)) {
         int count = 0;
-        state = curl_multi_perform(multi, &count);
-        const CURLMsg *done = curl_multi_info_read(multi, &count);
+        state = libcurl()->curl_multi_perform(multi, &count);
+        const CURLMsg *done = libcurl()->curl_multi_info_read(multi, &count);
         if (done != NULL) {
             code = done->data.result;
             break;
         }
         if (state == CURLM_OK) {
-            state = curl_multi_poll(multi, NULL, 0, HTTP_CANCEL_POLL_MS, NULL);
+            state = libcurl()->curl_multi_poll(multi, NULL, 0, HTTP_CANCEL_POLL_MS, NULL);
         }
     }
-    curl_multi_remove_handle(multi, transfer->curl);
+    libcurl()->curl_multi_remove_handle(multi, transfer->curl);
     return state == CURLM_OK ? code : CURLE_FAILED_INIT;
-}
-
-static void copy_header(CURL *curl, const char *name, char *to, size_t size)
-{
-    struct curl_header *header = NULL;
-    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK &&
-        strlen(header->value) < size) {
-        snprintf(to, size, "%s", header->value);
-    }
-}
-
-static void read_response(CURL *curl, struct http_response *response)
-{
-    response->status = get_status(curl);
-    copy_header(curl, "Content-Range", response->content_range, sizeof response->content_range);
-    copy_header(curl, "ETag", response->etag, sizeof response->etag);
-    copy_header(curl, "Date", response->date, sizeof response->date);
 }
 
 static enum err translate_error(CURLcode code)
@@ -250,26 +248,34 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
                              struct http_response *response, struct bytes *out,
                              struct err_text *text)
 {
+    RETURN_IF_ERROR(library_load(&library_curl, "HTTP", text));
     if (load_stores(fs, request, text) != ERR_NONE) {
         return ERR_INVALID;
     }
-    struct transfer transfer = {
-        .request = request, .response = response, .curl = curl_easy_init(), .out = out};
-    if (transfer.curl != NULL && thread_connections == NULL) {
-        thread_connections = curl_multi_init();
-        curl_multi_setopt(thread_connections, CURLMOPT_MAXCONNECTS, (long)IDLE_CONNECTIONS_MAX);
+    if (thread_connections == NULL) {
+        thread_connections = libcurl()->curl_multi_init();
+        if (thread_connections == NULL) {
+            return ERR_FAIL(text, ERR_IO, "libcurl cannot be initialised");
+        }
+        (libcurl()->curl_multi_setopt)(thread_connections, CURLMOPT_MAXCONNECTS,
+                                       (long)IDLE_CONNECTIONS_MAX);
     }
-    if (transfer.curl == NULL || thread_connections == NULL) {
-        curl_easy_cleanup(transfer.curl);
-        return ERR_FAIL(text, ERR_IO, "libcurl cannot be initialised");
+    struct transfer transfer = {.request = request, .response = response, .out = out};
+    transfer.curl = http_request_new((long)MIN(request->timeout_ms, INT32_MAX));
+    const struct bytes *trusted = thread_stores.trusted.size > 0 ? &thread_stores.trusted : NULL;
+    if (http_request_set_stores(transfer.curl, trusted, &thread_stores.identity, text) !=
+        ERR_NONE) {
+        libcurl()->curl_easy_cleanup(transfer.curl);
+        forget_stores();
+        return ERR_IO;
     }
     struct curl_slist *headers = make_headers(request);
-    curl_easy_setopt(transfer.curl, CURLOPT_HTTPHEADER, headers);
+    LIBCURL_SETOPT(transfer.curl, CURLOPT_HTTPHEADER, headers);
     set_options(&transfer);
     CURLcode code = perform(&transfer);
-    read_response(transfer.curl, response);
-    curl_easy_cleanup(transfer.curl);
-    curl_slist_free_all(headers);
+    response->status = get_status(transfer.curl);
+    libcurl()->curl_easy_cleanup(transfer.curl);
+    libcurl()->curl_slist_free_all(headers);
     if (code == CURLE_PEER_FAILED_VERIFICATION || thread_stores.identity.size > 0) {
         forget_stores();
     }
@@ -288,7 +294,8 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
                       "proxyPort in KAFKA_OPTS");
         return ERR_UNREACHABLE;
     }
-    err_set(text, "%s", transfer.cause[0] != '\0' ? transfer.cause : curl_easy_strerror(code));
+    err_set(text, "%s",
+            transfer.cause[0] != '\0' ? transfer.cause : libcurl()->curl_easy_strerror(code));
     return translate_error(code);
 }
 
@@ -308,7 +315,8 @@ static int resolve_host(const char *host, struct env_peer *out, int capacity, st
     int error = getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
     int count = 0;
     for (struct addrinfo *at = found; at != NULL && count < capacity; at = at->ai_next) {
-        count += uv_ip_name(at->ai_addr, out[count].host, sizeof out[count].host) == 0;
+        count += getnameinfo(at->ai_addr, at->ai_addrlen, out[count].host, sizeof out[count].host,
+                             NULL, 0, NI_NUMERICHOST) == 0;
     }
     if (error == 0) {
         freeaddrinfo(found);

@@ -9,13 +9,13 @@
  * Neither silent nor slowly reading clients can keep a health check from being accepted. */
 #include "broker/os/metrics_http.h"
 
-#include <microhttpd.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "broker/os/metrics_tls.h"
 #include "broker/os/os_internal.h"
 #include "common/base/thread.h"
+#include "common/libraries/libmicrohttpd.h"
 
 enum {
     CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */
@@ -100,15 +100,15 @@ static enum MHD_Result respond(struct MHD_Connection *connection, unsigned statu
     if (response == NULL) {
         return MHD_NO;
     }
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
-    MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    libmicrohttpd()->MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+    libmicrohttpd()->MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+    libmicrohttpd()->MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     if (status == MHD_HTTP_UNAUTHORIZED) {
-        MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
-                                "Basic realm=\"metrics\", charset=\"UTF-8\"");
+        libmicrohttpd()->MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
+                                                 "Basic realm=\"metrics\", charset=\"UTF-8\"");
     }
-    enum MHD_Result result = MHD_queue_response(connection, status, response);
-    MHD_destroy_response(response);
+    enum MHD_Result result = libmicrohttpd()->MHD_queue_response(connection, status, response);
+    libmicrohttpd()->MHD_destroy_response(response);
     return result;
 }
 
@@ -118,7 +118,8 @@ static enum MHD_Result respond_text(struct MHD_Connection *connection, unsigned 
     char line[256];
     snprintf(line, sizeof line, "%.250s\n", text);
     return respond(connection, status, "text/plain",
-                   MHD_create_response_from_buffer(strlen(line), line, MHD_RESPMEM_MUST_COPY));
+                   libmicrohttpd()->MHD_create_response_from_buffer(strlen(line), line,
+                                                                    MHD_RESPMEM_MUST_COPY));
 }
 
 static ssize_t read_exposition(void *ctx, UNUSED uint64_t position, char *to, size_t capacity)
@@ -138,7 +139,9 @@ static ssize_t read_exposition(void *ctx, UNUSED uint64_t position, char *to, si
 
 static int socket_of(struct MHD_Connection *connection)
 {
-    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    return libmicrohttpd()
+        ->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+        ->connect_fd;
 }
 
 static const char *host_of(const struct sockaddr *address, struct net_peer *peer)
@@ -151,11 +154,13 @@ static enum metrics_access admit(struct metrics_http *http, struct MHD_Connectio
 {
     struct net_peer remote;
     struct metrics_client client = {
-        .host = host_of(
-            MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr,
-            &remote),
-        .authorization =
-            MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION),
+        .host =
+            host_of(libmicrohttpd()
+                        ->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+                        ->client_addr,
+                    &remote),
+        .authorization = libmicrohttpd()->MHD_lookup_connection_value(
+            connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION),
         .has_certificate = metrics_tls_has_certificate(&http->tls, socket_of(connection))};
     pthread_mutex_lock(&http->lock);
     enum metrics_access access = http->config.admit(http->config.ctx, &client);
@@ -167,11 +172,13 @@ static enum metrics_access admit(struct metrics_http *http, struct MHD_Connectio
 static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Connection *connection)
 {
     struct client *client =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+        libmicrohttpd()
+            ->MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
+            ->socket_context;
     if (client->snapshot != NULL) {
         return respond(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
-                       MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, CHUNK_BYTES,
-                                                         read_exposition, client, NULL));
+                       libmicrohttpd()->MHD_create_response_from_callback(
+                           MHD_SIZE_UNKNOWN, CHUNK_BYTES, read_exposition, client, NULL));
     }
     enum metrics_access access = client->is_scraper ? METRICS_ALLOWED : admit(http, connection);
     if (access == METRICS_NEEDS_CERTIFICATE) {
@@ -190,7 +197,7 @@ static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Conn
     client->is_scraper = true;
     client->is_suspended = true;
     client->deadline_ms = now_ms(http) + RESPONSE_TIMEOUT_MS;
-    MHD_suspend_connection(connection);
+    libmicrohttpd()->MHD_suspend_connection(connection);
     return MHD_YES;
 }
 
@@ -257,7 +264,7 @@ static void resume_clients(struct metrics_http *http, struct snapshot *snapshot)
             if (snapshot != NULL) {
                 snapshot->refs++;
             }
-            MHD_resume_connection(client->connection);
+            libmicrohttpd()->MHD_resume_connection(client->connection);
         }
     }
 }
@@ -319,7 +326,8 @@ static void disconnect_overdue_clients(struct metrics_http *http)
 static void on_tls_accepted(void *ctx, int fd, const struct sockaddr *peer, socklen_t peer_size)
 {
     const struct metrics_http *http = ctx;
-    (void)MHD_add_connection(http->daemon, fd, peer, peer_size); /* On failure, it closes `fd`. */
+    (void)libmicrohttpd()->MHD_add_connection(http->daemon, fd, peer,
+                                              peer_size); /* On failure, it closes `fd`. */
 }
 
 static void on_handshake_failed(void *ctx, const struct sockaddr *peer, const char *why)
@@ -336,12 +344,13 @@ static void *serve(void *ctx)
     struct metrics_http *http = ctx;
     struct pollfd fds[2 + METRICS_TLS_POLL_FDS] = {
         {.fd = http->wake_fd, .events = POLLIN},
-        {.fd = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+        {.fd =
+             libmicrohttpd()->MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
          .events = POLLIN}};
     pthread_setname_np(pthread_self(), "metrics");
     while (!http->stopping) {
         bool had_clients = !list_empty(&http->clients);
-        MHD_run(http->daemon);
+        libmicrohttpd()->MHD_run(http->daemon);
         advance_scrape(http);
         disconnect_overdue_clients(http);
         int fd_count = 2;
@@ -352,7 +361,8 @@ static void *serve(void *ctx)
         /* The library resumes accepting only in the run after the one that freed a connection. */
         int wait_ms = had_clients || !list_empty(&http->clients) ? POLL_MS : REQUEST_TIMEOUT_MS;
         MHD_UNSIGNED_LONG_LONG due_ms;
-        bool has_work = MHD_get_timeout(http->daemon, &due_ms) == MHD_YES && due_ms == 0;
+        bool has_work =
+            libmicrohttpd()->MHD_get_timeout(http->daemon, &due_ms) == MHD_YES && due_ms == 0;
         eventfd_t count;
         if (poll(fds, (nfds_t)fd_count, has_work ? 0 : wait_ms) > 0 && fds[0].revents != 0) {
             eventfd_read(http->wake_fd, &count);
@@ -365,7 +375,7 @@ static void *serve(void *ctx)
 static void free_http(struct metrics_http *http)
 {
     if (http->daemon != NULL) {
-        MHD_stop_daemon(http->daemon);
+        libmicrohttpd()->MHD_stop_daemon(http->daemon);
     }
     if (http->config.tls_listener != NULL) {
         metrics_tls_close(&http->tls);
@@ -396,7 +406,7 @@ enum err metrics_http_start(struct env *env, const struct metrics_endpoint_confi
                                      .ctx = http};
     metrics_tls_init(&http->tls);
     bool uses_tls = config->tls_listener != NULL;
-    http->daemon = MHD_start_daemon(
+    http->daemon = libmicrohttpd()->MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (uses_tls ? MHD_USE_NO_LISTEN_SOCKET : 0), 0,
         NULL, NULL, on_request, http, MHD_OPTION_CONNECTION_LIMIT, CLIENTS_MAX + 8U,
         MHD_OPTION_NOTIFY_CONNECTION, on_connection, http,

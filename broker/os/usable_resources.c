@@ -1,5 +1,7 @@
 /* Finds out how many cores the process can keep busy, and how much memory it may use. */
+#include <sched.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "broker/os/os_internal.h"
 
@@ -99,6 +101,9 @@ int64_t os_usable_memory(void)
 
 int os_usable_cores(void)
 {
-    return os_limit_cores_by_cgroup((int)uv_available_parallelism(), "/proc/self/cgroup",
-                                    "/sys/fs/cgroup");
+    cpu_set_t allowed;
+    long count = sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                     ? CPU_COUNT(&allowed)
+                     : sysconf(_SC_NPROCESSORS_ONLN);
+    return os_limit_cores_by_cgroup((int)MAX(count, 1), "/proc/self/cgroup", "/sys/fs/cgroup");
 }

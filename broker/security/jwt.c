@@ -2,9 +2,10 @@
  * configured key set, never from the token's header. */
 #include "broker/security/jwt.h"
 
-#include <jose/jose.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+
+#include "common/libraries/libjose.h"
 
 #define BASE64URL "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 
@@ -148,7 +149,7 @@ static json_t *decode_part(const json_t *jws, const char *name)
 {
     const char *text = text_of(jws, name);
     AUTO_FREE char *json = mem_alloc(strlen(text) + 1);
-    size_t size = jose_b64_dec_buf(text, strlen(text), json, strlen(text));
+    size_t size = libjose()->jose_b64_dec_buf(text, strlen(text), json, strlen(text));
     return size != SIZE_MAX ? json_loadb(json, size, JSON_REJECT_DUPLICATES, NULL) : NULL;
 }
 
@@ -184,7 +185,7 @@ static bool key_fits(const json_t *key, const char *id, const struct algorithm *
 static size_t decode_member(const json_t *object, const char *name, uint8_t *out, size_t capacity)
 {
     const char *text = text_of(object, name);
-    size_t size = jose_b64_dec_buf(text, strlen(text), out, capacity);
+    size_t size = libjose()->jose_b64_dec_buf(text, strlen(text), out, capacity);
     return size != SIZE_MAX ? size : 0;
 }
 
@@ -216,7 +217,7 @@ static bool verify(const json_t *jws, json_t *key)
     }
     json_auto_t *copy = json_copy(key);
     json_object_del(copy, "alg"); /* libjose would require it to match. */
-    return jose_jws_ver(NULL, jws, NULL, copy, false);
+    return libjose()->jose_jws_ver(NULL, jws, NULL, copy, false);
 }
 
 static enum err check_signature(const json_t *jws, const char *id,
@@ -310,6 +311,9 @@ static enum err check_claims(const json_t *claims, const struct oauth_config *co
 enum err jwt_validate(const char *token, const struct jwks *keys, const struct oauth_config *config,
                       int64_t wall_ms, struct jwt_identity *out, struct err_text *why)
 {
+    if (sasl_mechanism_load(SASL_OAUTHBEARER, why) != ERR_NONE) {
+        return ERR_ACCESS;
+    }
     json_auto_t *jws = split_token(token);
     json_auto_t *header = decode_part(jws, "protected");
     const struct algorithm *algorithm = check_header(header, why);

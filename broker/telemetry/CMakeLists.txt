@@ -1,6 +1,3 @@
-pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
-find_program(PROTOC_C protoc-c REQUIRED)
-
 set(generated ${PROJECT_BINARY_DIR}/generated/broker/telemetry)
 file(MAKE_DIRECTORY ${generated})
 add_custom_command(

@@ -1,6 +1,6 @@
 #include "common/base/crash.h"
 
-#include <backtrace.h>
+#include <dependencies.h>
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <link.h>
@@ -10,6 +10,11 @@
 #include <stdatomic.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#if HAVE_BACKTRACE
+#include <backtrace.h>
+#else
+#include <execinfo.h>
+#endif
 
 #include "common/base/version.h"
 
@@ -47,27 +52,10 @@ __attribute__((format(printf, 1, 2))) static void print_line(const char *format,
     UNUSED ssize_t written = write(STDERR_FILENO, line, size);
 }
 
-/* A frame without symbols is still printed, with its offset. */
-static void ignore_error(UNUSED void *ctx, UNUSED const char *message, UNUSED int errnum)
-{
-}
-
-static void take_symbol(void *function, UNUSED uintptr_t pc, const char *name,
-                        UNUSED uintptr_t start, UNUSED uintptr_t size)
-{
-    *(const char **)function = name;
-}
-
-static int print_frame(void *state, uintptr_t pc, const char *file, int line, const char *function)
+static int print_frame(uintptr_t pc, const char *file, int line, const char *function)
 {
     Dl_info object = {.dli_fname = "?"};
-    if (pc == UINTPTR_MAX) {
-        return 1; /* The caller of the thread's first function. */
-    }
     dladdr((void *)pc, &object);
-    if (function == NULL) { /* Clang's -g1 names only the functions that have inlined calls. */
-        backtrace_syminfo(state, pc, take_symbol, ignore_error, &function);
-    }
     print_line("  #%d %s+0x%" PRIxPTR " %s (%s:%d)", crash.frame_count, basename(object.dli_fname),
                pc - (uintptr_t)object.dli_fbase, function != NULL ? function : "?",
                file != NULL ? basename(file) : "?", line);
@@ -81,12 +69,56 @@ static int print_frame(void *state, uintptr_t pc, const char *file, int line, co
     return ++crash.frame_count >= FRAMES_MAX;
 }
 
+#if HAVE_BACKTRACE
+/* A frame without symbols is still printed, with its offset. */
+static void ignore_error(UNUSED void *ctx, UNUSED const char *message, UNUSED int errnum)
+{
+}
+
+static void take_symbol(void *function, UNUSED uintptr_t pc, const char *name,
+                        UNUSED uintptr_t start, UNUSED uintptr_t size)
+{
+    *(const char **)function = name;
+}
+
+static int print_named_frame(void *state, uintptr_t pc, const char *file, int line,
+                             const char *function)
+{
+    if (pc == UINTPTR_MAX) {
+        return 1; /* The caller of the thread's first function. */
+    }
+    if (function == NULL) { /* Clang's -g1 names only the functions that have inlined calls. */
+        backtrace_syminfo(state, pc, take_symbol, ignore_error, &function);
+    }
+    return print_frame(pc, file, line, function);
+}
+
 static int describe_frame(void *state, uintptr_t pc)
 {
     int count = crash.frame_count;
-    int is_last = backtrace_pcinfo(state, pc, print_frame, ignore_error, state);
-    return crash.frame_count > count ? is_last : print_frame(state, pc, NULL, 0, NULL);
+    int is_last = backtrace_pcinfo(state, pc, print_named_frame, ignore_error, state);
+    return crash.frame_count > count ? is_last : print_named_frame(state, pc, NULL, 0, NULL);
 }
+
+/* It is inlined, so that exactly one frame, that of the signal handler, is left out. */
+__attribute__((always_inline)) static inline void print_stack(void)
+{
+    struct backtrace_state *state = backtrace_create_state(NULL, 0, ignore_error, NULL);
+    if (state != NULL) {
+        backtrace_simple(state, 1, describe_frame, ignore_error, state);
+    }
+}
+#else
+__attribute__((always_inline)) static inline void print_stack(void)
+{
+    void *frames[FRAMES_MAX];
+    int count = backtrace(frames, FRAMES_MAX);
+    for (int i = 1; i < count; i++) {
+        /* Frame 2 was interrupted. Each later address is that of the instruction after a call. */
+        print_frame((uintptr_t)frames[i] - (i > 2), NULL, 0, NULL);
+    }
+}
+#endif
 
 static void set_handler(int number, void (*handler)(int))
 {
@@ -130,10 +162,7 @@ static void on_fatal_signal(int number, siginfo_t *info, UNUSED void *context)
     }
     snprintf(crash.summary, sizeof crash.summary,
              SUMMARY_MARKER "SIG%s in version %s; stack:", sigabbrev_np(number), version_string());
-    struct backtrace_state *state = backtrace_create_state(NULL, 0, ignore_error, NULL);
-    if (state != NULL) {
-        backtrace_simple(state, 1, describe_frame, ignore_error, state);
-    }
+    print_stack();
     print_line("Please report this; see \"Reporting a bug\" in the README.");
     int fd = open(crash.summary_path, O_WRONLY | O_APPEND | O_CLOEXEC);
     UNUSED ssize_t written = fd >= 0 ? write(fd, crash.summary, sizeof crash.summary) : 0;
@@ -188,6 +217,9 @@ void crash_install(const char *program)
     struct sigaction action = {.sa_sigaction = on_fatal_signal,
                                .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER};
     crash.program = program;
+#if !HAVE_BACKTRACE
+    backtrace(&(void *){NULL}, 1); /* The first call loads a library, which a handler must not. */
+#endif
     pthread_key_create(&crash.stack_key, free_signal_stack);
     dl_iterate_phdr(read_build_id, NULL);
     FOR_EACH(number, fatal_signals, ARRAY_LENGTH(fatal_signals)) {

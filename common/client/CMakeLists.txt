@@ -5,10 +5,8 @@ module(client
 # The SASL mechanisms are a separate module, so that the client itself does not depend on OpenSSL or Kerberos.
 module(sasl_client SOURCES sasl_client.c scram_client.c gssapi_client.c USES kerberos sasl base LINKS PkgConfig::OPENSSL)
 
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
-module(http_request SOURCES http_request.c USES jvm base LINKS PkgConfig::CURL)
+module(http_request SOURCES http_request.c http_truststore.c USES libraries jvm base LINKS Headers::CURL)
 
 # What the console and the nodes need to obtain an OAuth token.
-pkg_check_modules(JOSE REQUIRED IMPORTED_TARGET GLOBAL jose jansson)
 module(oauth_client SOURCES oauth_login.c jwt_source.c client_tls.c USES http_request sasl_client net_layers secrets
-  LINKS PkgConfig::CURL PkgConfig::JOSE PkgConfig::OPENSSL)
+  LINKS Headers::CURL Headers::JOSE PkgConfig::JANSSON PkgConfig::OPENSSL)

@@ -1,6 +1,8 @@
 #include "common/client/client_tls.h"
 
+#include "common/client/http_request.h"
 #include "common/jvm/jvm_options.h"
+#include "common/libraries/libcurl.h"
 #include "common/net/tls.h"
 #include "common/secrets/read_file.h"
 
@@ -42,12 +44,6 @@ enum err client_tls_open(tls_config_lookup lookup, const void *ctx, struct net_t
     return net_tls_open(&config, read_store, &config, out, text);
 }
 
-static void set_blob(CURL *request, CURLoption option, const struct bytes *pem)
-{
-    struct curl_blob blob = {pem->data, pem->size, CURL_BLOB_COPY};
-    curl_easy_setopt(request, option, pem->size > 0 ? &blob : NULL);
-}
-
 enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *request,
                           struct err_text *text)
 {
@@ -63,18 +59,11 @@ enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *reque
     }
     if (tls != NULL) {
         net_tls_export_pem(tls, has_truststore ? &trusted : NULL, &identity);
+        e = http_request_set_stores(request, has_truststore ? &trusted : NULL, &identity, text);
     }
-    if (has_truststore) {
-        curl_easy_setopt(request, CURLOPT_CAINFO, NULL);
-        curl_easy_setopt(request, CURLOPT_CAPATH, NULL);
-    }
-    set_blob(request, CURLOPT_CAINFO_BLOB, &trusted);
-    set_blob(request, CURLOPT_SSLCERT_BLOB, &identity);
-    set_blob(request, CURLOPT_SSLKEY_BLOB, &identity);
-    curl_easy_setopt(request, CURLOPT_SSL_VERIFYHOST, config.verify_host_name ? 2L : 0L);
-    curl_easy_setopt(
-        request, CURLOPT_SSLVERSION,
-        (long)(config.enable_tls12 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3));
+    LIBCURL_SETOPT(request, CURLOPT_SSL_VERIFYHOST, config.verify_host_name ? 2L : 0L);
+    LIBCURL_SETOPT(request, CURLOPT_SSLVERSION,
+                   (long)(config.enable_tls12 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3));
     file_wipe((char *)identity.data, identity.size);
     net_tls_free(tls);
     return e;

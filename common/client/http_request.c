@@ -2,19 +2,27 @@
 
 #include <fnmatch.h>
 
+#include "common/client/http_truststore.h"
 #include "common/jvm/jvm_options.h"
+#include "common/libraries/libcurl.h"
 
 enum { MAX_RESPONSE_BYTES = 256 << 10 };
 
 CURL *http_request_new(long timeout_ms)
 {
-    CURL *request = curl_easy_init();
+    CURL *request = libcurl()->curl_easy_init();
     ASSERT(request != NULL);
-    curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(request, CURLOPT_NOSIGNAL, 1L);
+    LIBCURL_SETOPT(request, CURLOPT_NOSIGNAL, 1L);
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
+    LIBCURL_SETOPT(request, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+    LIBCURL_SETOPT(request, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
     /* Without this option, cancelling a request waits for its host name lookup. */
-    curl_easy_setopt(request, CURLOPT_QUICK_EXIT, 1L);
-    curl_easy_setopt(request, CURLOPT_TIMEOUT_MS, timeout_ms);
+    LIBCURL_SETOPT(request, CURLOPT_QUICK_EXIT, 1L);
+#endif
+    LIBCURL_SETOPT(request, CURLOPT_TIMEOUT_MS, timeout_ms);
     return request;
 }
 
@@ -31,11 +39,11 @@ static bool is_non_proxy_host(struct arena *arena, const char *url, bool adds_lo
         patterns =
             arena_printf(arena, "localhost|127.*|::1|0.0.0.0|%s", patterns != NULL ? patterns : "");
     }
-    CURLU *parts = curl_url();
+    CURLU *parts = libcurl()->curl_url();
     char *host = NULL;
     bool matches = false;
-    if (curl_url_set(parts, CURLUPART_URL, url, CURLU_GUESS_SCHEME) == CURLUE_OK &&
-        curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
+    if (libcurl()->curl_url_set(parts, CURLUPART_URL, url, CURLU_GUESS_SCHEME) == CURLUE_OK &&
+        libcurl()->curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
         /* The brackets of IPv6 addresses are dropped, as are quotes that were meant for a shell. */
         host[strcspn(host, "]")] = '\0';
         while (patterns != NULL && !matches) {
@@ -43,8 +51,8 @@ static bool is_non_proxy_host(struct arena *arena, const char *url, bool adds_lo
                 fnmatch(strsep(&patterns, "|[]\"'\\"), host + (host[0] == '['), FNM_CASEFOLD) == 0;
         }
     }
-    curl_free(host);
-    curl_url_cleanup(parts);
+    libcurl()->curl_free(host);
+    libcurl()->curl_url_cleanup(parts);
     return matches;
 }
 
@@ -54,9 +62,9 @@ static const char *get_proxy_login(struct arena *arena, const char *prefix)
     const char *login = "";
     for (int i = 0; i < 2 && get_proxy_option(arena, prefix, "User") != NULL; i++) {
         const char *value = get_proxy_option(arena, prefix, i == 0 ? "User" : "Password");
-        char *encoded = curl_easy_escape(NULL, value != NULL ? value : "", 0);
+        char *encoded = libcurl()->curl_easy_escape(NULL, value != NULL ? value : "", 0);
         login = arena_printf(arena, "%s%s%c", login, encoded, ":@"[i]);
-        curl_free(encoded);
+        libcurl()->curl_free(encoded);
     }
     return login;
 }
@@ -88,11 +96,27 @@ void http_request_set_url(CURL *request, const char *url, const char *socks5, bo
     LOCAL_ARENA(arena);
     const char *proxy = socks5 != NULL ? arena_printf(&arena, "socks5h://%s", socks5)
                                        : find_jvm_proxy(&arena, url, is_aws);
-    curl_easy_setopt(request, CURLOPT_URL, url);
-    curl_easy_setopt(request, CURLOPT_PROXY, proxy);
-    curl_easy_setopt(request, CURLOPT_NOPROXY, proxy != NULL ? "" : NULL);
-    curl_easy_setopt(request, CURLOPT_IPRESOLVE,
-                     (long)(jvm_is_ipv4_only() ? CURL_IPRESOLVE_V4 : CURL_IPRESOLVE_WHATEVER));
+    LIBCURL_SETOPT(request, CURLOPT_URL, url);
+    LIBCURL_SETOPT(request, CURLOPT_PROXY, proxy);
+    LIBCURL_SETOPT(request, CURLOPT_NOPROXY, proxy != NULL ? "" : NULL);
+    LIBCURL_SETOPT(request, CURLOPT_IPRESOLVE,
+                   (long)(jvm_is_ipv4_only() ? CURL_IPRESOLVE_V4 : CURL_IPRESOLVE_WHATEVER));
+}
+
+enum err http_request_set_stores(CURL *request, const struct bytes *trusted,
+                                 const struct bytes *identity, struct err_text *text)
+{
+    if (identity->size > 0) {
+        struct curl_blob blob = {identity->data, identity->size, CURL_BLOB_COPY};
+        LIBCURL_SETOPT(request, CURLOPT_SSLCERT_BLOB, &blob);
+        LIBCURL_SETOPT(request, CURLOPT_SSLKEY_BLOB, &blob);
+    }
+    if (trusted == NULL) {
+        return ERR_NONE;
+    }
+    LIBCURL_SETOPT(request, CURLOPT_CAINFO, NULL);
+    LIBCURL_SETOPT(request, CURLOPT_CAPATH, NULL);
+    return trusted->size > 0 ? http_truststore_set(request, trusted, text) : ERR_NONE;
 }
 
 static size_t on_data(char *data, size_t size, size_t count, void *ctx)
@@ -111,14 +135,14 @@ static int on_progress(void *cancelled, UNUSED curl_off_t to_receive, UNUSED cur
 CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
                               struct bytes *body)
 {
-    curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
-    curl_easy_setopt(request, CURLOPT_WRITEDATA, body);
-    curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);
-    curl_easy_setopt(request, CURLOPT_XFERINFODATA, cancelled);
-    CURLcode result = curl_easy_perform(request);
+    LIBCURL_SETOPT(request, CURLOPT_WRITEFUNCTION, on_data);
+    LIBCURL_SETOPT(request, CURLOPT_WRITEDATA, body);
+    LIBCURL_SETOPT(request, CURLOPT_NOPROGRESS, 0L);
+    LIBCURL_SETOPT(request, CURLOPT_XFERINFOFUNCTION, on_progress);
+    LIBCURL_SETOPT(request, CURLOPT_XFERINFODATA, cancelled);
+    CURLcode result = libcurl()->curl_easy_perform(request);
     long code = 0;
-    curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &code);
+    LIBCURL_GETINFO(request, CURLINFO_RESPONSE_CODE, &code);
     *status = (int)code;
     return result;
 }

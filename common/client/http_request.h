@@ -5,14 +5,20 @@
 
 #include "common/base/prelude.h"
 
-/* Returns a request that follows no redirects. Free it with curl_easy_cleanup(). */
+/* Returns a request that follows no redirects. Free it with curl_easy_cleanup(). Requires that
+ * library_curl can be loaded. */
 CURL *http_request_new(long timeout_ms);
 /* Sets the URL and its proxy: `socks5` (HOST:PORT) unless that is NULL, else the proxy that the
  * JVM's options give the URL, else that of libcurl's environment variables. With `is_aws`,
  * http.proxyHost also applies to HTTPS and to loopback addresses, as in the AWS SDK for Java.
  * Source: Java's DefaultProxySelector; the SDK's ProxySystemPropertyConfigProvider. */
 void http_request_set_url(CURL *request, const char *url, const char *socks5, bool is_aws);
+/* Gives the request copies of its TLS stores, in PEM format. If `trusted` is NULL, the system's CAs
+ * apply. `identity` holds a key and its certificates, or is empty. Returns an error of
+ * http_truststore_set(). */
+enum err http_request_set_stores(CURL *request, const struct bytes *trusted,
+                                 const struct bytes *identity, struct err_text *text);
 /* Blocks until the response has been appended to `body`, or exceeds 256 KiB. Returns within a
- * second once another thread sets *cancelled. */
+ * second once another thread sets *cancelled, but before libcurl 7.87 not during a name lookup. */
 CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
                               struct bytes *body);

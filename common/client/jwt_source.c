@@ -1,13 +1,12 @@
 #include "common/client/jwt_source.h"
 
-#include <jose/jose.h>
-#include <jose/openssl.h>
 #include <openssl/rand.h>
 #include <time.h>
 #include <openssl/x509.h>
 
 #include "common/base/config.h"
 #include "common/base/uuid.h"
+#include "common/libraries/libjose.h"
 #include "common/net/tls_private_key.h"
 #include "common/secrets/read_file.h"
 
@@ -85,7 +84,7 @@ static bool read_key(struct jwt_source *source, const struct oauth_settings *s,
         EVP_PKEY *key = net_tls_read_private_key(
             pem, size,
             OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.private.key.passphrase"));
-        source->key = key == NULL ? NULL : jose_openssl_jwk_from_EVP_PKEY(NULL, key);
+        source->key = key == NULL ? NULL : libjose()->jose_openssl_jwk_from_EVP_PKEY(NULL, key);
         EVP_PKEY_free(key);
         err_set(text,
                 "%.300s holds no RSA or EC key in PEM format, or " ASSERTION
@@ -210,10 +209,11 @@ char *jwt_source_next(struct jwt_source *source, struct err_text *text)
         ASSERT(done == 1);
         json_object_set_new(source->claims, "jti", json_string(UUID_TEXT(&id)));
     }
-    json_auto_t *jws = json_pack("{s:o}", "payload", jose_b64_enc_dump(source->claims));
-    json_auto_t *signer = json_pack("{s:o}", "protected", jose_b64_enc_dump(source->header));
+    json_auto_t *jws = json_pack("{s:o}", "payload", libjose()->jose_b64_enc_dump(source->claims));
+    json_auto_t *signer =
+        json_pack("{s:o}", "protected", libjose()->jose_b64_enc_dump(source->header));
     struct bytes token = {0};
-    if (source->key == NULL || jose_jws_sig(NULL, jws, signer, source->key)) {
+    if (source->key == NULL || libjose()->jose_jws_sig(NULL, jws, signer, source->key)) {
         const char *signature = json_string_value(json_object_get(jws, "signature"));
         bytes_printf(&token, "%s.%s.%s", json_string_value(json_object_get(signer, "protected")),
                      json_string_value(json_object_get(jws, "payload")),

@@ -7,7 +7,6 @@
  * expires. After that, logins fail with the error of the last attempt. */
 #include "common/client/oauth_login.h"
 
-#include <jose/b64.h>
 #include <time.h>
 
 #include "common/base/config.h"
@@ -15,6 +14,9 @@
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
 #include "common/client/sasl_client.h"
+#include "common/libraries/libcurl.h"
+#include "common/libraries/libjose.h"
+#include "common/sasl/mechanism.h"
 #include "common/secrets/read_file.h"
 
 #define URL_SETTING "sasl.oauthbearer.token.endpoint.url"
@@ -46,7 +48,7 @@ static json_t *claims_of(const char *token)
     const char *payload = token + strcspn(token, ".");
     payload += *payload == '.';
     json_auto_t *encoded = json_stringn(payload, strcspn(payload, ".="));
-    return jose_b64_dec_load(encoded);
+    return libjose()->jose_b64_dec_load(encoded);
 }
 
 static time_t lifetime_of(const json_t *response, const char *token)
@@ -62,9 +64,9 @@ static time_t lifetime_of(const json_t *response, const char *token)
 static void append_encoded(struct bytes *form, const char *prefix, const char *value)
 {
     if (value != NULL) {
-        char *encoded = curl_easy_escape(NULL, value, 0);
+        char *encoded = libcurl()->curl_easy_escape(NULL, value, 0);
         bytes_printf(form, "%s%s", prefix, encoded);
-        curl_free(encoded);
+        libcurl()->curl_free(encoded);
     }
 }
 
@@ -78,7 +80,7 @@ static bool set_form(struct oauth_login *l, struct err_text *text)
     struct bytes form = {0};
     bytes_printf(&form, "%s", (const char *)l->form.data);
     append_encoded(&form, "", assertion);
-    curl_easy_setopt(l->request, CURLOPT_COPYPOSTFIELDS, (char *)form.data);
+    LIBCURL_SETOPT(l->request, CURLOPT_COPYPOSTFIELDS, (char *)form.data);
     password_free((char *)form.data);
     password_free(assertion);
     return true;
@@ -100,7 +102,7 @@ static char *request_token(struct oauth_login *l, time_t *lifetime, struct err_t
     } else if (result != CURLE_OK) {
         bool untrusted =
             result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
-        err_set(text, "%s; check %s", curl_easy_strerror(result),
+        err_set(text, "%s; check %s", libcurl()->curl_easy_strerror(result),
                 untrusted ? "the ssl.truststore.location option of sasl.jaas.config" : URL_SETTING);
     } else {
         code = code == NULL ? "no access_token" : code;
@@ -166,9 +168,9 @@ static const char *setting_or_option(const struct oauth_settings *s, const char 
 
 static void set_credential(CURL *request, CURLoption option, const char *value, bool encode)
 {
-    char *encoded = encode ? curl_easy_escape(request, value, 0) : NULL;
-    curl_easy_setopt(request, option, encode ? encoded : value);
-    curl_free(encoded);
+    char *encoded = encode ? libcurl()->curl_easy_escape(request, value, 0) : NULL;
+    LIBCURL_SETOPT(request, option, encode ? encoded : value);
+    libcurl()->curl_free(encoded);
 }
 
 /* Chooses the grant and how the client authenticates, as Kafka's ClientCredentialsJwtRetriever and
@@ -231,8 +233,8 @@ static bool prepare_request(struct oauth_login *l, const struct oauth_settings *
                             const struct jaas *jaas, struct err_text *text)
 {
     CURL *request = l->request = http_request_new(TIMEOUT_S * 1000L);
-    l->headers = curl_slist_append(NULL, "Accept: application/json");
-    curl_easy_setopt(request, CURLOPT_HTTPHEADER, l->headers);
+    l->headers = libcurl()->curl_slist_append(NULL, "Accept: application/json");
+    LIBCURL_SETOPT(request, CURLOPT_HTTPHEADER, l->headers);
     http_request_set_url(request, OAUTH_SETTING(settings_string, s, URL_SETTING), s->socks5, false);
     if (client_tls_apply(find_tls_option, jaas, request, text) != ERR_NONE) {
         err_wrap(text, "sasl.jaas.config");
@@ -244,6 +246,9 @@ static bool prepare_request(struct oauth_login *l, const struct oauth_settings *
 static bool configure(struct oauth_login *l, const struct oauth_settings *s,
                       const struct jaas *jaas, struct err_text *text)
 {
+    if (sasl_mechanism_load(SASL_OAUTHBEARER, text) != ERR_NONE) {
+        return false;
+    }
     const char *url = OAUTH_SETTING(settings_string, s, URL_SETTING);
     bool is_unsecured = false;
     bytes_printf(&l->extensions, "%s", "");
@@ -257,9 +262,9 @@ static bool configure(struct oauth_login *l, const struct oauth_settings *s,
         return prepare_request(l, s, jaas, text);
     }
     if (url != NULL && starts_with(url, "file:")) {
-        char *path = curl_easy_unescape(NULL, url + strlen("file:"), 0, NULL);
+        char *path = libcurl()->curl_easy_unescape(NULL, url + strlen("file:"), 0, NULL);
         l->source = jwt_source_of_file(path + (starts_with(path, "///") ? 2 : 0));
-        curl_free(path);
+        libcurl()->curl_free(path);
     } else if (url == NULL && is_unsecured) {
         l->source = jwt_source_of_unsecured(jaas, text);
     } else {
@@ -350,13 +355,15 @@ void oauth_login_free(struct oauth_login *l)
     }
     pthread_cond_destroy(&l->stop);
     pthread_mutex_destroy(&l->lock);
-    curl_easy_cleanup(l->request);
+    if (l->request != NULL) {
+        libcurl()->curl_easy_cleanup(l->request);
+        libcurl()->curl_slist_free_all(l->headers);
+    }
     client_credentials_free(l->credentials);
     password_free(l->token);
     bytes_free(&l->extensions);
     mem_free(l->subject);
     jwt_source_free(l->source);
-    curl_slist_free_all(l->headers);
     bytes_free(&l->form);
     mem_free(l);
 }

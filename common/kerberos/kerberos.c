@@ -8,11 +8,8 @@
  * known. */
 #include "common/kerberos/kerberos.h"
 
-#include <gssapi/gssapi_ext.h>
-#include <gssapi/gssapi_krb5.h>
-#include <krb5.h>
-
 #include "common/jvm/jvm_options.h"
+#include "common/libraries/libgssapi.h"
 
 enum { NO_SECURITY_LAYER = 1, LAYER_MESSAGE_BYTES = 4 };
 
@@ -80,8 +77,9 @@ static enum kerberos_step fail(struct kerberos_session *session, OM_uint32 major
     gss_buffer_desc cause = GSS_C_EMPTY_BUFFER;
     bool has_detail = minor != 0 && GSS_ROUTINE_ERROR(major) != GSS_S_DEFECTIVE_TOKEN &&
                       GSS_ROUTINE_ERROR(major) != GSS_S_BAD_MECH;
-    gss_display_status(&unused, has_detail ? minor : major,
-                       has_detail ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, GSS_C_NO_OID, &more, &cause);
+    libgssapi()->gss_display_status(&unused, has_detail ? minor : major,
+                                    has_detail ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, GSS_C_NO_OID,
+                                    &more, &cause);
     krb5_error_code code = (krb5_error_code)minor;
     int row = FIND_INDEX(i, ARRAY_LENGTH(remedies), remedies[i].code == code);
     const char *remedy = row >= 0 ? remedies[row].remedy : NULL;
@@ -94,7 +92,7 @@ static enum kerberos_step fail(struct kerberos_session *session, OM_uint32 major
     err_set(why, "%.*s%s%s", (int)(cause.length < 200 ? cause.length : 200),
             cause.value != NULL ? (const char *)cause.value : "", remedy != NULL ? "; " : "",
             remedy != NULL ? remedy : "");
-    gss_release_buffer(&unused, &cause);
+    libgssapi()->gss_release_buffer(&unused, &cause);
     if (login->uses_keytab) {
         err_wrap(why, "Kerberos, as %.100s with keytab %.100s", login->principal, login->keytab);
     } else {
@@ -119,14 +117,14 @@ static void take_buffer(gss_buffer_t buffer, struct bytes *to)
 {
     OM_uint32 unused = 0;
     bytes_append(to, buffer->value, buffer->length);
-    gss_release_buffer(&unused, buffer);
+    libgssapi()->gss_release_buffer(&unused, buffer);
 }
 
 static OM_uint32 import_name(OM_uint32 *minor, const char *text, gss_const_OID type,
                              gss_name_t *name)
 {
     gss_buffer_desc buffer = buffer_of(text, strlen(text));
-    return gss_import_name(minor, &buffer, (gss_OID)(uintptr_t)type, name);
+    return libgssapi()->gss_import_name(minor, &buffer, (gss_OID)(uintptr_t)type, name);
 }
 
 /* `keytab_key` and `cache_key` are the names under which the library expects the two. */
@@ -144,16 +142,17 @@ static OM_uint32 acquire_credentials(OM_uint32 *minor, struct kerberos_session *
         elements[store.count++] = (gss_key_value_element_desc){cache_key, session->cache};
     }
     gss_name_t name = GSS_C_NO_NAME;
-    OM_uint32 major = login->principal == NULL
-                          ? GSS_S_COMPLETE
-                          : import_name(minor, login->principal, GSS_KRB5_NT_PRINCIPAL_NAME, &name);
+    OM_uint32 major =
+        login->principal == NULL
+            ? GSS_S_COMPLETE
+            : import_name(minor, login->principal, *libgssapi()->GSS_KRB5_NT_PRINCIPAL_NAME, &name);
     if (!GSS_ERROR(major)) {
-        major = gss_acquire_cred_from(minor, name, GSS_C_INDEFINITE, gss_mech_set_krb5, usage,
-                                      store.count > 0 ? &store : GSS_C_NO_CRED_STORE,
-                                      &session->credentials, NULL, NULL);
+        major = libgssapi()->gss_acquire_cred_from(
+            minor, name, GSS_C_INDEFINITE, *libgssapi()->gss_mech_set_krb5, usage,
+            store.count > 0 ? &store : GSS_C_NO_CRED_STORE, &session->credentials, NULL, NULL);
     }
     OM_uint32 unused = 0;
-    gss_release_name(&unused, &name);
+    libgssapi()->gss_release_name(&unused, &name);
     return major;
 }
 
@@ -165,8 +164,8 @@ static enum kerberos_step send_layer(struct kerberos_session *session, step_fn *
     OM_uint32 minor = 0;
     gss_buffer_desc plain = buffer_of(layer, sizeof layer);
     gss_buffer_desc wrapped = GSS_C_EMPTY_BUFFER;
-    OM_uint32 major =
-        gss_wrap(&minor, session->context, 0, GSS_C_QOP_DEFAULT, &plain, NULL, &wrapped);
+    OM_uint32 major = libgssapi()->gss_wrap(&minor, session->context, 0, GSS_C_QOP_DEFAULT, &plain,
+                                            NULL, &wrapped);
     take_buffer(&wrapped, reply);
     session->next = next;
     return GSS_ERROR(major) ? fail(session, major, minor, why) : KERBEROS_SEND;
@@ -178,13 +177,14 @@ static enum kerberos_step receive_layer(struct kerberos_session *session, gss_bu
 {
     OM_uint32 minor = 0;
     gss_buffer_desc plain = GSS_C_EMPTY_BUFFER;
-    OM_uint32 major = gss_unwrap(&minor, session->context, message, &plain, NULL, NULL);
+    OM_uint32 major =
+        libgssapi()->gss_unwrap(&minor, session->context, message, &plain, NULL, NULL);
     if (GSS_ERROR(major)) {
         return fail(session, major, minor, why);
     }
     bool is_usable =
         plain.length >= LAYER_MESSAGE_BYTES && (*(const uint8_t *)plain.value & NO_SECURITY_LAYER);
-    gss_release_buffer(&minor, &plain);
+    libgssapi()->gss_release_buffer(&minor, &plain);
     return is_usable ? KERBEROS_DONE
                      : reject(why, "the peer requires a SASL security layer; use SASL_SSL instead");
 }
@@ -209,10 +209,10 @@ static enum kerberos_step initiate(struct kerberos_session *session, gss_buffer_
     OM_uint32 minor = 0;
     OM_uint32 flags = 0;
     gss_buffer_desc token = GSS_C_EMPTY_BUFFER;
-    OM_uint32 major = gss_init_sec_context(
-        &minor, session->credentials, &session->context, session->target, gss_mech_krb5,
-        GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, 0, GSS_C_NO_CHANNEL_BINDINGS,
-        message, NULL, &token, &flags, NULL);
+    OM_uint32 major = libgssapi()->gss_init_sec_context(
+        &minor, session->credentials, &session->context, session->target,
+        *libgssapi()->gss_mech_krb5, GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, 0,
+        GSS_C_NO_CHANNEL_BINDINGS, message, NULL, &token, &flags, NULL);
     take_buffer(&token, reply);
     if (GSS_ERROR(major)) {
         return fail(session, major, minor, why);
@@ -226,7 +226,8 @@ static enum kerberos_step initiate(struct kerberos_session *session, gss_buffer_
 
 static krb5_context krb5_context_of(struct kerberos_session *session)
 {
-    if (session->krb5_context == NULL && krb5_init_context(&session->krb5_context) != 0) {
+    if (session->krb5_context == NULL &&
+        libgssapi()->krb5_init_context(&session->krb5_context) != 0) {
         session->krb5_context = NULL;
     }
     return session->krb5_context;
@@ -259,8 +260,8 @@ static enum kerberos_step start_client(struct kerberos_session *session, gss_buf
     if (session->login.uses_keytab && kerberos_check_keytab(&session->login, why) != ERR_NONE) {
         return KERBEROS_FAILED;
     }
-    OM_uint32 major =
-        import_name(&minor, session->target_text, GSS_C_NT_HOSTBASED_SERVICE, &session->target);
+    OM_uint32 major = import_name(&minor, session->target_text,
+                                  *libgssapi()->GSS_C_NT_HOSTBASED_SERVICE, &session->target);
     if (GSS_ERROR(major)) {
         return fail(session, major, minor, why);
     }
@@ -268,7 +269,7 @@ static enum kerberos_step start_client(struct kerberos_session *session, gss_buf
     /* The library hides why it could not replace the tickets, and waits 30 s before trying again.
      */
     if (session->has_expired_tickets && session->login.uses_keytab && !session->has_private_cache) {
-        gss_release_cred(&minor, &session->credentials);
+        libgssapi()->gss_release_cred(&minor, &session->credentials);
         use_private_cache(session);
         step = send_ticket(session, message, reply, why);
     }
@@ -301,12 +302,12 @@ static enum kerberos_step start_server(struct kerberos_session *session, gss_buf
         return KERBEROS_FAILED;
     }
     if (!GSS_ERROR(major)) {
-        major = gss_accept_sec_context(&minor, &session->context, session->credentials, message,
-                                       GSS_C_NO_CHANNEL_BINDINGS, &client, NULL, &token, &flags,
-                                       NULL, NULL);
+        major = libgssapi()->gss_accept_sec_context(&minor, &session->context, session->credentials,
+                                                    message, GSS_C_NO_CHANNEL_BINDINGS, &client,
+                                                    NULL, &token, &flags, NULL, NULL);
     }
     if (major == GSS_S_COMPLETE) {
-        major = gss_display_name(&minor, client, &name, NULL);
+        major = libgssapi()->gss_display_name(&minor, client, &name, NULL);
     }
     if (major == GSS_S_COMPLETE) {
         session->client =
@@ -314,9 +315,9 @@ static enum kerberos_step start_server(struct kerberos_session *session, gss_buf
         take_buffer(&token, reply);
     }
     enum kerberos_step step = GSS_ERROR(major) ? fail(session, major, minor, why) : KERBEROS_SEND;
-    gss_release_buffer(&unused, &token);
-    gss_release_buffer(&unused, &name);
-    gss_release_name(&unused, &client);
+    libgssapi()->gss_release_buffer(&unused, &token);
+    libgssapi()->gss_release_buffer(&unused, &name);
+    libgssapi()->gss_release_name(&unused, &client);
     if (step != KERBEROS_SEND) {
         return step;
     }
@@ -375,11 +376,11 @@ const char *kerberos_session_default_realm(struct kerberos_session *session)
 {
     krb5_context context = krb5_context_of(session);
     char *realm = NULL;
-    if (context == NULL || krb5_get_default_realm(context, &realm) != 0) {
+    if (context == NULL || libgssapi()->krb5_get_default_realm(context, &realm) != 0) {
         return "";
     }
     const char *copy = arena_strdup(&session->arena, realm);
-    krb5_free_default_realm(context, realm);
+    libgssapi()->krb5_free_default_realm(context, realm);
     return copy;
 }
 
@@ -391,15 +392,15 @@ void kerberos_session_free(struct kerberos_session *session)
         return;
     }
     if (session->context != GSS_C_NO_CONTEXT) {
-        gss_delete_sec_context(&unused, &session->context, GSS_C_NO_BUFFER);
+        libgssapi()->gss_delete_sec_context(&unused, &session->context, GSS_C_NO_BUFFER);
     }
-    gss_release_cred(&unused, &session->credentials);
-    gss_release_name(&unused, &session->target);
+    libgssapi()->gss_release_cred(&unused, &session->credentials);
+    libgssapi()->gss_release_name(&unused, &session->target);
     if (session->has_private_cache && session->krb5_context != NULL &&
-        krb5_cc_resolve(session->krb5_context, session->cache, &cache) == 0) {
-        krb5_cc_destroy(session->krb5_context, cache);
+        libgssapi()->krb5_cc_resolve(session->krb5_context, session->cache, &cache) == 0) {
+        libgssapi()->krb5_cc_destroy(session->krb5_context, cache);
     }
-    krb5_free_context(session->krb5_context);
+    libgssapi()->krb5_free_context(session->krb5_context);
     arena_free(&session->arena);
     mem_free(session);
 }
@@ -411,32 +412,32 @@ enum err kerberos_check_keytab(const struct kerberos_login *login, struct err_te
     krb5_keytab keytab = NULL;
     krb5_keytab_entry entry;
     const char *remedy = "correct krb5.conf, or the file in KRB5_CONFIG";
-    krb5_error_code code = krb5_init_context(&context);
+    krb5_error_code code = libgssapi()->krb5_init_context(&context);
     if (code == 0) {
         remedy = "write the principal as NAME@REALM or NAME/HOST@REALM";
-        code = krb5_parse_name(context, login->principal, &principal);
+        code = libgssapi()->krb5_parse_name(context, login->principal, &principal);
     }
     if (code == 0) {
         remedy = "the JAAS option keyTab must name a keytab that this process's user can read";
-        code = krb5_kt_resolve(context, login->keytab, &keytab);
+        code = libgssapi()->krb5_kt_resolve(context, login->keytab, &keytab);
     }
     if (code == 0) {
-        code = krb5_kt_get_entry(context, keytab, principal, 0, 0, &entry);
+        code = libgssapi()->krb5_kt_get_entry(context, keytab, principal, 0, 0, &entry);
     }
     if (code == 0) {
-        krb5_free_keytab_entry_contents(context, &entry);
+        libgssapi()->krb5_free_keytab_entry_contents(context, &entry);
     } else {
-        const char *cause = krb5_get_error_message(context, code);
+        const char *cause = libgssapi()->krb5_get_error_message(context, code);
         err_set(text, "cannot use Kerberos principal %.100s from keytab %.100s: %.150s; %s",
                 login->principal, login->keytab, cause,
                 code == KRB5_KT_NOTFOUND ? "`klist -k` lists the keytab's principals" : remedy);
-        krb5_free_error_message(context, cause);
+        libgssapi()->krb5_free_error_message(context, cause);
     }
     if (keytab != NULL) {
-        krb5_kt_close(context, keytab);
+        libgssapi()->krb5_kt_close(context, keytab);
     }
-    krb5_free_principal(context, principal);
-    krb5_free_context(context);
+    libgssapi()->krb5_free_principal(context, principal);
+    libgssapi()->krb5_free_context(context);
     return code == 0 ? ERR_NONE : ERR_INVALID;
 }
 

@@ -1,5 +1,3 @@
-pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET GLOBAL libuv)
-
 # A console-only build uses POSIX calls instead of Linux-specific ones, for portability.
 if(BARNABAS_BROKER)
   set(calls syscalls_linux.c)

@@ -1,1 +1,1 @@
-module(sasl USES jvm base LINKS PkgConfig::OPENSSL)
+module(sasl USES libraries jvm base LINKS PkgConfig::OPENSSL)

@@ -1,5 +1,7 @@
 #include "common/sasl/kerberos_login.h"
 
+#include "common/sasl/mechanism.h"
+
 static const char *unless_empty(const char *value)
 {
     return value != NULL && value[0] != '\0' ? value : NULL;
@@ -37,7 +39,8 @@ enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool 
                   "set it to the first part of the brokers' principals, such as kafka, or select "
                   "another mechanism";
     }
-    return problem != NULL ? ERR_FAIL(text, ERR_INVALID, "%s", problem) : ERR_NONE;
+    return problem != NULL ? ERR_FAIL(text, ERR_INVALID, "%s", problem)
+                           : sasl_mechanism_load(SASL_GSSAPI, text);
 }
 
 static const char *copy_text(struct arena *arena, const char *text)

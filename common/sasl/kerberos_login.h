@@ -17,7 +17,8 @@ struct kerberos_login {
 
 /* Reads a Krb5LoginModule entry, or an empty `jaas`, which selects the default ticket cache.
  * `service` is the value of sasl.kerberos.service.name, or NULL. The result borrows from both.
- * Returns ERR_INVALID if the options are incomplete, or if `needs_service` and there is none. */
+ * Returns ERR_INVALID if the options are incomplete, or if `needs_service` and there is none.
+ * Otherwise it loads the Kerberos library, and returns the result of sasl_mechanism_load(). */
 enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool needs_service,
                              struct kerberos_login *out, struct err_text *text);
 struct kerberos_login kerberos_login_copy(const struct kerberos_login *login, struct arena *arena);

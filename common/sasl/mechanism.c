@@ -1,5 +1,6 @@
 #include "common/sasl/mechanism.h"
 
+#include "common/libraries/libraries.h"
 #include "common/sasl/kerberos_login.h"
 
 #define KAFKA_SECURITY "org.apache.kafka.common.security."
@@ -27,4 +28,14 @@ enum sasl_mechanism sasl_mechanism_of(const char *name)
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism)
 {
     return sasl_mechanisms[mechanism].name;
+}
+
+enum err sasl_mechanism_load(enum sasl_mechanism mechanism, struct err_text *text)
+{
+    if (mechanism == SASL_OAUTHBEARER) {
+        RETURN_IF_ERROR(library_load(&library_jose, "OAUTHBEARER", text));
+        return library_load(&library_curl, "OAUTHBEARER", text);
+    }
+    return mechanism == SASL_GSSAPI ? library_load(&library_gssapi, "GSSAPI (Kerberos)", text)
+                                    : ERR_NONE;
 }

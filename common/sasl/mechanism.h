@@ -29,3 +29,5 @@ extern const struct sasl_mechanism_info sasl_mechanisms[SASL_MECHANISMS];
 /* Looks up a mechanism by its case-sensitive name, such as "SCRAM-SHA-256". */
 enum sasl_mechanism sasl_mechanism_of(const char *name);
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
+/* Loads the libraries that the mechanism needs, if any. Returns an error of library_load(). */
+enum err sasl_mechanism_load(enum sasl_mechanism mechanism, struct err_text *text);

@@ -1,8 +1,3 @@
-pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
-pkg_check_modules(SNAPPY REQUIRED IMPORTED_TARGET snappy)
-pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
-pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-
 file(GLOB schemas CONFIGURE_DEPENDS schema/*.msg)
 set(generated ${PROJECT_BINARY_DIR}/generated/common/wire)
 list(TRANSFORM schemas REPLACE "^.*/(.*)\\.msg$" "${generated}/messages/\\1.h" OUTPUT_VARIABLE headers)

@@ -14,8 +14,15 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 # An empty summary makes the first line of each description the package's synopsis.
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")
 
+# dpkg-shlibdeps does not see the libraries that are loaded on first need. They are not merely recommended, because
+# "apt autoremove" could then remove a library that a node needs at its next start.
+foreach(program barnabasd barnabas)
+  get_property(packages GLOBAL PROPERTY BARNABAS_DEBIAN_PACKAGES_${program})
+  list(JOIN packages ", " loaded_by_${program})
+endforeach()
+
 set(CPACK_DEBIAN_BARNABASD_PACKAGE_NAME barnabasd)
-set(CPACK_DEBIAN_BARNABASD_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers | systemd-sysusers")
+set(CPACK_DEBIAN_BARNABASD_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers | systemd-sysusers, ${loaded_by_barnabasd}")
 set(CPACK_DEBIAN_BARNABASD_PACKAGE_RECOMMENDS "barnabas, ca-certificates")
 set(CPACK_DEBIAN_BARNABASD_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_BARNABASD_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/)
@@ -25,6 +32,7 @@ setting names, so Kafka clients and tools work unchanged. It needs no JVM.
 The service is not started or restarted automatically.")
 
 set(CPACK_DEBIAN_BARNABAS_PACKAGE_NAME barnabas)
+set(CPACK_DEBIAN_BARNABAS_PACKAGE_DEPENDS "${loaded_by_barnabas}")
 set(CPACK_DEBIAN_BARNABAS_PACKAGE_RECOMMENDS "ca-certificates, protobuf-compiler")
 set(CPACK_DEBIAN_BARNABAS_DESCRIPTION "terminal console for Barnabas and Apache Kafka clusters
 The console shows leaders, in-sync replicas and consumer lag live, and

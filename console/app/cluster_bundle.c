@@ -4,8 +4,6 @@
  *
  * Failure modes: a part that fails, crashes or exceeds its time is listed in index.json, and does
  * not affect the others. */
-#include <archive.h>
-#include <archive_entry.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -14,6 +12,7 @@
 #include <uv.h>
 
 #include "common/base/version.h"
+#include "common/libraries/libarchive.h"
 #include "console/app/bundle_parts.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
@@ -87,15 +86,16 @@ static void read_masked(FILE *file, struct bytes *to)
 
 static void add_file(struct bundle *b, const char *name, const struct bytes *contents)
 {
-    struct archive_entry *entry = archive_entry_new();
-    archive_entry_set_pathname(entry, TEXT_FORMAT("barnabas-bundle/%s", name));
-    archive_entry_set_mode(entry, AE_IFREG | 0600);
-    archive_entry_set_mtime(entry, clock_ms() / 1000, 0);
-    archive_entry_set_size(entry, (int64_t)contents->size);
+    struct archive_entry *entry = libarchive()->archive_entry_new();
+    libarchive()->archive_entry_set_pathname(entry, TEXT_FORMAT("barnabas-bundle/%s", name));
+    libarchive()->archive_entry_set_mode(entry, AE_IFREG | 0600);
+    libarchive()->archive_entry_set_mtime(entry, clock_ms() / 1000, 0);
+    libarchive()->archive_entry_set_size(entry, (int64_t)contents->size);
     b->has_archive_error |=
-        archive_write_header(b->archive, entry) != ARCHIVE_OK ||
-        archive_write_data(b->archive, contents->data, contents->size) != (ssize_t)contents->size;
-    archive_entry_free(entry);
+        libarchive()->archive_write_header(b->archive, entry) != ARCHIVE_OK ||
+        libarchive()->archive_write_data(b->archive, contents->data, contents->size) !=
+            (ssize_t)contents->size;
+    libarchive()->archive_entry_free(entry);
 }
 
 static void add_to_index(struct bundle *b, const struct bundle_part *part, int status,
@@ -216,6 +216,11 @@ static ssize_t append_block(UNUSED struct archive *archive, void *to, const void
 
 int cluster_bundle_run(const struct options *o)
 {
+    struct err_text text;
+    if (library_load(&library_archive, "cluster bundle", &text) != ERR_NONE) {
+        PRINT_ERROR("%s", text.text);
+        return FAILED;
+    }
     const char *path = o->words[0];
     LOCAL_ARENA(arena);
     LOCAL_BYTES(tar);
@@ -227,12 +232,13 @@ int cluster_bundle_run(const struct options *o)
         return FAILED;
     }
     b.files = json_object();
-    b.archive = archive_write_new();
+    b.archive = libarchive()->archive_write_new();
     b.has_archive_error =
-        archive_write_set_format_ustar(b.archive) != ARCHIVE_OK ||
-        (ends_with(path, "gz") && archive_write_add_filter_gzip(b.archive) != ARCHIVE_OK) ||
-        archive_write_set_bytes_in_last_block(b.archive, 1) != ARCHIVE_OK ||
-        archive_write_open(b.archive, &tar, NULL, append_block, NULL) != ARCHIVE_OK;
+        libarchive()->archive_write_set_format_ustar(b.archive) != ARCHIVE_OK ||
+        (ends_with(path, "gz") &&
+         libarchive()->archive_write_add_filter_gzip(b.archive) != ARCHIVE_OK) ||
+        libarchive()->archive_write_set_bytes_in_last_block(b.archive, 1) != ARCHIVE_OK ||
+        libarchive()->archive_write_open(b.archive, &tar, NULL, append_block, NULL) != ARCHIVE_OK;
     collect_parts(&b, parts, o);
     json_t *index =
         json_pack("{ss sI sb so}", "console_version", version_string(), "time_ms",
@@ -240,8 +246,9 @@ int cluster_bundle_run(const struct options *o)
     json_dump_callback(index, append_json, &index_text, JSON_INDENT(1) | JSON_SORT_KEYS);
     add_file(&b, "index.json", &index_text);
     int status = b.incomplete_count > 0 ? INCOMPLETE : 0;
-    if (b.has_archive_error || archive_write_close(b.archive) != ARCHIVE_OK) {
-        PRINT_ERROR("cannot build the archive: %s", text_or(archive_error_string(b.archive), ""));
+    if (b.has_archive_error || libarchive()->archive_write_close(b.archive) != ARCHIVE_OK) {
+        PRINT_ERROR("cannot build the archive: %s",
+                    text_or(libarchive()->archive_error_string(b.archive), ""));
         status = FAILED;
     } else if (!create_file(path, &tar)) {
         status = FAILED;
@@ -255,6 +262,6 @@ int cluster_bundle_run(const struct options *o)
                     b.incomplete_count, b.part_count);
     }
     json_decref(index);
-    archive_write_free(b.archive);
+    libarchive()->archive_write_free(b.archive);
     return status;
 }

@@ -1,11 +1,13 @@
 #include "console/cluster/rest_client.h"
 
+#include "common/aws/signature.h"
 #include "common/base/config.h"
 #include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/base/printable.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
+#include "common/libraries/libcurl.h"
 
 enum { REST_DEFAULT_MAX_BYTES = 32 << 20, REST_MAX_POLL_MS = 50 };
 
@@ -39,14 +41,10 @@ struct rest_client {
 
 const char *rest_escape(struct arena *arena, const char *text)
 {
-    char *escaped = curl_easy_escape(NULL, text, 0);
-    ASSERT(escaped != NULL);
     /* These two segments would select another resource. */
-    text = str_equal(text, ".")    ? "%2E"
+    return str_equal(text, ".")    ? "%2E"
            : str_equal(text, "..") ? "%2E%2E"
-                                   : arena_strdup(arena, escaped);
-    curl_free(escaped);
-    return text;
+                                   : signature_encode(text, "", arena);
 }
 
 /* An empty credential counts as unset, because templates of client.properties leave them empty. */
@@ -85,16 +83,16 @@ static void make_prototype(struct rest_client *c, const struct rest_options *o)
     if (client_tls_apply(find_rest_setting, o, curl, &c->tls_error) != ERR_NONE) {
         err_wrap(&c->tls_error, "%s: %sssl.*", o->service, o->prefix);
     }
-    c->headers = curl_slist_append(NULL, "Content-Type: application/json");
-    c->headers = curl_slist_append(c->headers, "Expect:");
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, c->headers);
-    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_rest_data);
-    curl_easy_setopt(curl, CURLOPT_USERPWD, find_rest_setting(o, "basic.auth.user.info"));
+    c->headers = libcurl()->curl_slist_append(NULL, "Content-Type: application/json");
+    c->headers = libcurl()->curl_slist_append(c->headers, "Expect:");
+    LIBCURL_SETOPT(curl, CURLOPT_HTTPHEADER, c->headers);
+    LIBCURL_SETOPT(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    LIBCURL_SETOPT(curl, CURLOPT_PATH_AS_IS, 1L);
+    LIBCURL_SETOPT(curl, CURLOPT_WRITEFUNCTION, on_rest_data);
+    LIBCURL_SETOPT(curl, CURLOPT_USERPWD, find_rest_setting(o, "basic.auth.user.info"));
     const char *token = find_rest_setting(o, "bearer.auth.token");
-    curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token);
-    curl_easy_setopt(curl, CURLOPT_HTTPAUTH, token != NULL ? CURLAUTH_BEARER : CURLAUTH_BASIC);
+    LIBCURL_SETOPT(curl, CURLOPT_XOAUTH2_BEARER, token);
+    LIBCURL_SETOPT(curl, CURLOPT_HTTPAUTH, token != NULL ? CURLAUTH_BEARER : CURLAUTH_BASIC);
 }
 
 struct rest_client *rest_client_new(uv_loop_t *loop, const struct rest_options *o)
@@ -106,7 +104,7 @@ struct rest_client *rest_client_new(uv_loop_t *loop, const struct rest_options *
         return NULL;
     }
     struct setting_list urls = settings_list(o->settings, name);
-    struct rest_client *c = MEM_NEW(struct rest_client, .multi = curl_multi_init());
+    struct rest_client *c = MEM_NEW(struct rest_client, .multi = libcurl()->curl_multi_init());
     ASSERT(c->multi != NULL);
     c->options = (struct rest_options){arena_strdup(&c->arena, o->service),
                                        .prefix = arena_strdup(&c->arena, o->prefix),
@@ -137,8 +135,8 @@ struct rest_client *rest_client_new(uv_loop_t *loop, const struct rest_options *
 static void end_transfer(struct rest_call *call)
 {
     if (call->transfer != NULL) {
-        curl_multi_remove_handle(call->client->multi, call->transfer);
-        RELEASE_AND_NULL(curl_easy_cleanup, call->transfer);
+        libcurl()->curl_multi_remove_handle(call->client->multi, call->transfer);
+        RELEASE_AND_NULL(libcurl()->curl_easy_cleanup, call->transfer);
     }
     call->received.size = 0;
 }
@@ -164,9 +162,9 @@ void rest_client_cancel(struct rest_client *c, const void *ctx)
 static void release_rest_client(uv_handle_t *timer)
 {
     struct rest_client *c = CONTAINER_OF(timer, struct rest_client, timer);
-    curl_multi_cleanup(c->multi);
-    curl_easy_cleanup(c->prototype);
-    curl_slist_free_all(c->headers);
+    libcurl()->curl_multi_cleanup(c->multi);
+    libcurl()->curl_easy_cleanup(c->prototype);
+    libcurl()->curl_slist_free_all(c->headers);
     arena_free(&c->arena);
     mem_free(c);
 }
@@ -188,7 +186,7 @@ void rest_client_free(struct rest_client *c)
 
 static void start_transfer(struct rest_client *c, struct rest_call *call)
 {
-    CURL *curl = call->transfer = curl_easy_duphandle(c->prototype);
+    CURL *curl = call->transfer = libcurl()->curl_easy_duphandle(c->prototype);
     ASSERT(curl != NULL);
     call->url_index = call->attempts++ == 0 ? c->url_index : (call->url_index + 1) % c->url_count;
     /* With unusable TLS settings, the transfer gets no URL, and so fails without connecting. */
@@ -198,13 +196,13 @@ static void start_transfer(struct rest_client *c, struct rest_call *call)
         http_request_set_url(curl, url, c->socks5, false);
     }
     if (!str_equal(call->request.method, "GET")) {
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, call->body);
-        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, call->request.method);
+        LIBCURL_SETOPT(curl, CURLOPT_POSTFIELDS, call->body);
+        LIBCURL_SETOPT(curl, CURLOPT_CUSTOMREQUEST, call->request.method);
     }
     /* libcurl repeats a request if a reused connection closes before the response. */
-    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, (long)!call->request.is_read_only);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, call);
-    curl_multi_add_handle(c->multi, curl);
+    LIBCURL_SETOPT(curl, CURLOPT_FRESH_CONNECT, (long)!call->request.is_read_only);
+    LIBCURL_SETOPT(curl, CURLOPT_WRITEDATA, call);
+    libcurl()->curl_multi_add_handle(c->multi, curl);
 }
 
 static enum err explain_transfer_error(const struct rest_options *o, CURLcode result,
@@ -221,8 +219,8 @@ static enum err explain_transfer_error(const struct rest_options *o, CURLcode re
     }
     bool is_untrusted =
         result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
-    return ERR_FAIL(text, ERR_UNREACHABLE, "%s; check %s%s", curl_easy_strerror(result), o->prefix,
-                    is_untrusted ? "ssl.truststore.location" : "url");
+    return ERR_FAIL(text, ERR_UNREACHABLE, "%s; check %s%s", libcurl()->curl_easy_strerror(result),
+                    o->prefix, is_untrusted ? "ssl.truststore.location" : "url");
 }
 
 static enum err read_rest_response(const struct rest_call *call, struct rest_response *r,
@@ -231,7 +229,7 @@ static enum err read_rest_response(const struct rest_call *call, struct rest_res
     const char *prefix = call->client->options.prefix;
     const struct bytes *data = &call->received;
     long status = 0;
-    curl_easy_getinfo(call->transfer, CURLINFO_RESPONSE_CODE, &status);
+    LIBCURL_GETINFO(call->transfer, CURLINFO_RESPONSE_CODE, &status);
     r->status = (int)status;
     r->body_bytes = data->size;
     r->hash = data->size > 0 ? hash_bytes(data->data, data->size) : 0;
@@ -300,7 +298,7 @@ static void finish_transfer(struct rest_client *c, struct rest_call *call, CURLc
         printable_replace(text.text);
     }
     long sent_bytes = 0;
-    curl_easy_getinfo(call->transfer, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    LIBCURL_GETINFO(call->transfer, CURLINFO_REQUEST_SIZE, &sent_bytes);
     end_transfer(call);
     bool is_repeatable = call->request.is_read_only || sent_bytes == 0;
     bool is_bad_address = r.error != ERR_NONE && r.error != ERR_TOO_LARGE &&
@@ -326,8 +324,8 @@ void rest_client_poll(struct rest_client *c)
             start_transfer(c, call);
         }
     }
-    curl_multi_perform(c->multi, &count);
-    for (const CURLMsg *done; (done = curl_multi_info_read(c->multi, &count)) != NULL;) {
+    libcurl()->curl_multi_perform(c->multi, &count);
+    for (const CURLMsg *done; (done = libcurl()->curl_multi_info_read(c->multi, &count)) != NULL;) {
         struct rest_call *finished =
             LIST_FIND(call, &c->calls, struct rest_call, link, call->transfer == done->easy_handle);
         ASSERT(finished != NULL);

@@ -15,7 +15,7 @@ TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "CHANGELOG.md",
 IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 
 # Only these folders may call the operating system directly. Other code must go through broker/env.
-OS_ACCESS_ALLOWED = ("broker/os/", "common/kerberos/", "common/net/", "common/secrets/", "console/", "tests/")
+OS_ACCESS_ALLOWED = ("broker/os/", "common/kerberos/", "common/libraries/", "common/net/", "common/secrets/", "console/", "tests/")
 BANNED = [
     (r"clock_gettime|gettimeofday|localtime(?:_r)?|gmtime(?:_r)?|time", "env_now_ms or env_timestamp_ms"),
     (r"env_wall_ms", "env_expiry_ms, env_retention_start_ms or env_timestamp_ms, which allow for a wrong clock"),

@@ -6,6 +6,7 @@
 #include "common/base/ini.h"
 #include "common/client/cluster.h"
 #include "common/jvm/jvm_options.h"
+#include "common/libraries/libraries.h"
 #include "common/secrets/read_file.h"
 #include "common/secrets/write_file.h"
 #include "console/cluster/config/client_config.h"
@@ -166,6 +167,9 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     }
     if (e == ERR_NONE) {
         e = connect_config_check(c->settings, text);
+    }
+    if (e == ERR_NONE && settings_list(c->settings, "schema.registry.url").count > 0) {
+        e = library_load(&library_curl, "schema.registry.url", text);
     }
     t->command_config = settings_string(c->settings, "command.config");
     if (e != ERR_NONE || t->bootstrap != NULL) {

@@ -1,6 +1,7 @@
 #include "console/cluster/config/connect_config.h"
 
 #include "common/base/config.h"
+#include "common/libraries/libraries.h"
 
 int connect_config_list(const struct settings *s, struct connect_endpoint out[CONNECT_MAX_CLUSTERS])
 {
@@ -44,7 +45,7 @@ enum err connect_config_check(const struct settings *s, struct err_text *text)
                 info.origin, info.name, CONNECT_MAX_CLUSTERS);
         }
     }
-    return ERR_NONE;
+    return count > 0 ? library_load(&library_curl, "Kafka Connect", text) : ERR_NONE;
 }
 
 const char *connect_config_resolve(const struct settings *s, const char *argument,

@@ -19,6 +19,7 @@
 #include "common/base/version.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
+#include "common/libraries/libcurl.h"
 #include "common/sasl/scram.h"
 #include "common/secrets/read_file.h"
 #include "console/base/clock.h"
@@ -80,25 +81,25 @@ static enum err send_request(void *ctx, const struct credentials_request *reques
     CURL *curl = http_request_new(request->timeout_ms);
     struct curl_slist *headers = NULL;
     for (const char *const *line = request->headers; *line != NULL; line++) {
-        headers = curl_slist_append(headers, *line);
+        headers = libcurl()->curl_slist_append(headers, *line);
     }
     http_request_set_url(curl, request->url, l->socks5, true);
     if (request->bypasses_proxy) {
-        curl_easy_setopt(curl, CURLOPT_PROXY, "");
+        LIBCURL_SETOPT(curl, CURLOPT_PROXY, "");
     }
     if (!str_equal(request->method, "GET")) {
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body);
+        LIBCURL_SETOPT(curl, CURLOPT_POSTFIELDS, request->body);
     }
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    LIBCURL_SETOPT(curl, CURLOPT_CUSTOMREQUEST, request->method);
+    LIBCURL_SETOPT(curl, CURLOPT_HTTPHEADER, headers);
     enum err e = client_tls_apply(find_truststore, request, curl, text);
     CURLcode code =
         e == ERR_NONE ? http_request_perform(curl, &l->is_stopping, status, out) : CURLE_OK;
     if (code != CURLE_OK) {
-        e = ERR_FAIL(text, ERR_IO, "%.100s: %s", request->url, curl_easy_strerror(code));
+        e = ERR_FAIL(text, ERR_IO, "%.100s: %s", request->url, libcurl()->curl_easy_strerror(code));
     }
-    curl_easy_cleanup(curl);
-    curl_slist_free_all(headers);
+    libcurl()->curl_easy_cleanup(curl);
+    libcurl()->curl_slist_free_all(headers);
     return l->is_stopping ? ERR_CANCELLED : e;
 }
 
@@ -202,12 +203,12 @@ void iam_login_sign(const struct credentials *credentials, const char *region, c
     json_auto_t *message = json_pack("{ss ss}", "version", "2020_10_22", "host", host);
     while (query != NULL) {
         char *name = strsep(&query, "=");
-        char *value = curl_easy_unescape(NULL, strsep(&query, "&"), 0, NULL);
+        char *value = libcurl()->curl_easy_unescape(NULL, strsep(&query, "&"), 0, NULL);
         for (char *c = name; *c != '\0'; c++) {
             *c = (char)tolower(*c);
         }
         json_object_set_new(message, name, json_string(value));
-        curl_free(value);
+        libcurl()->curl_free(value);
     }
     AUTO_FREE char *json = json_dumps(message, JSON_COMPACT);
     bytes_printf(out, "%s", json != NULL ? json : "");
@@ -300,6 +301,9 @@ bool iam_login_ignores_option(const char *name)
 struct iam_login *iam_login_new(bool uses_oauth, const struct jaas *jaas, const char *socks5,
                                 struct err_text *text)
 {
+    if (library_load(&library_curl, "AWS IAM", text) != ERR_NONE) {
+        return NULL;
+    }
     if (jaas_option(jaas, "awsMskRegionProvider") != NULL) {
         return ERR_FAIL(text, NULL,
                         "the JAAS option awsMskRegionProvider names a Java class; remove it, and "

@@ -1,5 +1,6 @@
 /* Histograms, the text format, the health check and the reference page. Run this program with
  * --write to regenerate the page. */
+#include <dependencies.h>
 #include <arpa/inet.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -152,6 +153,7 @@ static void test_text_format(void **state)
     arena_free(&samples.arena);
 }
 
+#if HAVE_MICROHTTPD
 static void assert_reports_stall(uint16_t port, const char *path)
 {
     struct sockaddr_in address = {
@@ -192,6 +194,7 @@ static void test_stuck_event_loop(void **state)
     metrics_endpoint_close(endpoint);
     os_free(os);
 }
+#endif
 
 TEST_MAIN()
 {
@@ -210,7 +213,9 @@ TEST_MAIN()
         cmocka_unit_test(test_maximum_forgets_old_values),
         cmocka_unit_test(test_text_format),
         cmocka_unit_test(test_long_labels_are_shortened_and_stay_distinct),
+#if HAVE_MICROHTTPD
         cmocka_unit_test(test_stuck_event_loop),
+#endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

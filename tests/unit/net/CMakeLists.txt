@@ -1,3 +1,1 @@
-pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET GLOBAL libuv)
-
 unit_tests(net_tests SOURCES fixture.c ../../support/certs.c USES net_layers net base LINKS PkgConfig::LIBUV PkgConfig::OPENSSL)
