@@ -39,8 +39,10 @@ enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool 
                   "set it to the first part of the brokers' principals, such as kafka, or select "
                   "another mechanism";
     }
-    return problem != NULL ? ERR_FAIL(text, ERR_INVALID, "%s", problem)
-                           : sasl_mechanism_load(SASL_GSSAPI, text);
+    if (problem != NULL) {
+        return ERR_FAIL(text, ERR_INVALID, "%s", problem);
+    }
+    return sasl_mechanism_load(SASL_GSSAPI, text);
 }
 
 static const char *copy_text(struct arena *arena, const char *text)
