@@ -427,7 +427,8 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
     }
     if (leader_id >= 0 && !(broker->settings->roles & BROKER_ROLE_BROKER)) {
         server_begin_serving(broker); /* A controller-only node does not register as a broker. */
-    } else if (leader_id >= 0) {
+    } else if (leader_id >= 0 && !server_is_only_node(broker)) {
+        /* A single node registers in on_activated(). An earlier request would only back off. */
         broker_lifecycle_register(broker);
     }
     controller_registration_update(broker);
