@@ -77,23 +77,30 @@ static struct process_facts inspect_process(void *ctx)
     struct process_facts facts = {.open_files_percent = os_open_files_percent(program->os)};
     facts.tls_listener = os_tls_first_expiry(program->os, &facts.tls_expires_ms);
     facts.tls_refusal = os_tls_first_refusal(program->os);
-    start_check_get_facts(program->start_check, &facts);
+    if (program->start_check != NULL) {
+        start_check_get_facts(program->start_check, &facts);
+    }
     return facts;
 }
 
 static void on_ready(void *ctx, struct broker *broker)
 {
     struct program *program = ctx;
+    struct dev_node *dev_node = program->options->dev_node;
     log_output_flush();
     /* The banner is for people. Standard output often shares the log's pipe, which may be full. */
-    if (log_output_is_plain() && !stdout_is_blocked()) {
+    if (dev_node == NULL && log_output_is_plain() && !stdout_is_blocked()) {
         print_banner(broker);
     }
     service_notify_ready(program->service);
     mem_cache_trim();
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
     broker_record_pauses(broker);
-    program->start_check = start_check_new(program->os, program->options, program->settings);
+    if (dev_node != NULL) { /* Such a node never restarts. */
+        dev_on_node_ready(dev_node, broker);
+    } else {
+        program->start_check = start_check_new(program->os, program->options, program->settings);
+    }
     self_check_start(broker, inspect_process, block_statistics_read);
 }
 
@@ -137,6 +144,11 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     os_stop(program->os, (int)code);
 }
 
+static void discard_audit_lines(struct audit_batch batch)
+{
+    audit_discard(&batch);
+}
+
 static int run(struct os *os, struct logger *logger, struct broker_settings *settings,
                const struct options *options)
 {
@@ -157,8 +169,12 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     struct err_text text = {""};
     batch_validator_limit_decompression(memory_plan_decompressed_batch_bytes(settings));
     os_set_free_buffer_limit(os, (size_t)memory_plan_value(settings, PLANNED_FREE_BUFFERS));
-    audit_set_output(
-        log_output_for_audit((size_t)memory_plan_value(settings, PLANNED_AUDIT_BACKLOG)));
+    static struct audit_output audit;
+    audit = *log_output_for_audit((size_t)memory_plan_value(settings, PLANNED_AUDIT_BACKLOG));
+    if (options->dev_node != NULL && logger->level < LOGGER_INFO) {
+        audit.submit = discard_audit_lines; /* Elsewhere, no logger level may hide them. */
+    }
+    audit_set_output(&audit);
     enum err error = options->format
                          ? ERR_NONE
                          : monitoring_start(os, settings, &program.broker, &monitoring, &text);
@@ -170,9 +186,14 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     program.service = service_new(
         os, program.broker,
         !options->format && settings_bool(settings->values, "service.await.in.sync.enable"));
-    os_on_signal(os, on_signal, &program);
+    if (options->dev_node == NULL) { /* Temporary data needs no clean shutdown. */
+        os_on_signal(os, on_signal, &program);
+    }
     os_block_sighup(false);
     int code = os_run(os);
+    if (options->dev_node != NULL) {
+        initial_topics_cancel(&options->dev_node->topics);
+    }
     start_check_free(program.start_check);
     service_free(program.service);
     broker_free(program.broker);
@@ -331,6 +352,56 @@ static size_t public_argument_size(const char *argument)
     return is_secret ? (size_t)(equals + 1 - argument) : strlen(argument);
 }
 
+static int run_with_os(const struct options *options)
+{
+    struct err_text text = {""};
+    kerberos_apply_java_options();
+    /* libuv runs DNS lookups on half of its pool, by default two threads. The names of two stopped
+     * nodes would occupy both. */
+    (void)setenv("UV_THREADPOOL_SIZE", "16", 0);
+    os_block_sighup(true);
+    struct logger logger = os_logger(options->verbose ? LOGGER_DEBUG : LOGGER_INFO);
+    struct os *os = os_open(&logger, &text);
+    if (os == NULL) {
+        return report_error(BROKER_EXIT_FAILED, text.text);
+    }
+    if (options->dev_node != NULL) {
+        os_disable_syncs(os);
+    }
+    uint64_t first_half = env_random(os_env(os));
+    hash_set_key(first_half, env_random(os_env(os)));
+    int code = run_command(os, &logger, options);
+    if (os_is_resolving(os)) { /* A dead name server would delay the exit for many seconds. */
+        fflush(stdout);
+        log_output_close();
+        _Exit(code);
+    }
+    os_free(os);
+    signal(SIGHUP, SIG_IGN); /* The log may take seconds to drain. */
+    log_output_close();
+    return code;
+}
+
+static int run_dev_node(void *ctx, struct dev_node *node)
+{
+    struct options *options = ctx;
+    size_t size = sizeof *options->sets;
+    memmove(options->sets + node->setting_count, options->sets, (size_t)options->set_count * size);
+    memcpy(options->sets, node->settings, (size_t)node->setting_count * size);
+    options->set_count += node->setting_count;
+    options->dev_node = node;
+    return run_with_os(options);
+}
+
+static int run_dev(struct options *options)
+{
+    struct err_text text = {""};
+    options->dev.sets = options->sets;
+    options->dev.set_count = options->set_count;
+    enum broker_exit code = dev_run(&options->dev, run_dev_node, options, &text);
+    return text.text[0] != '\0' ? report_error(code, text.text) : (int)code;
+}
+
 int main(int argc, char **argv)
 {
     struct options options;
@@ -352,26 +423,5 @@ int main(int argc, char **argv)
         options_help(options.command);
         return BROKER_EXIT_OK;
     }
-    kerberos_apply_java_options();
-    /* libuv runs DNS lookups on half of its pool, by default two threads. The names of two stopped
-     * nodes would occupy both. */
-    (void)setenv("UV_THREADPOOL_SIZE", "16", 0);
-    os_block_sighup(true);
-    struct logger logger = os_logger(options.verbose ? LOGGER_DEBUG : LOGGER_INFO);
-    struct os *os = os_open(&logger, &text);
-    if (os == NULL) {
-        return report_error(BROKER_EXIT_FAILED, text.text);
-    }
-    uint64_t first_half = env_random(os_env(os));
-    hash_set_key(first_half, env_random(os_env(os)));
-    int code = run_command(os, &logger, &options);
-    if (os_is_resolving(os)) { /* A dead name server would delay the exit for many seconds. */
-        fflush(stdout);
-        log_output_close();
-        _Exit(code);
-    }
-    os_free(os);
-    signal(SIGHUP, SIG_IGN); /* The log may take seconds to drain. */
-    log_output_close();
-    return code;
+    return options.is_dev && !options.help ? run_dev(&options) : run_with_os(&options);
 }

@@ -13,6 +13,7 @@ enum option_id {
     OPT_ADD_SCRAM,
     OPT_FEATURE,
     OPT_SET,
+    OPT_TOPIC,
     OPT_FILES,
     OPT_DECODER,
     OPT_MAX_BYTES,
@@ -84,6 +85,22 @@ static const struct option_row format_options[] = {
     {0},
 };
 
+static const struct option_row dev_options[] = {
+    {"--port", "PORT", STORE(dev.port),
+     .help = "listen on this port of 127.0.0.1 (default 9092), and further nodes on the next "
+             "ports; 0 picks free ports"},
+    {"--nodes", "N", STORE(dev.nodes),
+     .help = "start N brokers (default 1); topics get up to three replicas"},
+    {"--topic", "NAME[:PARTITIONS]", OPT_TOPIC, .help = "create this topic; may be repeated"},
+    {"--exit-with-parent", NULL, STORE(dev.exits_with_parent),
+     .help = "end when the parent process ends, as well as on a signal"},
+    {"--set", "KEY=VALUE", OPT_SET,
+     .help = "override a setting on every node; may be repeated. The KAFKA_* environment variables "
+             "are ignored"},
+    {"--verbose", NULL, STORE(verbose), .help = "log all messages, not only warnings and errors"},
+    {0},
+};
+
 static const struct option_row setup_options[] = {
     {"--prefix", "PATH", STORE(setup.prefix),
      .help = "only prepare PATH/broker.ini and the data, without root or systemd"},
@@ -141,18 +158,20 @@ static const struct command_row {
     const struct option_row *options;
     const char *exit_codes; /* One digit for each. */
     size_t flag_offset;     /* The flag in struct options that selects the command. */
-    /* What its arguments are. A command without any reads the node's settings instead, and also
-     * accepts the server's options. */
-    const char *operand;
+    const char *operand;    /* What its arguments are, or NULL if it has none. */
 } commands[] = {
     {"", "barnabasd [--config FILE] [OPTION]...",
      "a message broker that speaks the Apache Kafka protocol", server_options, "0123", 0, NULL},
+    {"dev", "barnabasd dev [OPTION]...",
+     "run a temporary cluster for tests, print bootstrap.servers when it is ready, and remove its "
+     "data when it ends",
+     dev_options, "0123", offsetof(struct options, is_dev), NULL},
     {"setup", "barnabasd setup [OPTION]... DIR/HOST",
      "install, format and start the node that `barnabas cluster init` has prepared for this host",
      setup_options, "0123", offsetof(struct options, is_setup), "node directory"},
     {"format", "barnabasd format [--config FILE] [OPTION]...",
-     "format empty log directories and exit (a first start also formats them)", format_options,
-     "0123", offsetof(struct options, format), NULL},
+     "format empty log directories, as a first start does, and exit", format_options, "0123",
+     offsetof(struct options, format), NULL},
     {"recover-quorum", "barnabasd recover-quorum [--config FILE] [OPTION]...",
      "after the permanent loss of most controllers, show a plan that makes this stopped controller "
      "the only voter",
@@ -162,8 +181,8 @@ static const struct command_row {
      "files, as kafka-dump-log does",
      dump_options, "02567", offsetof(struct options, dump_log), "file"},
     {"verify", "barnabasd verify DIR...",
-     "check the files in the log directories of a stopped node, without changing any", no_options,
-     "024567", offsetof(struct options, verify), "log directory"},
+     "check a stopped node's log directories, without changing them", no_options, "024567",
+     offsetof(struct options, verify), "log directory"},
 };
 
 enum { COMMANDS = ARRAY_LENGTH(commands), MAX_OPTIONS = 64 };
@@ -181,6 +200,21 @@ struct parser {
     struct option long_options[MAX_OPTIONS + 1];
     char letters[2 * MAX_OPTIONS + 3];
 };
+
+/* Returns true if the command reads a node's settings, and so accepts the server's options. */
+static bool reads_settings(const struct command_row *command)
+{
+    return command->operand == NULL && command->options != dev_options;
+}
+
+static bool has_option(const struct command_row *command, const char *name)
+{
+    const struct option_row *row = command->options;
+    while (row->name != NULL && strcmp(row->name, name) != 0) {
+        row++;
+    }
+    return row->name != NULL;
+}
 
 static enum err choose_voters(struct options *out, enum broker_format_voters voters,
                               struct err_text *text)
@@ -215,6 +249,17 @@ static enum err parse_max_bytes(struct options *out, const char *value, struct e
     return ERR_NONE;
 }
 
+static enum err append_value(const struct option_row *row, const char *value, const char **values,
+                             int *count, int max, const char *remedy, struct err_text *text)
+{
+    if (*count == max) {
+        return ERR_FAIL(text, ERR_INVALID, "at most %d %s arguments are allowed: %s", max,
+                        row->name, remedy);
+    }
+    values[(*count)++] = value;
+    return ERR_NONE;
+}
+
 static enum err apply(const struct option_row *row, const char *value, struct options *out,
                       struct err_text *text)
 {
@@ -235,31 +280,17 @@ static enum err apply(const struct option_row *row, const char *value, struct op
     case OPT_NO_INITIAL_CONTROLLERS:
         return choose_voters(out, BROKER_FORMAT_NO_INITIAL, text);
     case OPT_ADD_SCRAM:
-        if (out->scram_count == OPTIONS_SCRAM_MAX) {
-            return ERR_FAIL(text, ERR_INVALID,
-                            "at most %d --add-scram arguments are allowed: add other users later",
-                            OPTIONS_SCRAM_MAX);
-        }
-        out->scram[out->scram_count++] = value;
-        break;
+        return append_value(row, value, out->scram, &out->scram_count, OPTIONS_SCRAM_MAX,
+                            "add other users later", text);
     case OPT_FEATURE:
-        if (out->feature_count == OPTIONS_FEATURES_MAX) {
-            return ERR_FAIL(text, ERR_INVALID,
-                            "at most %d --feature arguments are allowed: name each feature once",
-                            OPTIONS_FEATURES_MAX);
-        }
-        out->features[out->feature_count++] = value;
-        break;
+        return append_value(row, value, out->features, &out->feature_count, OPTIONS_FEATURES_MAX,
+                            "name each feature once", text);
     case OPT_SET:
-        if (out->set_count == OPTIONS_SETS_MAX) {
-            return ERR_FAIL(
-                text, ERR_INVALID,
-                "at most %d --set arguments are allowed: put the settings in a file and use "
-                "--config",
-                OPTIONS_SETS_MAX);
-        }
-        out->sets[out->set_count++] = value;
-        break;
+        return append_value(row, value, out->sets, &out->set_count, OPTIONS_SETS_MAX,
+                            "put the settings in a file and use --config", text);
+    case OPT_TOPIC:
+        return append_value(row, value, out->dev.topics, &out->dev.topic_count, DEV_TOPICS_MAX,
+                            "create other topics later", text);
     case OPT_FILES:
         if (out->dump_files != NULL) {
             return ERR_FAIL(text, ERR_INVALID,
@@ -289,6 +320,9 @@ static void add_options(struct parser *p, const struct command_row *command,
                         const struct option_row *table)
 {
     for (const struct option_row *row = table; row->name != NULL; row++) {
+        if (ARRAY_ANY(known, p->options, p->count, strcmp(known->row->name, row->name) == 0)) {
+            continue; /* Commands that share an option differ only in its help. */
+        }
         ASSERT(p->count < MAX_OPTIONS);
         int has_arg = row->id == OPT_HELP     ? optional_argument
                       : row->argument != NULL ? required_argument
@@ -346,14 +380,14 @@ static enum err check_command(const struct parser *p, const struct options *opti
 {
     const struct command_row *command = options->command;
     for (const struct known_option *o = p->options; o < p->options + p->count; o++) {
-        if (!o->is_used || o->command == command) {
+        if (!o->is_used || o->command == command || has_option(command, o->row->name)) {
             continue;
         }
         if (o->command != commands) {
             return ERR_FAIL(text, ERR_INVALID, "%s requires the %s command", o->row->name,
                             o->command->name);
         }
-        if (command->operand != NULL) {
+        if (!reads_settings(command)) {
             return ERR_FAIL(text, ERR_INVALID, "%s cannot be used with the %s command",
                             o->row->name, command->name);
         }
@@ -463,7 +497,7 @@ void options_help(const struct command_row *command)
 {
     printf("usage: %s\n\n", command->usage);
     print_entry("", 0, command->help);
-    if (command->operand == NULL) {
+    if (reads_settings(command)) {
         print_options("settings", settings_options);
     }
     print_options("options", command->options);
@@ -524,6 +558,7 @@ void options_man(struct bytes *to)
     man_term(to, "BARNABAS_CORE_DUMPS",
              "If 1, a crash may write a core dump, which contains passwords and keys.");
     man_term(to, "STATE_DIRECTORY", "The default log directory.");
+    man_term(to, "TMPDIR", "Where the dev command stores its data (default /tmp).");
     man_heading(to, "EXIT STATUS");
     for (size_t i = 0; i < ARRAY_LENGTH(exits); i++) {
         man_term(to, exits[i].code, exits[i].meaning);

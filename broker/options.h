@@ -2,6 +2,7 @@
  * --help and the manual page. */
 #pragma once
 
+#include "broker/os/dev/dev.h"
 #include "broker/inspect/inspect.h"
 #include "broker/server/broker.h"
 #include "broker/server/quorum_recovery.h"
@@ -23,13 +24,16 @@ struct options {
     struct quorum_recovery_options recovery;
     bool is_setup;
     struct setup_options setup; /* Its `source` is paths[0]. */
+    bool is_dev;
+    struct dev_options dev;
+    struct dev_node *dev_node; /* Set only in the process of a node of the dev command. */
     bool format;
     enum broker_format_voters format_voters;
     const char *initial_controllers; /* Set only for BROKER_FORMAT_INITIAL. */
     const char *cluster_id;          /* The argument of --cluster-id, or NULL. */
     const char *config;              /* The argument of --config, or NULL. */
     const char *data_dir;            /* The argument of --data-dir, or NULL. */
-    const char *sets[OPTIONS_SETS_MAX];
+    const char *sets[DEV_SETTINGS_MAX + OPTIONS_SETS_MAX];
     int set_count;
     const char *scram[OPTIONS_SCRAM_MAX]; /* The arguments of --add-scram. */
     int scram_count;

@@ -39,6 +39,7 @@ TESTS_BY_SOURCE = {
     'broker/rpc': 'multi_node_cluster network_faults',
     'broker/security': 'integration/sasl kerberos tokens user_block leaked_credentials secure_clients',
     'broker/server': 'missing_disk rolling_restart metrics_endpoint metrics_security',
+    'broker/os/dev': 'dev',
     'broker/setup': 'setup securing_guide',
     'broker/share': 'tenants responses',
     'broker/telemetry': 'tenants',

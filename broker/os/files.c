@@ -164,7 +164,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     open_flags |= flags & ENV_OPEN_CREATE ? O_CREAT : 0;
     open_flags |= flags & ENV_OPEN_TRUNCATE ? O_TRUNC : 0;
     open_flags |= flags & ENV_OPEN_EXCLUSIVE ? O_EXCL : 0;
-    open_flags |= flags & ENV_OPEN_SYNC_WRITES ? O_DSYNC : 0;
+    open_flags |= (flags & ENV_OPEN_SYNC_WRITES) && !os->syncs.are_disabled ? O_DSYNC : 0;
     int fd = open_with_retry(path, open_flags);
     if (fd < 0) {
         return errno_error(text, flags & ENV_OPEN_CREATE ? "create" : "open", path);
@@ -190,7 +190,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     f->os = os;
     atomic_fetch_add(&os->open_files, 1);
     f->fd = fd;
-    f->syncs_writes = (flags & ENV_OPEN_SYNC_WRITES) != 0;
+    f->syncs_writes = (open_flags & O_DSYNC) != 0;
     if (f->syncs_writes) {
         (void)os_set_direct(fd, true); /* Without O_DIRECT, the writes are only slower. */
     }

@@ -92,6 +92,9 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
     };
     struct os *os = CONTAINER_OF(fs, struct os, fs);
     ASSERT(!sync_is_of_file_system(kind) || os->env.can_sync_all);
+    if (os->syncs.are_disabled) {
+        return ERR_NONE;
+    }
     struct stat st;
     if (fstat(fd, &st) != 0) {
         int errnum = errno;
@@ -116,7 +119,7 @@ void os_write_back(struct env_fs *fs, int fd, const char *path, int64_t at, int6
                    bool waits)
 {
     struct stat st;
-    if (fstat(fd, &st) != 0) {
+    if (syncs_of(fs)->are_disabled || fstat(fd, &st) != 0) {
         return;
     }
     struct sync_call call;

@@ -285,6 +285,11 @@ struct os *os_open(struct logger *logger, struct err_text *text)
     return os;
 }
 
+void os_disable_syncs(struct os *os)
+{
+    os->syncs.are_disabled = true;
+}
+
 struct env *os_env(struct os *os)
 {
     return &os->env;

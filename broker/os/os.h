@@ -28,6 +28,9 @@ struct os *os_open(struct logger *logger, struct err_text *text);
 /* Keeps `bytes` of freed buffers for reuse, at most the initial 32 MiB, and twice that in malloc.
  */
 void os_set_free_buffer_limit(struct os *os, size_t bytes);
+/* Makes every sync succeed without a system call, for data that need not outlive the process. Call
+ * this before any file is opened. */
+void os_disable_syncs(struct os *os);
 struct env *os_env(struct os *os);
 /* Returns the blocking file API, for use before and after os_run(). */
 struct env_fs *os_fs(struct os *os);

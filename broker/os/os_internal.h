@@ -106,6 +106,7 @@ struct os_syncs {
     pthread_cond_t changed;
     struct sync_tracker tracker;
     struct timing durations;
+    bool are_disabled; /* See os_disable_syncs(). */
 };
 
 /* The reads from the disk into the page cache, for the files whose inode number selects this. */

@@ -2,7 +2,7 @@
 _barnabasd() {
     local program=${1/#\~/$HOME} current=$2 previous=$3 candidates word command=
     for word in "${COMP_WORDS[@]}"; do
-        case $word in setup | format | recover-quorum | dump-log | verify) command=${command:-$word} ;; esac
+        case $word in dev | setup | format | recover-quorum | dump-log | verify) command=${command:-$word} ;; esac
     done
     if [ "$previous" = --set ]; then
         candidates=$("$program" --help=settings | sed -nE '/^TOPIC /q; s/^([a-z][a-z0-9._]*) =.*/\1=/p')
@@ -10,7 +10,7 @@ _barnabasd() {
     elif [ "$previous" = = ] || "$program" $command --help | grep -qE -- "^  ${previous//[^a-z-]/} [A-Z]"; then
         return # Bash completes an option's value as a file name.
     else
-        candidates="setup format recover-quorum dump-log verify $("$program" $command --help | sed -nE 's/^  (--[a-z-]+).*/\1/p')"
+        candidates="dev setup format recover-quorum dump-log verify $("$program" $command --help | sed -nE 's/^  (--[a-z-]+).*/\1/p')"
     fi
     mapfile -t COMPREPLY < <(compgen -W "$candidates" -- "$current")
 }

@@ -33,12 +33,12 @@ class Arguments(unittest.TestCase):
 
     def test_each_command_has_its_own_help(self):
         own = {'': '--check-config', 'format': '--standalone', 'recover-quorum': '--survivors', 'dump-log': '--deep-iteration', 'verify': 'DIR...',
-               'setup': '--new-disk'}
+               'setup': '--new-disk', 'dev': '--exit-with-parent'}
         manual = run('--help=man').stdout.replace('\\', '')
         for command, word in own.items():
             text = run(*command.split(), '--help').stdout
             self.assertEqual([other for other in own.values() if other in text], [word])
-            self.assertEqual('--config' in text, command not in ('dump-log', 'verify', 'setup'))
+            self.assertEqual('--config' in text, command not in ('dump-log', 'verify', 'setup', 'dev'))
             self.assertLessEqual(len(text.splitlines()), 45, command)
             self.assertLessEqual(max(map(len, text.splitlines())), 80, command)
             self.assertIn(word, manual)

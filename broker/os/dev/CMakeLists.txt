@@ -1,0 +1,1 @@
+module(dev USES server metadata base)

@@ -1,0 +1,232 @@
+"""`barnabasd dev`, and its recipes in testing-applications.md."""
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from tests.support import guide_steps, resources
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.record_batch_builder import batch_of
+
+COMMAND = [BARNABASD, 'dev', '--port', '0']
+
+
+@pytest.fixture(autouse=True)
+def data(tmp_path, monkeypatch):
+    (tmp_path / 'data').mkdir()
+    monkeypatch.setenv('TMPDIR', str(tmp_path / 'data'))
+    monkeypatch.setenv('PATH', os.path.dirname(BARNABASD), prepend=':')
+    return tmp_path / 'data'
+
+
+def start(*arguments, wrapper=(), **options):
+    process = subprocess.Popen([*wrapper, *COMMAND, *arguments], text=True,
+                               **{'stdout': subprocess.PIPE, 'stderr': subprocess.PIPE, **options})
+    resources.on_close(process.kill)
+    return process
+
+
+def read_addresses(process):
+    line = process.stdout.readline()
+    assert re.fullmatch(r'bootstrap\.servers=127\.0\.0\.1:\d+(,127\.0\.0\.1:\d+)*\n', line), line or process.stderr.read()
+    return line.strip().split('=')[1].split(',')
+
+
+def finish(process, data):
+    """Returns the status and standard error. Every process of the cluster holds that pipe, so all have ended."""
+    output, errors = process.communicate(timeout=120)
+    assert not output and not list(data.iterdir())
+    return process.returncode, errors
+
+
+def children(process):
+    """The cleanup process comes first, and then the nodes."""
+    return [int(pid) for pid in Path('/proc/%d/task/%d/children' % (process.pid, process.pid)).read_text().split()]
+
+
+def call(conn, api, version, **fields):
+    response = conn.call(api, version, **fields)
+    assert not re.search(r"ErrorCode': [^0]", str(response)), response
+    return response
+
+
+def use_without_retries(addresses):
+    conns = {node: Conn(address) for node, address in enumerate(addresses, 1)}
+    last = conns[len(conns)]
+    groups, transactions = (conns[call(last, 'FindCoordinator', 1, Key='k', KeyType=kind)['NodeId']] for kind in (0, 1))
+    producer = call(transactions, 'InitProducerId', 1, TransactionalId='k', TransactionTimeoutMs=600000)
+    assert call(groups, 'JoinGroup', 3, GroupId='classic', SessionTimeoutMs=60000, RebalanceTimeoutMs=60000, ProtocolType='other',
+                Protocols=[dict(Name='p', Metadata=b'')])['GenerationId'] == 1
+    member = dict(MemberId='m', SubscribedTopicNames=['orders'])
+    joined = call(groups, 'ConsumerGroupHeartbeat', 1, GroupId='consumer', RebalanceTimeoutMs=60000, TopicPartitions=[], **member)
+    assert sorted(joined['Assignment']['TopicPartitions'][0]['Partitions']) == [0, 1, 2]
+    transaction = dict(TransactionalId='k', ProducerId=producer['ProducerId'], ProducerEpoch=producer['ProducerEpoch'])
+    call(transactions, 'AddPartitionsToTxn', 1, V3AndBelowTopics=[dict(Name='orders', Partitions=[0, 1, 2])],
+         **{'V3AndBelow' + key: value for key, value in transaction.items()})
+    batch = batch_of([b'paid'], (producer['ProducerId'], producer['ProducerEpoch']))
+    partitions = last.partitions('orders')
+    assert len({leader for leader, _ in partitions.values()}) == min(len(conns), 3)
+    for (_, partition), (leader, isr) in partitions.items():
+        assert len(isr) == min(len(conns), 3)
+        assert conns[leader].produce('orders', {partition: batch}, TransactionalId='k') == {partition: (0, 0)}
+    call(transactions, 'EndTxn', 1, Committed=True, **transaction)
+    # A share group assigns partitions only after the share coordinator has stored their state (KIP-932).
+    shared = dict(MemberEpoch=0, Assignment=None)
+    while not (shared['Assignment'] or {}).get('TopicPartitions'):
+        time.sleep(0.01)
+        shared = call(groups, 'ShareGroupHeartbeat', 1, GroupId='share', MemberEpoch=shared['MemberEpoch'], **member)
+    assert joined['HeartbeatIntervalMs'] == shared['HeartbeatIntervalMs'] == 100
+
+
+@pytest.mark.parametrize('nodes', [3, *(pytest.param(count, marks=pytest.mark.slow) for count in (1, 2, 5))])
+def test_first_requests_succeed(data, nodes):
+    process = start('--nodes', str(nodes), '--topic', 'orders:3', '--topic', 'plain', '--set', 'num.partitions=2',
+                    '--set', 'share.coordinator.state.topic.num.partitions=4', env={**os.environ, 'KAFKA_ADVERTISED_LISTENERS': 'x'})
+    addresses = read_addresses(process)
+    assert len(addresses) == nodes
+    use_without_retries(addresses)
+    assert len(Conn(addresses[0]).leaders('plain', '__share_group_state')) == 2 + 4
+    process.terminate()
+    status, errors = finish(process, data)
+    assert status == 0 and ' INFO ' not in errors
+
+
+@pytest.mark.slow
+@pytest.mark.root
+@pytest.mark.needs('ip', 'unshare', 'nsenter')
+@pytest.mark.parametrize('nodes', [1, 2, 3])
+def test_the_console_finds_a_healthy_cluster_on_the_default_port(data, nodes):
+    process = start(wrapper=['unshare', '-n', 'sh', '-c', 'ip link set lo up && exec "$0" dev --nodes %d --topic orders' % nodes])
+    assert read_addresses(process) == ['127.0.0.1:%d' % (9092 + i) for i in range(nodes)]
+    subprocess.run(['nsenter', '-n', '-t', str(process.pid), BARNABAS, 'cluster', 'check'], check=True)
+
+
+@pytest.mark.slow
+@pytest.mark.unsanitized
+@pytest.mark.needs('strace')
+def test_nothing_is_synced_even_on_request(data, tmp_path):
+    process = start('--topic', 'orders:3', '--exit-with-parent', '--set', 'log.flush.interval.messages=1', '--set', 'log.journal.bytes=8388608',
+                    wrapper=['strace', '-f', '-o', tmp_path / 'trace', '-e', 'trace=/sync,openat'])
+    use_without_retries(read_addresses(process))
+    os.kill(children(process)[0], signal.SIGTERM)
+    finish(process, data)
+    trace = (tmp_path / 'trace').read_text()
+    assert 'orders-0' in trace and not re.findall(r'sync\w*\(|O_D?SYNC', trace)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('kill', [os.kill, os.killpg])
+@pytest.mark.parametrize('number', [signal.SIGINT, signal.SIGHUP, signal.SIGKILL])
+def test_a_signal_leaves_nothing(data, kill, number):
+    process = start('--nodes', '2', wrapper=['env', '--default-signal'], start_new_session=True)
+    read_addresses(process)
+    kill(process.pid, number)
+    assert finish(process, data)[0] == (-number if number == signal.SIGKILL else 0)
+
+
+@pytest.mark.slow
+def test_a_killed_node_ends_the_cluster(data):
+    process = start('--nodes', '2')
+    read_addresses(process)
+    os.kill(children(process)[2], signal.SIGKILL)
+    status, errors = finish(process, data)
+    assert status == 1 and 'signal 9 (Killed) ended node 2' in errors
+
+
+@pytest.mark.slow
+def test_the_next_run_removes_abandoned_data_but_no_copy(data):
+    process = start()
+    read_addresses(process)
+    for pid in children(process)[0], process.pid:
+        os.kill(pid, signal.SIGKILL)
+    process.communicate()
+    abandoned, = data.iterdir()
+    subprocess.run(['flock', *abandoned.glob('*.lock'), 'true'], check=True)
+    copy = shutil.copytree(abandoned, data / 'barnabas-dev.backup')
+    process = start()
+    read_addresses(process)
+    process.terminate()
+    process.communicate()
+    assert list(data.iterdir()) == [copy]
+
+
+@pytest.mark.slow
+def test_a_closed_pipe_ends_the_cluster(data):
+    reader, writer = os.pipe()
+    os.close(reader)
+    status, errors = finish(start(stdout=writer), data)
+    os.close(writer)
+    assert status == 1 and 'cannot write to standard output: Broken pipe' in errors
+
+
+@pytest.mark.slow
+def test_the_cluster_ends_with_the_parent_process_and_not_its_thread(data):
+    parent = start('--exit-with-parent', '--topic', 'orders:3', wrapper=[sys.executable, '-c', '''
+import concurrent.futures, signal, subprocess, sys
+with concurrent.futures.ThreadPoolExecutor() as pool:
+    line = pool.submit(lambda: subprocess.Popen(sys.argv[1:], stdout=subprocess.PIPE, text=True).stdout.readline()).result()
+print(line, end='', flush=True)
+signal.pause()'''])
+    use_without_retries(read_addresses(parent))
+    parent.kill()
+    finish(parent, data)
+
+
+@pytest.mark.slow
+def test_parallel_clusters_share_nothing(data):
+    processes = [start('--nodes', '2', '--topic', 'orders:3') for _ in range(8)]
+    for process in processes:
+        use_without_retries(read_addresses(process))
+    assert len(list(data.iterdir())) == len(processes)
+
+
+@pytest.mark.slow
+@pytest.mark.unsanitized
+def test_a_start_through_the_loader(data):
+    loader = re.search(rb'/lib\w*/ld-linux[^\0]*', Path(BARNABASD).read_bytes())[0]
+    use_without_retries(read_addresses(start('--nodes', '2', '--topic', 'orders:3', wrapper=[loader], env={'TMPDIR': str(data)})))
+
+
+def test_a_busy_port(data):
+    with socket.create_server(('127.0.0.1', 0)) as busy:
+        port = busy.getsockname()[1]
+        status, errors = finish(start('--port', str(port)), data)
+    assert status == 3 and '127.0.0.1:%d: Address already in use; choose another --port' % port in errors
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('arguments, message', [
+    ('--nodes 0', 'from 1 to 16'), ('--nodes 17', 'from 1 to 16'), ('--port x', 'from 0 to 65535'), ('--port 65535 --nodes 2', 'to 65534'),
+    ('--topic a:0', 'NAME:PARTITIONS'), ('--topic a:', 'NAME:PARTITIONS'), ('--topic :1', 'NAME:PARTITIONS'), ('--topic a --topic a:2', 'repeated'),
+    ('--topic __consumer_offsets:3', 'offsets.topic.num.partitions'), ('--topic a/b', 'only ASCII'), ('--topic a.b --topic a_b', 'cannot create topic'),
+    ('--topic a:2000000000', 'cannot create topic a'), ('--set offsets.topic.replication.factor=2', 'cannot create topic __consumer_offsets'),
+    ('--set log.dirs=x', 'chooses this setting'), ('--set no.such=1', 'no.such'), ('--data-dir x', 'cannot be used with the dev command')])
+def test_a_bad_option(data, arguments, message):
+    status, errors = finish(start(*arguments.split()), data)
+    assert status == 2 and message in errors
+
+
+def recipe(heading):
+    return re.search(r'(?s)```\w+\n(.*?)```', guide_steps.section('testing-applications.md', heading))[1]
+
+
+def test_the_fixture_of_the_guide(data):
+    names = {}
+    exec(recipe('A pytest fixture'), names)
+    assert [len(Conn(servers).leaders('orders')) for servers in names['bootstrap_servers'].__wrapped__()] == [3]
+    assert not list(data.iterdir())
+
+
+@pytest.mark.slow
+def test_the_ci_script_of_the_guide(data):
+    script = recipe('In CI').replace('make test', 'kcat -L -b $BOOTSTRAP_SERVERS >&2')
+    status, errors = finish(start(wrapper=['bash', '-c', script]), data)
+    assert status == 0 and '3 brokers' in errors
