@@ -2,8 +2,8 @@
  * Consecutive buffers share one sendmsg. File ranges use sendfile, and are loaded into the page
  * cache first so that disk reads do not block the event loop.
  *
- * Under TLS, both kinds pass through one staging buffer that all connections share. A connection
- * that cannot send therefore holds no more than one encrypted record.
+ * Under TLS, file ranges and small buffers pass through one staging buffer that all connections
+ * share, so a connection that cannot send keeps no copy of their plaintext.
  *
  * The socket is polled for writability only after an incomplete write, so a typical response costs
  * one system call. */
@@ -197,17 +197,32 @@ static ssize_t send_range(struct net_conn *c, size_t budget)
     return net_sys_send_range(c->socket->fd, p->fd, p->at, cached_size(c, budget));
 }
 
-/* Copies the start of the queue to `staging`: one file range, or the buffers before the next one.
- */
-static ssize_t stage_output(const struct net_conn *c, uint8_t *staging)
+/* Copying such a buffer costs less than a write of its own. */
+static bool is_small_buffer(const struct net_piece *p)
+{
+    return !is_file(p) && p->bytes.size < NET_STAGING_BYTES / 2;
+}
+
+/* Points `out` to the start of the queue: a part of one file range or large buffer, or the small
+ * buffers before the next such piece. Returns the size, or -1 with errno set. */
+static ssize_t stage_output(const struct net_conn *c, const uint8_t **out)
 {
     const struct net_piece *first = piece_at(c, 0);
+    if (!is_file(first) && (!is_small_buffer(first) || c->out_count == 1)) {
+        *out = first->bytes.data;
+        return (ssize_t)MIN(first->bytes.size, NET_STAGING_BYTES);
+    }
+    if (c->net->staging == NULL) {
+        c->net->staging = mem_alloc(NET_STAGING_BYTES);
+    }
+    uint8_t *staging = c->net->staging;
+    *out = staging;
     if (is_file(first)) {
         return pread(first->fd, staging, cached_size(c, NET_STAGING_BYTES), first->at);
     }
     size_t total = 0;
-    for (uint32_t i = 0; i < c->out_count && total < NET_STAGING_BYTES && !is_file(piece_at(c, i));
-         i++) {
+    for (uint32_t i = 0;
+         i < c->out_count && total < NET_STAGING_BYTES && is_small_buffer(piece_at(c, i)); i++) {
         struct slice bytes = piece_at(c, i)->bytes;
         size_t size = MIN(bytes.size, NET_STAGING_BYTES - total);
         memcpy(staging + total, bytes.data, size);
@@ -220,13 +235,10 @@ static ssize_t stage_output(const struct net_conn *c, uint8_t *staging)
  * again, as OpenSSL requires. */
 static ssize_t send_encrypted(struct net_conn *c, struct err_text *why)
 {
-    if (c->net->staging == NULL) {
-        c->net->staging = mem_alloc(NET_STAGING_BYTES);
-    }
-    ssize_t staged = stage_output(c, c->net->staging);
+    const uint8_t *data = NULL;
+    ssize_t staged = stage_output(c, &data);
     for (ssize_t sent = 0; sent < staged;) {
-        ssize_t n =
-            c->stream->ops->write(c->stream, c->net->staging + sent, (size_t)(staged - sent), why);
+        ssize_t n = c->stream->ops->write(c->stream, data + sent, (size_t)(staged - sent), why);
         if (n <= 0) {
             errno = n == 0 ? EPIPE : errno;
             return sent > 0 && errno == EAGAIN ? sent : -1;
@@ -304,7 +316,7 @@ void net_output_flush(struct net_conn *c)
     ASSERT(c->state == NET_OPEN && c->socket != NULL);
     size_t budget = NET_ROUND_OUT_BYTES;
     size_t before = c->queued;
-    /* OpenSSL writes each record separately, and a TCP segment for each would be expensive. */
+    /* TLS may take several writes, and a partial TCP segment for each would be expensive. */
     bool cork = c->stream != NULL && (c->out_count > 1 || c->queued > TLS_RECORD_BYTES);
     if (cork) {
         net_sys_cork(c->socket->fd, true);

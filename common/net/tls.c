@@ -1,5 +1,6 @@
 /* Happy path: the TLS handshake advances whenever the socket is ready. Afterwards, reads and writes
- * go through OpenSSL.
+ * go through OpenSSL. A large write gathers its records in a buffer, to send them with one system
+ * call.
  *
  * Failure modes: OpenSSL's error queue is cleared before each call, so that errors are attributed
  * correctly. In TLS 1.3 the server can reject the client certificate after the handshake appears
@@ -10,10 +11,17 @@
 
 #include "common/net/tls_internal.h"
 
+/* A connection whose socket is full keeps its buffer. The process therefore has a limited number of
+ * them, and writes each record separately while all are in use. */
+enum { GATHER_BYTES = 128 << 10, GATHER_OVERHEAD_BYTES = 1024, GATHER_BUFFERS_MAX = 16 };
+static _Atomic int gather_buffer_count;
+
 struct tls_layer {
     struct net_layer layer;
     struct net_tls context; /* holds references to the SSL_CTX and, until open, the CRLs */
-    SSL *ssl; /* created by the first handshake step, so that a silent client costs little */
+    SSL *ssl;    /* created by the first handshake step, so that a silent client costs little */
+    BIO *gather; /* NULL, or the buffer in front of the socket; `ssl` owns it */
+    size_t gathered_bytes; /* plaintext that is encrypted, but not yet reported as written */
     bool is_server;
     bool is_open;
     bool broken;
@@ -191,27 +199,82 @@ static ssize_t tls_read(struct net_layer *l, void *to, size_t size, struct err_t
     return n > 0 ? n : translate_io_error(t, n, why);
 }
 
-static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, struct err_text *why)
+/* Explains a failed write with the peer's alert, if one has arrived. Preserves errno. */
+static void read_alert(struct tls_layer *t, struct err_text *why)
 {
-    struct tls_layer *t = tls_layer_of(l);
-    ERR_clear_error();
-    errno = 0;
-    int n = SSL_write(t->ssl, from, (int)size);
-    if (n > 0) {
-        return n;
-    }
-    ssize_t result = translate_io_error(t, n, why);
     if (t->broken && why->text[0] == '\0') {
         int errnum = errno;
         char byte;
         ERR_clear_error();
-        n = SSL_read(t->ssl, &byte, 1);
+        int n = SSL_read(t->ssl, &byte, 1);
         if (n <= 0 && SSL_get_error(t->ssl, n) == SSL_ERROR_SSL) {
             translate_io_error(t, n, why);
         }
         errno = errnum;
     }
-    return result;
+}
+
+static void begin_gathering(struct tls_layer *t)
+{
+    if (atomic_fetch_add(&gather_buffer_count, 1) >= GATHER_BUFFERS_MAX) {
+        gather_buffer_count--;
+        return;
+    }
+    BIO *socket = SSL_get_rbio(t->ssl);
+    t->gather = BIO_new(BIO_f_buffer());
+    long is_allocated = BIO_set_write_buffer_size(t->gather, GATHER_BYTES + GATHER_OVERHEAD_BYTES);
+    ASSERT(is_allocated == 1);
+    BIO_up_ref(socket);
+    SSL_set0_wbio(t->ssl, BIO_push(t->gather, socket));
+}
+
+/* Sends the gathered records and frees their buffer. Returns false, with errno set, if some remain.
+ */
+static bool end_gathering(struct tls_layer *t)
+{
+    if (BIO_flush(t->gather) <= 0) {
+        t->broken = !BIO_should_retry(t->gather);
+        errno = t->broken ? errno : EAGAIN;
+        return false;
+    }
+    /* BIO_pop would be wrong: OpenSSL can put a buffer of its own in front, as for a KeyUpdate. */
+    BIO *socket = SSL_get_rbio(t->ssl);
+    BIO_up_ref(socket);
+    SSL_set0_wbio(t->ssl, socket);
+    t->gather = NULL;
+    gather_buffer_count--;
+    return true;
+}
+
+/* Encrypts one record, or as many as the buffer holds. Returns the result of the last SSL_write. */
+static int encrypt_records(struct tls_layer *t, const uint8_t *from, size_t size)
+{
+    if (t->gather == NULL && size > 2 * SSL3_RT_MAX_PLAIN_LENGTH) {
+        begin_gathering(t);
+    }
+    int n = 0;
+    do {
+        n = SSL_write(t->ssl, from + t->gathered_bytes, (int)(size - t->gathered_bytes));
+        t->gathered_bytes += (size_t)MAX(n, 0);
+    } while (n > 0 && t->gather != NULL && t->gathered_bytes < size);
+    return n;
+}
+
+/* Bytes count as written only once the socket has them, so the caller's queue shows all output. */
+static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, struct err_text *why)
+{
+    struct tls_layer *t = tls_layer_of(l);
+    ERR_clear_error();
+    errno = 0;
+    int n = t->gathered_bytes > 0 ? 1 : encrypt_records(t, from, MIN(size, GATHER_BYTES));
+    if (n <= 0 || (t->gather != NULL && !end_gathering(t))) {
+        ssize_t result = n <= 0 ? translate_io_error(t, n, why) : -1;
+        read_alert(t, why);
+        return result;
+    }
+    size_t written = MIN(t->gathered_bytes, size);
+    t->gathered_bytes -= written;
+    return (ssize_t)written;
 }
 
 static bool tls_pending(const struct net_layer *l)
@@ -228,6 +291,7 @@ static void tls_free(struct net_layer *l)
         SSL_shutdown(t->ssl); /* best effort, since the socket is about to close */
         ERR_clear_error();
     }
+    gather_buffer_count -= t->gather != NULL;
     SSL_free(t->ssl);
     sk_X509_CRL_pop_free(t->context.crls, X509_CRL_free);
     SSL_CTX_free(t->context.ctx);
