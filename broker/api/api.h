@@ -117,6 +117,7 @@ struct request_context {
     struct principal *principal;    /* Never NULL. The request holds a reference. */
     struct memory_account *account; /* The client's memory. The request holds a reference. */
     enum api_listener listener;
+    bool uses_tls;             /* The response is encrypted, so it cannot use sendfile. */
     const char *listener_name; /* The listener that received the request, such as "PLAINTEXT". */
     struct env_peer peer;
     /* From the connection's ApiVersions, or NULL. A handler may read it only before it returns. */

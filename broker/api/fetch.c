@@ -36,6 +36,11 @@
  * response. */
 enum { COPY_MAX_BYTES = BATCH_CACHE_READ_MAX_BYTES, COPIED_MAX_BYTES = 4 << 20 };
 
+/* Under TLS, records that a job has checked stay in memory while responses use less than this part
+ * of their limits. Slow clients then get file ranges long before they would be delayed or closed.
+ * Beyond CHECKED_MAX_BYTES, buffers are not reused, and new pages cost more than a second read. */
+enum { CHECKED_LIMIT_DIVISOR = 4, CHECKED_MAX_BYTES = 64 << 20 };
+
 /* Kafka's replica id for tools that compare replicas. They see the log as a follower does. */
 enum { DEBUGGING_REPLICA_ID = -2 };
 
@@ -58,6 +63,8 @@ struct fetch {
     int64_t bytes;
     /* The number of record bytes that were copied into memory instead of being sent from files. */
     int64_t copied;
+    /* The larger copies of log_read.keep_checked, and the limit of such a read in progress. */
+    struct memory_charge checked;
     /* The number of bytes that count toward the request's min_bytes. A partition with more data
      * than its size limit allows counts as the full limit. */
     int64_t counted_bytes;
@@ -111,6 +118,7 @@ static void detach(struct fetch *fetch, bool has_responded)
     list_splice(&set->due, &fetch->todo);
     list_splice(&set->due, &fetch->served);
     drop_results(fetch, has_responded);
+    memory_charge_release(&fetch->checked);
     set->fetch = NULL;
     set->poll = NULL;
     long_poll_stop(&fetch->poll);
@@ -406,6 +414,37 @@ static int64_t uncopied_bytes(const struct fetch *fetch)
                : 0;
 }
 
+static bool may_keep_checked(const struct request *request, int64_t bytes)
+{
+    if (!request->context.uses_tls) {
+        return false;
+    }
+    struct memory_usage usage = memory_budget_usage(request->api->env, MEMORY_RESPONSES);
+    int64_t own_bytes = memory_account_bytes(request->context.account, MEMORY_RESPONSES) +
+                        memory_account_bytes(request->context.account, MEMORY_DELAYED_REQUESTS);
+    int64_t delayed_bytes = memory_budget_usage(request->api->env, MEMORY_DELAYED_REQUESTS).bytes;
+    return own_bytes + bytes <= usage.share_bytes / CHECKED_LIMIT_DIVISOR &&
+           usage.bytes + delayed_bytes + bytes <= usage.limit_bytes / CHECKED_LIMIT_DIVISOR &&
+           usage.bytes + bytes <= CHECKED_MAX_BYTES;
+}
+
+static void charge_checked(struct fetch *fetch, int64_t change_bytes)
+{
+    memory_charge_set(&fetch->checked, fetch->poll.request->context.account, MEMORY_RESPONSES,
+                      fetch->checked.bytes + change_bytes);
+}
+
+static void count_copy(struct fetch *fetch)
+{
+    const struct log_read *read = &fetch->read.log;
+    int64_t bytes = read->bytes != NULL && !fetch->read.is_remote ? read->size : 0;
+    if (read->keep_checked && bytes > read->copy_max_bytes) {
+        charge_checked(fetch, bytes);
+    } else {
+        fetch->copied += bytes;
+    }
+}
+
 static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
@@ -416,7 +455,7 @@ static void apply_read_result(struct fetch *fetch)
                                                  log_read_validation(read, fetch->read_started_ms)};
         part->result->record_count = read->next_offset - part->progress.next_offset;
         fetch->bytes += read->size;
-        fetch->copied += read->bytes != NULL && !fetch->read.is_remote ? read->size : 0;
+        count_copy(fetch);
         bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
                          read->size < read->max_bytes;
         fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
@@ -466,6 +505,9 @@ static void on_read(struct replica_read *read)
 {
     struct fetch *fetch = CONTAINER_OF(read, struct fetch, read);
     fetch->reading = false;
+    if (read->log.keep_checked) {
+        charge_checked(fetch, -(int64_t)read->log.max_bytes);
+    }
     apply_read_result(fetch);
     requeue_current(fetch, true);
     long_poll_resume(&fetch->poll);
@@ -498,10 +540,14 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct repl
     int32_t replica_id = fetch_replica_id(request);
     read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
     read->recheck = part->result->follower.repeated;
+    read->keep_checked = may_keep_checked(request, read->max_bytes);
     fetch->log = replica_log(replica);
     fetch->read_started_ms = env_now_ms(request->api->env);
     if (replica_read(replica, &fetch->read)) {
         return true;
+    }
+    if (read->keep_checked) {
+        charge_checked(fetch, read->max_bytes);
     }
     fetch->reading = true;
     return false;
@@ -513,6 +559,7 @@ static void wait_for_more(struct fetch *fetch)
         drop_range(CONTAINER_OF(node, struct fetch_part, due));
     }
     list_splice(&fetch->set->due, &fetch->served);
+    memory_charge_release(&fetch->checked);
     long_poll_wait(&fetch->poll);
 }
 

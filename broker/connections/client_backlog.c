@@ -119,6 +119,9 @@ bool client_backlog_admit(struct conn *conn, const struct request *request)
 {
     struct socket_server *server = conn->server;
     int64_t *until_ms = &conn->backlog.postponed_until_ms;
+    if (conn->backlog.output_bytes >= LARGE_FETCH_BYTES) {
+        update_responses(conn); /* The next response can use the memory of the previous one. */
+    }
     if (account_bytes(conn) <= share_bytes(server) / 2 ||
         scheduler_client_has_priority(conn->client)) {
         *until_ms = 0;

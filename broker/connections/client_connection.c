@@ -350,6 +350,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
                                                 .listener_name = conn->listener->name,
                                                 .peer = conn->peer,
                                                 .software = &conn->counted_as.software};
+    request->context.uses_tls = security_protocol_uses_tls(conn->listener->protocol);
     request->frame = frame;
     request->decoded = decoded_frame_take(frame, &request->arena);
     /* The API decides when the request starts, and therefore when the rest is decoded. */

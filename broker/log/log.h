@@ -354,6 +354,8 @@ struct log_read {
      * advance `offset` past batches that it omits. */
     bool for_consumer;
     bool recheck; /* Check the batches in the file, even if they were appended a moment ago. */
+    /* If a job reads the batches to check them, return that copy, of up to max_bytes. */
+    bool keep_checked;
     void (*done)(struct log_read *read);
     void *ctx;
     /* Results, which the log sets when the read completes. */

@@ -1,6 +1,8 @@
 """TLS on client, inter-broker and controller listeners: stores, verification, principals and reloading."""
 import base64
 import os
+import re
+import select
 import shutil
 import signal
 import socket
@@ -64,6 +66,49 @@ class Tls(unittest.TestCase):
         broker.kcat(*self.ca.kcat_args(), '-P', '-t', 't', data=b'last\n')
         self.assertEqual(broker.kcat(*self.ca.kcat_args(), '-C', '-t', 't', '-o', '120', '-c', '1'), b'last\n')
         self.assertEqual(broker.stop(), 0, broker.log())
+
+    def start_with_old_records(self, batch_count, *settings):
+        """Returns the broker and the contents of t-0. After a restart, a job checks every read."""
+        broker = self.start('log.scrubber.io.max.bytes.per.second=0', *settings)
+        batch = record_batch_builder.batch(3, 33001)
+        with Conn(broker.address, tls=self.ca.context()) as conn:
+            self.assertEqual(conn.create_topic('t', 1, 1), 0)
+            for _ in range(batch_count):
+                wait_for('an append', lambda: conn.produce('t', {0: batch})[0][0] == 0)
+        self.assertEqual(broker.stop(), 0, broker.log())
+        with Conn(broker.start().address, tls=self.ca.context()) as conn:
+            wait_for('the leader', lambda: conn.fetch('t', 0, 0, 1))
+        with open(os.path.join(broker.data, 't-0', '0' * 20 + '.log'), 'rb') as segment:
+            return broker, segment.read()
+
+    def test_old_records_are_read_once(self):
+        broker, stored = self.start_with_old_records(20)
+
+        def bytes_read():
+            return int(re.search(r'rchar: (\d+)', read(f'/proc/{broker.process.pid}/io'))[1])
+
+        with Conn(broker.address, tls=self.ca.context()) as conn:
+            before = bytes_read()
+            for _ in range(5):
+                self.assertTrue(conn.fetch('t', 0, 0, len(stored)) == stored)
+            self.assertLess(bytes_read() - before, 1.5 * 5 * len(stored))
+
+    @pytest.mark.slow
+    def test_stalled_readers_of_old_records_stay_connected(self):
+        """Copies for all would take several times the memory for responses, and more TLS write buffers than exist."""
+        broker, stored = self.start_with_old_records(70, 'client.memory.max.bytes=400000000')
+        conns = [Conn(broker.address, tls=self.ca.context()) for _ in range(24)]
+        for conn in conns:
+            self.addCleanup(conn.sock.close)
+            conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+            conn.send_fetch('t', 0, 0, len(stored))
+        wait_for('the start of each response', lambda: len(select.select([conn.sock for conn in conns], [], [], 0)[0]) == len(conns))
+        for conn in conns[::3]:
+            conn.sock.close()
+        for conn in conns[1::3] + conns[2::3]:
+            self.assertTrue(conn.fetch_response() == stored)
+        self.assertEqual(broker.stop(), 0, broker.log())
+        self.assertNotIn('too much memory', broker.log())
 
     def test_store_formats_and_listener_overrides(self):
         other = self.ca.issue(key_type='rsa')

@@ -5,7 +5,8 @@
 #include "common/wire/legacy_message.h"
 #include "common/wire/record_iterator.h"
 
-enum { CHUNK_BYTES = 64 << 10 };
+/* One read usually fills a borrowed buffer, so a job that misses the page cache repeats little. */
+enum { CHUNK_BYTES = 64 << 10, BORROWED_READ_BYTES = 1 << 20 };
 
 void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
                         int64_t at, int64_t size)
@@ -16,7 +17,46 @@ void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_f
 
 void batch_scanner_free(struct batch_scanner *s)
 {
-    MEM_FREE_AND_NULL(s->chunk);
+    if (!s->is_borrowed) {
+        mem_free(s->chunk);
+    }
+    s->is_borrowed = false;
+    s->chunk = NULL;
+    s->chunk_size = s->chunk_capacity = 0;
+}
+
+void batch_scanner_read_into(struct batch_scanner *s, struct scanned_batch *last, uint8_t *buffer,
+                             size_t capacity)
+{
+    ASSERT(last->bytes == s->chunk + (last->position - s->chunk_at));
+    size_t buffered = s->chunk_size - (size_t)(last->position - s->chunk_at);
+    if (buffered >= capacity) {
+        return;
+    }
+    memcpy(buffer, last->bytes, buffered);
+    batch_scanner_free(s);
+    s->is_borrowed = true;
+    last->bytes = s->chunk = buffer;
+    s->chunk_at = last->position;
+    s->chunk_size = buffered;
+    s->chunk_capacity = capacity;
+}
+
+/* Appends to the borrowed buffer until it holds the next `want` bytes. After a failure, the caller
+ * repeats the read in its own buffer, and reports that result. */
+static bool fill_borrowed(struct batch_scanner *s, size_t want)
+{
+    size_t needed = (size_t)(s->at - s->chunk_at) + want;
+    if (s->at < s->chunk_at || needed > s->chunk_capacity) {
+        return false;
+    }
+    size_t limit = MIN(s->chunk_capacity, (size_t)(s->size - s->chunk_at));
+    size_t end = MAX(needed, MIN(s->chunk_size + BORROWED_READ_BYTES, limit));
+    size_t got = 0;
+    enum err e = env_fs_read(s->fs, s->file, s->chunk + s->chunk_size, end - s->chunk_size,
+                             s->chunk_at + (int64_t)s->chunk_size, &got, NULL);
+    s->chunk_size += e == ERR_NONE ? got : 0;
+    return s->chunk_size >= needed;
 }
 
 /* Ensures that the buffer holds the next `want` bytes, which must lie within the file. */
@@ -25,6 +65,12 @@ static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text
     ASSERT(s->at + (int64_t)want <= s->size);
     if (s->at >= s->chunk_at && s->at + (int64_t)want <= s->chunk_at + (int64_t)s->chunk_size) {
         return ERR_NONE;
+    }
+    if (s->is_borrowed) {
+        if (fill_borrowed(s, want)) {
+            return ERR_NONE;
+        }
+        batch_scanner_free(s);
     }
     size_t size = want > CHUNK_BYTES ? want : CHUNK_BYTES;
     if ((int64_t)size > s->size - s->at) {

@@ -12,6 +12,7 @@ struct batch_scanner {
     int64_t size;          /* file size in bytes */
     bool exact_timestamps; /* if a header has no maximum timestamp, compute it from the records */
     bool found_legacy;     /* an intact message in format v0 or v1 caused the last ERR_CORRUPT */
+    bool is_borrowed;      /* `chunk` is the buffer of batch_scanner_read_into() */
     uint8_t *chunk;
     size_t chunk_capacity;
     int64_t chunk_at;
@@ -29,6 +30,12 @@ struct scanned_batch {
 void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
                         int64_t at, int64_t size);
 void batch_scanner_free(struct batch_scanner *s);
+/* Makes the scanner read the file into `buffer`, from `last`, the whole batch that it has just
+ * returned. It writes each byte at most once, so checked batches stay as they were checked. It may
+ * return to its own memory at any time, which scanned_batch.bytes shows. Updates last->bytes. The
+ * caller keeps `buffer` until the scan ends. */
+void batch_scanner_read_into(struct batch_scanner *s, struct scanned_batch *last, uint8_t *buffer,
+                             size_t capacity);
 /* Reads the next batch header and advances past the batch. With `whole`, also reads the records and
  * checks the CRC. Returns ERR_NOT_FOUND at the end of the file, and ERR_CORRUPT for an incomplete
  * or invalid batch. */

@@ -54,6 +54,7 @@ struct read_task {
     bool whole_first;
     bool want_bytes;
     uint32_t copy_max_bytes;
+    uint32_t keep_max_bytes; /* the limit for a copy that needs no second read */
     struct consumer_view view;
     /* The byte range that was found, filled in by the worker thread. */
     int64_t at;
@@ -87,6 +88,38 @@ static bool ends_before_next(struct read_task *t)
     return too_large && !t->whole_first && batch_next_offset(&batch) > t->offset;
 }
 
+/* Allocates t->bytes after the range's first batch, if the largest possible range may be copied. */
+static void begin_copy(struct read_task *t, struct scanned_batch *first)
+{
+    bool is_only_batch = t->next_offset >= t->limit_offset || t->size >= t->max_bytes ||
+                         (t->size <= t->keep_max_bytes && ends_before_next(t));
+    size_t capacity = (size_t)(is_only_batch ? t->size : MIN(t->max_bytes, t->reader.size - t->at));
+    if (t->want_bytes || capacity <= t->keep_max_bytes) {
+        t->max_bytes = (uint32_t)capacity; /* A damaged header can differ between two reads. */
+        t->bytes = buf_new(capacity);
+        batch_scanner_read_into(&t->reader.checker.scan, first, t->bytes->data, capacity);
+    }
+}
+
+static void extend_range(struct read_task *t, struct scanned_batch *found)
+{
+    t->at = t->size == 0 ? found->position : t->at;
+    t->size += (int64_t)found->batch.size;
+    t->next_offset = batch_next_offset(&found->batch);
+    t->cursor = (struct read_cursor){found->batch, t->at + t->size, t->task.files_version};
+    if (found->position == t->at) {
+        begin_copy(t, found);
+    }
+    if (t->bytes == NULL) {
+        return;
+    }
+    ASSERT((size_t)t->size <= t->bytes->capacity);
+    if (found->bytes != t->bytes->data + t->bytes->size) {
+        memcpy(t->bytes->data + t->bytes->size, found->bytes, found->batch.size);
+    }
+    t->bytes->size = (size_t)t->size;
+}
+
 /* Finds the byte range to return. Every batch on the way is checked, which costs little because the
  * data must be read from disk anyway. Returns ERR_CORRUPT if the range would begin with damage. */
 static enum err locate(struct read_task *t)
@@ -112,10 +145,7 @@ static enum err locate(struct read_task *t)
             !consumer_view_extend(&t->view, &found.batch, t->size, t->whole_first)) {
             break;
         }
-        t->at = t->size == 0 ? found.position : t->at;
-        t->size += (int64_t)found.batch.size;
-        t->next_offset = next;
-        t->cursor = (struct read_cursor){found.batch, t->at + t->size, t->task.files_version};
+        extend_range(t, &found);
     }
     return ERR_NONE;
 }
@@ -150,8 +180,13 @@ static void read_run(struct task *task, struct env_fs *fs)
         e = seek_and_locate(t, fs);
         segment_checker_free(&t->reader.checker);
     }
-    bool copies = t->want_bytes || t->view.needs_filter || t->size <= (int64_t)t->copy_max_bytes;
-    if (e == ERR_NONE && copies && t->size > 0) {
+    if (t->bytes != NULL && t->bytes->size < t->bytes->capacity / 4 * 3) {
+        struct buf *oversized = t->bytes; /* Callers account only for the size. */
+        t->bytes = buf_copy(oversized->data, oversized->size);
+        buf_unref(oversized);
+    }
+    bool copies = t->view.needs_filter || t->size <= (int64_t)t->copy_max_bytes;
+    if (e == ERR_NONE && copies && t->size > 0 && t->bytes == NULL) {
         t->bytes = buf_new((size_t)t->size);
         e = env_fs_read(fs, t->file, t->bytes->data, (size_t)t->size, t->at, &t->bytes->size,
                         &task->text);
@@ -360,6 +395,7 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->max_bytes = read->max_bytes;
     task->whole_first = read->min_one_batch;
     task->copy_max_bytes = read->copy_max_bytes;
+    task->keep_max_bytes = MAX(read->copy_max_bytes, read->keep_checked ? read->max_bytes : 0);
     task->read_limit_offset = read->limit_offset;
     if (read->for_consumer) {
         task->view = consumer_view_of(log, read->copy_max_bytes);

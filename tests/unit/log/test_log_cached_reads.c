@@ -321,6 +321,77 @@ static void test_sequential_reader_finds_damage(void **state)
     }
 }
 
+/* Returns the offset at which the copy ends. */
+static int64_t read_checked_copy(struct log_fixture *fx, int64_t offset, int64_t limit_offset,
+                                 uint32_t max_bytes)
+{
+    struct log_read read = {.offset = offset,
+                            .limit_offset = limit_offset,
+                            .max_bytes = max_bytes,
+                            .keep_checked = true,
+                            .done = on_read,
+                            .ctx = fx};
+    fx->completed = false;
+    assert_false(log_read(fx->log, &read));
+    assert_true(fixture_wait(fx));
+    assert_int_equal(read.error, ERR_NONE);
+    assert_non_null(read.bytes);
+    assert_in_range(read.size, read.bytes->capacity / 4 * 3, max_bytes);
+    size_t at = 0;
+    for (; offset < read.next_offset; offset++) {
+        const struct buf *expected = fx->model.items[offset].bytes;
+        assert_memory_equal(read.bytes->data + at, expected->data, expected->size);
+        at += expected->size;
+    }
+    assert_int_equal(at, read.size);
+    assert_int_equal(at, read.bytes->size);
+    buf_unref(read.bytes);
+    return offset;
+}
+
+static void test_checked_copy_has_exactly_the_requested_batches(void **state)
+{
+    (void)state;
+    enum { BATCHES = 100 };
+    struct log_fixture *fx = open_log();
+    for (int i = 0; i < BATCHES; i++) {
+        size_t value_bytes = 1 + rng_below(&fx->rng, i % 10 == 0 ? READ_BYTES - 1000 : 20000);
+        assert_int_equal(fixture_append(fx, 1, value_bytes, -1), 0);
+    }
+    assert_true(fixture_wait_durable(fx));
+    fixture_run(fx, ENV_CACHE_TRUST_MS);
+    for (int64_t offset = 0; offset < BATCHES; offset++) {
+        int64_t limit = offset + 1 + (int64_t)rng_below(&fx->rng, 40);
+        uint32_t max_bytes = READ_BYTES + (uint32_t)rng_below(&fx->rng, 2 * READ_BYTES);
+        assert_true(offset % 3 > 0 || sim_disk_evict(fx->node, FIRST_SEGMENT));
+        assert_in_range(read_checked_copy(fx, offset, limit, max_bytes), offset + 1, limit);
+    }
+    fixture_free(fx);
+}
+
+static void on_damaged(void *ctx UNUSED, struct log *log UNUSED)
+{
+}
+
+static void test_checked_copy_ends_before_damage(void **state)
+{
+    (void)state;
+    static const int64_t places[] = {7, 9, 11, 15, 16, 18, LARGE_VALUE_BYTES};
+    FOR_EACH(place, places, ARRAY_LENGTH(places)) {
+        struct log_fixture *fx = open_log();
+        const struct log_events *interned = fx->log->owner.events;
+        struct log_events events = *interned;
+        events.damaged = on_damaged; /* Otherwise damage takes the log offline. */
+        fx->log->owner.events = &events;
+        append_old_batches(fx, LARGE_VALUE_BYTES);
+        int64_t at = ARRAY_SUM(int64_t, item, fx->model.items, 6, (int64_t)item->bytes->size);
+        assert_true(sim_disk_flip(fx->node, FIRST_SEGMENT, at + *place, 1));
+        assert_int_equal(read_checked_copy(fx, 0, INT64_MAX, 2 * READ_BYTES), 6);
+        fx->log->owner.events = interned;
+        fixture_free(fx);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +399,8 @@ TEST_MAIN()
         cmocka_unit_test(test_sequential_reader_needs_at_most_one_job),
         cmocka_unit_test(test_truncation_inside_a_span),
         cmocka_unit_test(test_positions_expire),
+        cmocka_unit_test(test_checked_copy_has_exactly_the_requested_batches),
+        cmocka_unit_test(test_checked_copy_ends_before_damage),
         cmocka_unit_test(test_only_pages_that_stayed_in_memory_are_trusted),
         cmocka_unit_test(test_range_is_rechecked_before_it_is_sent),
         cmocka_unit_test(test_sequential_readers_of_old_data_check_each_batch_once),
