@@ -1,9 +1,12 @@
 /* Builds a Fetch response from the results of the last pass, and counts its records. */
+#include <endian.h>
+
 #include "broker/api/fetch.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/encode.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 
@@ -132,6 +135,35 @@ static void put_idle_part(const struct request *request, const struct fetch_part
     out->log_start_offset = part->sent_log_start;
 }
 
+/* Returns the encoded entries of a topic that has only idle partitions. They differ only in their
+ * leading numbers, so the encoder runs once, and the other entries repeat the rest of its output.
+ */
+static struct wire_encoded_array *encode_idle_parts(struct request *request,
+                                                    struct fetch_part **parts, int32_t count)
+{
+    enum { HIGH_WATERMARK_AT = 6, LOG_START_VERSION = 5 };
+    struct fetch_response_partition first;
+    put_idle_part(request, parts[0], &first);
+    uint8_t *entries = NULL;
+    struct wire_encoded_array *array = wire_encode_repeated(
+        &wire_fetch_response, request->encode_version, &wire_struct_fetch_response_partition,
+        &first, count, &request->arena, &entries);
+    size_t entry_bytes = array->parts[0]->encoded_bytes / (size_t)count;
+    size_t offset_count = request->encode_version >= LOG_START_VERSION ? 3 : 2;
+    for (int32_t i = 1; i < count; i++) {
+        const struct fetch_part *part = parts[i];
+        ASSERT(part->is_at_end);
+        request_metrics_fetched(request, &part->topic_id, KAFKA_NONE, 0);
+        uint8_t *entry = entries + (size_t)i * entry_bytes;
+        uint32_t index = htobe32((uint32_t)fetch_part_index(part));
+        uint64_t end = htobe64((uint64_t)part->sent_high_watermark);
+        uint64_t offsets[] = {end, end, htobe64((uint64_t)part->sent_log_start)};
+        memcpy(entry, &index, sizeof index);
+        memcpy(entry + HIGH_WATERMARK_AT, offsets, offset_count * sizeof offsets[0]);
+    }
+    return array;
+}
+
 static void put_parts(struct request *request, struct fetch_response *response,
                       struct fetch_part **parts, int32_t count)
 {
@@ -149,6 +181,12 @@ static void put_parts(struct request *request, struct fetch_response *response,
         }
         out->topic = fetch_part_topic_name(parts[i]);
         out->topic_id = fetch_part_topic_id(parts[i]);
+        if (end - i > 1 && ARRAY_ALL(part, parts + i, end - i, (*part)->result == NULL)) {
+            out->partitions.items = (void *)encode_idle_parts(request, parts + i, end - i);
+            out->partitions.count = WIRE_ARRAY_IS_ENCODED;
+            i = end;
+            continue;
+        }
         API_ARRAY(request, out->partitions, end - i);
         for (int32_t k = 0; i < end; i++, k++) {
             if (parts[i]->result != NULL) {

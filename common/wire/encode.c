@@ -324,6 +324,29 @@ const struct wire_encoded_items *wire_encode_items(const struct wire_message *me
     return part;
 }
 
+struct wire_encoded_array *wire_encode_repeated(const struct wire_message *message, int16_t version,
+                                                const struct wire_struct *type, const void *item,
+                                                int32_t count, struct arena *arena,
+                                                uint8_t **encoded)
+{
+    LOCAL_WIRE_OUT(out);
+    struct encoder e = {&out, version, wire_message_flexible(message, version), NULL};
+    put_struct(&e, type, item);
+    ASSERT(count > 0 && e.failed == NULL && out.splice_count == 0);
+    size_t size = out.bytes.size * (size_t)count;
+    struct wire_encoded_items *part = arena_alloc(arena, sizeof *part + size);
+    *part = (struct wire_encoded_items){.object_bytes = (uint32_t)(sizeof *part + size),
+                                        .encoded_bytes = (uint32_t)size,
+                                        .count = count,
+                                        .version = version};
+    *encoded = (uint8_t *)part->errors;
+    for (size_t at = 0; at < size; at += out.bytes.size) {
+        memcpy(*encoded + at, out.bytes.data, out.bytes.size);
+    }
+    struct wire_encoded_array array = {arena_dup(arena, &part, sizeof(void *)), 1};
+    return arena_dup(arena, &array, sizeof array);
+}
+
 enum err wire_encode(const struct wire_message *m, int16_t version, const void *msg,
                      struct wire_out *out)
 {

@@ -29,3 +29,10 @@ const struct wire_encoded_items *wire_encode_items(const struct wire_message *me
                                                    int16_t version, const struct wire_struct *type,
                                                    const void *items, int32_t count,
                                                    struct arena *arena);
+/* Returns an array in `arena` whose one part has `count` copies of `item`, a struct with a single
+ * error code, which is 0. The caller may change fields of a fixed size in the bytes at `encoded`.
+ */
+struct wire_encoded_array *wire_encode_repeated(const struct wire_message *message, int16_t version,
+                                                const struct wire_struct *type, const void *item,
+                                                int32_t count, struct arena *arena,
+                                                uint8_t **encoded);
