@@ -108,6 +108,8 @@ void fetch_set_free(struct fetch_set *set);
 /* The same, until the turn is over. Returns true if no partition is left. */
 bool fetch_set_free_slice(struct fetch_set *set, struct env *env);
 int32_t fetch_set_count(const struct fetch_set *set);
+/* Returns `bytes` and the hash buckets that removed partitions have left behind. */
+int64_t fetch_set_bytes(const struct fetch_set *set);
 /* Returns the most that the request's partitions add to a set's `bytes`. */
 int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id);
 /* Adds or updates each partition that the request lists, and queues it to be checked. */

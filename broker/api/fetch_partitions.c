@@ -136,6 +136,13 @@ int32_t fetch_set_count(const struct fetch_set *set)
     return (int32_t)HASH_COUNT(set->parts);
 }
 
+int64_t fetch_set_bytes(const struct fetch_set *set)
+{
+    int64_t buckets = set->parts != NULL ? set->parts->hh.tbl->num_buckets : 0;
+    int64_t spare = buckets - HASH_INITIAL_NUM_BUCKETS - fetch_set_count(set);
+    return set->bytes + MAX(spare, 0) * (int64_t)sizeof(UT_hash_bucket);
+}
+
 /* Begins to read at the fetch offset, and repeats the offsets that the client may have missed. */
 static void reposition(struct fetch_part *part, const struct fetch_request_partition *requested)
 {

@@ -205,7 +205,7 @@ static void touch(struct fetch_sessions *cache, struct fetch_session *session)
     list_push(&cache->used, &session->used);
     session->priority.size = fetch_set_count(&session->set);
     memory_charge_set(&session->charge, session->owner->account, MEMORY_FETCH_SESSIONS,
-                      session_bytes(session->set.bytes));
+                      session_bytes(fetch_set_bytes(&session->set)));
     if (session->set.pulse != NULL) {
         session->set.pulse->last_fetch_ms = session->used_ms;
     }
@@ -448,7 +448,7 @@ bool fetch_session_apply(struct fetch_session *session, const struct request *re
         return false;
     }
     fetch_set_forget(&session->set, body, request->api->replicas);
-    int64_t growth = session_bytes(session->set.bytes) - session->charge.bytes;
+    int64_t growth = session_bytes(fetch_set_bytes(&session->set)) - session->charge.bytes;
     if (growth > 0 && !has_memory(cache, session->owner->account, growth)) {
         return false;
     }

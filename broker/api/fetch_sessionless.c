@@ -90,7 +90,7 @@ struct fetch_set *fetch_sessionless_begin(struct request *request, struct fetch_
     }
     fetch_set_replace(set, request->body);
     queue_unless_idle(request, set, is_still_served);
-    request->state_bytes = (size_t)set->bytes;
+    request->state_bytes = (size_t)fetch_set_bytes(set);
     return set;
 }
 
@@ -98,7 +98,8 @@ bool fetch_sessionless_keep(struct request *request, struct fetch_set *set)
 {
     ASSERT(set->session == NULL && set->fetch == NULL);
     struct memory_account *account = request->context.account;
-    int64_t bytes = memory_block_bytes(sizeof *set) + MEMORY_HASH_TABLE_BYTES + set->bytes +
+    int64_t bytes = memory_block_bytes(sizeof *set) + MEMORY_HASH_TABLE_BYTES +
+                    fetch_set_bytes(set) +
                     memory_block_bytes((size_t)fetch_count_partitions(request->body) *
                                        sizeof(struct fetch_part *));
     /* As for a session, as much memory must remain for the account's other state. */

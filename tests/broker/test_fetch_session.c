@@ -7,6 +7,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
@@ -432,6 +433,28 @@ static void test_sessions_are_limited_in_bytes(void **state)
     fixture_free(s);
 }
 
+static void test_a_session_that_shrinks_is_charged_for_its_hash_table(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 5000 };
+    struct fixture *s = fixture_new(72, NULL);
+    const struct uuid unknown = uuid_from_number(77);
+    int32_t id = session_fetch(s, build_fetch(s, &unknown, 0, 1, 0), 0, 0)->session_id;
+    struct fetch_request *r = build_fetch(s, &unknown, 1, PARTITIONS, 0);
+    int32_t *indexes = arena_array(&s->arena, PARTITIONS, sizeof *indexes);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        indexes[i] = i + 1;
+    }
+    r->forgotten_topics_data.items =
+        &(struct fetch_request_forgotten_topic){wire_str(""), unknown, {indexes, PARTITIONS}};
+    r->forgotten_topics_data.count = 1;
+    assert_int_equal(session_fetch(s, r, id, 1)->session_id, id);
+    /* uthash keeps its chains shorter than ten items, in buckets of 16 bytes. */
+    assert_true(memory_budget_usage(sim_node_env(s->server->node), MEMORY_FETCH_SESSIONS).bytes >
+                PARTITIONS / 10 * 16);
+    fixture_free(s);
+}
+
 /* Kafka's default is 1,000 sessions. */
 static void test_only_memory_limits_sessions_by_default(void **state)
 {
@@ -450,6 +473,44 @@ static void test_only_memory_limits_sessions_by_default(void **state)
     one_broker_run(s->server, 135000);
     assert_true(fetch_sessions_count(s->server->broker->api.fetch_sessions) <= count / 2);
     assert_true(open_session(s) != 0);
+    fixture_free(s);
+}
+
+/* The first request of each version checks its partitions, and the second finds them idle. */
+static void test_idle_partitions_without_a_session_are_encoded_alike(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 4 };
+    struct fixture *s = fixture_new(73, NULL);
+    create_large_topic(s);
+    struct fetch_request *r = build_fetch(s, &s->many_id, 300, PARTITIONS, 0);
+    r->topics.items->topic = wire_str("many");
+    FOR_EACH_MUTABLE(p, r->topics.items->partitions.items, PARTITIONS) {
+        for (; p->fetch_offset < p->partition - 300; p->fetch_offset++) {
+            produce(s, "many", p->partition);
+        }
+    }
+    struct delete_records_request_partition partition = {302, 1};
+    struct delete_records_request_topic topic = {wire_str("many"), {&partition, 1}};
+    raw_conn_call(s->other, WIRE_DELETE_RECORDS, 2,
+                  &(struct delete_records_request){{&topic, 1}, 30000}, &s->arena);
+    one_broker_run(s->server, 1000);
+    const struct fetch_sessions *sessions = s->server->broker->api.fetch_sessions;
+    for (int16_t version = 4; version <= wire_message_max(&wire_fetch_request); version++) {
+        struct wire_out out[2] = {0};
+        uint64_t checks = fetch_sessions_check_count(sessions);
+        r->isolation_level = (int8_t)(version % 2);
+        for (int i = 0; i < 2; i++) {
+            const void *response = raw_conn_call(s->conn, WIRE_FETCH, version, r, &s->arena);
+            assert_int_equal(wire_encode(&wire_fetch_response, version, response, &out[i]),
+                             ERR_NONE);
+        }
+        assert_int_equal(fetch_sessions_check_count(sessions), checks + PARTITIONS);
+        assert_int_equal(out[0].bytes.size, out[1].bytes.size);
+        assert_memory_equal(out[0].bytes.data, out[1].bytes.data, out[0].bytes.size);
+        wire_out_free(&out[0]);
+        wire_out_free(&out[1]);
+    }
     fixture_free(s);
 }
 
@@ -509,7 +570,9 @@ TEST_MAIN()
         cmocka_unit_test(test_abandoned_follower_sessions_expire),
         cmocka_unit_test(test_a_principal_cannot_take_or_evict_the_slots_of_others),
         cmocka_unit_test(test_sessions_are_limited_in_bytes),
+        cmocka_unit_test(test_a_session_that_shrinks_is_charged_for_its_hash_table),
         cmocka_unit_test(test_only_memory_limits_sessions_by_default),
+        cmocka_unit_test(test_idle_partitions_without_a_session_are_encoded_alike),
         cmocka_unit_test(test_denied_partitions_are_not_cached),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
