@@ -44,6 +44,24 @@ static enum err translate_cipher_suites(const char *names, struct bytes *tls12, 
     return ERR_NONE;
 }
 
+/* AES-128 takes less CPU time than AES-256, and is as strong as the usual key exchanges. A list
+ * that the host's OpenSSL configuration has changed stays as it is. */
+static void prefer_aes_128(SSL_CTX *ctx)
+{
+    LOCAL_BYTES(names);
+    const STACK_OF(SSL_CIPHER) *suites = SSL_CTX_get_ciphers(ctx);
+    for (int i = 0; i < sk_SSL_CIPHER_num(suites); i++) {
+        const SSL_CIPHER *suite = sk_SSL_CIPHER_value(suites, i);
+        if (SSL_CIPHER_get_kx_nid(suite) == NID_kx_any) { /* It is a suite of TLS 1.3. */
+            bytes_printf(&names, "%s%s", names.size > 0 ? ":" : "", SSL_CIPHER_get_name(suite));
+        }
+    }
+    if (names.size > 0 && strcmp((const char *)names.data, OSSL_default_ciphersuites()) == 0) {
+        SSL_CTX_set_ciphersuites(
+            ctx, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+    }
+}
+
 static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct tls_config *o,
                                          struct err_text *text)
 {
@@ -60,6 +78,7 @@ static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct tls_config *
                     SSL_CTX_set_ciphersuites(ctx, (const char *)tls13.data) == 1;
     } else {
         SSL_CTX_set_cipher_list(ctx, DEFAULT_CIPHERS);
+        prefer_aes_128(ctx);
     }
     if (e == ERR_NONE && !use_tls12 && !use_tls13) {
         err_set(text,

@@ -122,6 +122,14 @@ class Tls(unittest.TestCase):
             self.assertEqual(self.served_certificate(broker, self.ca.context(self.node)), der(other))
             self.assertNotIn('-secret', broker.log())
 
+    def test_aes_128_is_preferred_unless_suites_are_listed(self):
+        if [suite['name'] for suite in self.ca.context().get_ciphers() if suite['protocol'] == 'TLSv1.3'] != [
+                'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'TLS_AES_128_GCM_SHA256']:
+            self.skipTest("the host's OpenSSL configuration has its own list")
+        for suites, bits in ('', 128), ('TLS_AES_256_GCM_SHA384,TLS_AES_128_GCM_SHA256', 256):
+            with Conn(self.start('ssl.cipher.suites=' + suites).address, tls=self.ca.context()) as conn:
+                self.assertEqual(conn.sock.cipher()[1:], ('TLSv1.3', bits))
+
     def test_versions_and_cipher_suites(self):
         broker = self.start('ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256')
         with Conn(broker.address, tls=self.ca.context()) as conn:
