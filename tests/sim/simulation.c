@@ -12,6 +12,7 @@
 #include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/checkers/idle_fetches.h"
 #include "tests/sim/checkers/metadata_responses.h"
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/faults/clocks.h"
@@ -768,6 +769,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     pipelining_observe(run);
     decisions_observe(run);
     metadata_responses_observe(run);
+    idle_fetches_observe(run);
     handover_checker_observe(run);
     struct disaster *next = run_phases(run, lost);
     bool has_ended_early = has_ended(run);
@@ -797,6 +799,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     pipelining_observe(NULL);
     decisions_observe(NULL);
     metadata_responses_observe(NULL);
+    idle_fetches_observe(NULL);
     handover_checker_observe(NULL);
     simulation_fini(run);
     mem_free(run);
