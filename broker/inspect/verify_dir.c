@@ -63,15 +63,19 @@ static enum err parse_checkpoint(const void *data, size_t size, void *out, struc
 DEFINE_ORDER(compare_lines, struct checkpoint_line, COMPARE(a->partition, b->partition),
              strcmp(a->topic, b->topic))
 
-int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition)
+static struct checkpoint_line *find_line(const struct checkpoint *checkpoint, const char *partition)
 {
     char topic[LOG_NAME_MAX];
     struct checkpoint_line key = {.topic = topic};
-    const struct checkpoint_line *line =
-        checkpoint->count > 0 &&
-                partition_name_parse(partition, topic, sizeof topic, &key.partition)
-            ? bsearch(&key, checkpoint->lines, checkpoint->count, sizeof key, compare_lines)
-            : NULL;
+    return checkpoint->count > 0 &&
+                   partition_name_parse(partition, topic, sizeof topic, &key.partition)
+               ? bsearch(&key, checkpoint->lines, checkpoint->count, sizeof key, compare_lines)
+               : NULL;
+}
+
+int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition)
+{
+    const struct checkpoint_line *line = find_line(checkpoint, partition);
     return line != NULL ? line->offset : -1;
 }
 
@@ -155,6 +159,13 @@ static void verify_journal(struct verify *v)
                       "none is needed. The next start of barnabasd replays the journal; Apache "
                       "Kafka would not.",
                       "the segments may lack %zu append(s) that the journal holds", content.count);
+    }
+    /* A log with entries is certain to reach its high watermark only after the replay. */
+    FOR_EACH(entry, content.entries, content.count) {
+        struct checkpoint_line *line = find_line(&v->high_watermarks, entry->partition);
+        if (line != NULL) {
+            line->offset = 0;
+        }
     }
     mem_free(content.entries);
 }
@@ -240,10 +251,10 @@ static enum inspect_status verify_dir(struct env *env, struct env_fs *fs, const 
     struct env_file *lock = NULL;
     if (lock_directory(&v, &lock) && verify_identity(&v)) {
         read_shutdown_state(&v);
+        read_checkpoints(&v);
         verify_journal(&v);
         /* A failed listing is reported with the partitions. */
         (void)env_fs_list(fs, path, report_set_aside_journal, &v, NULL);
-        read_checkpoints(&v);
         commit_points_read(&v.commit_points, fs, path);
         verify_bootstrap_checkpoint(&v);
         verify_partitions(&v);

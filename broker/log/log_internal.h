@@ -31,7 +31,8 @@ struct pending_batch {
     struct batch batch;
     struct segment *segment; /* NULL until the batch has a file position */
     int64_t position;
-    int64_t previous_end; /* the segment's end offset before this batch */
+    int64_t previous_end;          /* the segment's end offset before this batch */
+    struct journal_buffer *charge; /* NULL until the journal takes the written batch */
 };
 
 /* The callbacks of the module that opened the log. */
@@ -303,6 +304,8 @@ bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
 /* Returns the offset up to which the segments are certain to survive a crash without the journal.
  * This is the end offset of the synced records, or less during and shortly after a truncation. */
 int64_t log_recoverable_end(const struct log *log);
+/* Returns the same offset for a start that replays the journal. */
+int64_t log_replayable_end(const struct log *log);
 /* Returns the message of the error that failed the log, or an empty text. */
 const struct err_text *log_error_text(const struct log *log);
 struct segment *log_active_segment(const struct log *log); /* NULL if the log has no segments */

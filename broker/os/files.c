@@ -285,9 +285,13 @@ static enum err write_synced(const struct os_file *f, const struct env_iov *iov,
                              struct err_text *text)
 {
     ASSERT(at % ENV_BLOCK_BYTES == 0 && iov->size % ENV_BLOCK_BYTES == 0);
-    AUTO_FREE uint8_t *space = mem_alloc(iov->size + ENV_BLOCK_BYTES);
-    struct iovec aligned = {space + (-(uintptr_t)space & (ENV_BLOCK_BYTES - 1U)), iov->size};
-    memcpy(aligned.iov_base, iov->data, iov->size);
+    bool is_aligned = (uintptr_t)iov->data % ENV_BLOCK_BYTES == 0;
+    AUTO_FREE uint8_t *space = is_aligned ? NULL : mem_alloc(iov->size + ENV_BLOCK_BYTES);
+    struct iovec aligned = {(void *)(uintptr_t)iov->data, iov->size};
+    if (!is_aligned) {
+        aligned.iov_base =
+            memcpy(space + -(uintptr_t)space % ENV_BLOCK_BYTES, iov->data, iov->size);
+    }
     int64_t start_us = env_stopwatch_us(&f->os->env);
     enum err e = write_all(f, &aligned, 1, &at, text);
     if (e != ERR_NONE && errno == EINVAL && os_set_direct(f->fd, false)) {
@@ -301,6 +305,8 @@ static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const 
                          int iov_count, int64_t at, struct err_text *text)
 {
     struct os_file *f = os_file(file);
+    struct statx st = stat_briefly(f);
+    atomic_store_explicit(&f->is_removed, st.stx_nlink == 0, memory_order_relaxed);
     if (f->syncs_writes) {
         ASSERT(iov_count == 1);
         return write_synced(f, iov, at, text);
@@ -310,8 +316,6 @@ static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const 
     int64_t now_us = os_monotonic_us();
     bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US);
     struct os_page_loads *loads = is_cached ? NULL : os_page_load_begin(file, at - 1, 1);
-    struct statx st = stat_briefly(f);
-    atomic_store_explicit(&f->is_removed, st.stx_nlink == 0, memory_order_relaxed);
     if (loads == NULL && (int64_t)st.stx_size < at) {
         /* If another program has cut the file, this write puts zeros in place of validated bytes.
          */

@@ -13,6 +13,18 @@
 
 enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70 };
 
+/* Also releases the journals' entries, whose replay would undo the damage that a test makes. */
+static void await_checkpoints(struct three_brokers *t)
+{
+    for (int32_t id = 1; id <= t->count; id++) {
+        struct broker *broker = brokers_get(t, id)->broker;
+        for (int i = 0; broker != NULL && i < broker->all_dir_count; i++) {
+            journal_request_checkpoint(broker->dirs[i]);
+        }
+    }
+    brokers_run(t, CHECKPOINT_MS);
+}
+
 static int32_t other_than(int32_t a, int32_t b)
 {
     int32_t id = 1;
@@ -137,7 +149,7 @@ static void test_corruption_found_at_startup(void **state)
     struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
     brokers_kill(t, victim);
@@ -166,7 +178,8 @@ static void check_damaged_tail(bool loses_epoch_files)
     brokers_start(t, first_leader);
     brokers_run(t, 5000);
     brokers_produce(t, "t", 1);
-    brokers_run(t, 2 * CHECKPOINT_MS);
+    await_checkpoints(t);
+    brokers_run(t, CHECKPOINT_MS);
     int32_t victim = other_than(brokers_leader(t, "t"), first_leader);
     char path[128];
     struct bytes content = {0};
@@ -220,7 +233,7 @@ static void test_corruption_on_full_disk(void **state)
     struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
     brokers_kill(t, victim);
@@ -266,7 +279,7 @@ static void test_crash_after_reporting_corruption(void **state)
     struct three_brokers *t = three_brokers_new(7, THREE_BROKERS);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
     brokers_kill(t, victim);
@@ -456,7 +469,7 @@ static void test_only_replica_damaged(void **state)
         struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
         brokers_create_topic(t, "t");
         brokers_produce(t, "t", RECORDS);
-        brokers_run(t, CHECKPOINT_MS);
+        await_checkpoints(t);
         (clean ? brokers_stop : brokers_kill)(t, 1);
         flip_segment_bit(t, 1, "t", IN_BODY);
         brokers_start(t, 1);
@@ -509,7 +522,7 @@ static void test_only_replica_unreadable(void **state)
     brokers_create_topic(t, "other");
     brokers_produce(t, "t", RECORDS);
     brokers_produce(t, "other", RECORDS);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     brokers_kill(t, 1);
     remove_segment(t, 1);
     brokers_start(t, 1);
@@ -554,7 +567,7 @@ static void test_only_replica_loses_directory(void **state)
         for (int starts = 0; starts < 2; starts++) {
             brokers_kill(t, 1);
             brokers_start(t, 1);
-            brokers_run(t, CHECKPOINT_MS);
+            await_checkpoints(t);
             assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
             assert_false(sim_disk_exists(node, "/data/b/t-0"));
         }
@@ -606,7 +619,7 @@ static void test_unclean_election_resets_log(void **state)
     struct three_brokers *t = three_brokers_new(4, ONE_BROKER);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     brokers_kill(t, 1);
     remove_segment(t, 1);
     brokers_start(t, 1);
@@ -630,7 +643,7 @@ static void test_unclean_election_on_full_disk(void **state)
     struct three_brokers *t = three_brokers_new(4, ONE_BROKER);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     brokers_stop(t, 1);
     remove_segment(t, 1);
     brokers_start(t, 1);
@@ -664,7 +677,7 @@ static void corrupt_last_isr_member(struct three_brokers *t, int32_t *last, int3
     brokers_produce(t, "t", 2);
     brokers_await_isr(t, leader, "t", 1);
     brokers_produce(t, "t", 2);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     brokers_kill(t, leader);
     /* Restart this node so that the metadata quorum has a majority again. */
     brokers_start(t, away);
@@ -840,7 +853,7 @@ static struct three_brokers *outdate_follower(void)
     brokers_run(t, 3000);
     brokers_produce(t, "t", RECORDS - RECORDS / 4);
     pretend_compaction(t, 1);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     return t;
 }
 
@@ -960,7 +973,7 @@ static void test_missing_segment_is_not_deleted_elsewhere(void **state)
     log_roll(replica_log(brokers_replica(t, 1, "t")));
     brokers_produce(t, "t", RECORDS - 1);
     brokers_stop(t, 2);
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     brokers_stop(t, 1);
     assert_true(brokers_segment(t, 1, "t", removed_path, sizeof removed_path));
     sim_disk_remove(brokers_get(t, 1)->node, removed_path);
@@ -988,7 +1001,7 @@ static struct three_brokers *create_compacted_topic(int broker_count, int32_t re
     }
     brokers_set_topic_config(t, "t", "min.compaction.lag.ms", "9000000000000");
     brokers_set_topic_config(t, "t", "cleanup.policy", "compact");
-    brokers_run(t, CHECKPOINT_MS);
+    await_checkpoints(t);
     return t;
 }
 
@@ -1247,7 +1260,7 @@ static void test_unknown_epoch_is_not_guessed(void **state)
         brokers_reassign(t, "t", (int32_t[]){1, 2}, replicas);
         brokers_run(t, 1000);
         brokers_produce(t, "t", 3);
-        brokers_run(t, CHECKPOINT_MS);
+        await_checkpoints(t);
         brokers_kill(t, 1);
         struct sim_node *node = brokers_get(t, 1)->node;
         flip_segment_bit(t, 1, "t", first_epoch_bytes + IN_EPOCH);

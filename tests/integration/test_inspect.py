@@ -100,7 +100,7 @@ class Inspect(unittest.TestCase):
             wait_for('the journal', lambda: os.path.exists(journal))
             # The broker uses the file only after it has synced the directory.
             wait_for('a commit in the journal', lambda: conn.request(8, 2, commit) and journal_has_commit(journal))
-            # A checkpoint releases the journal's entries within five seconds, so the kill must follow these commits at once.
+            # A checkpoint releases the journal's entries soon after a roll, so the kill must follow these commits at once.
             for _ in range(20):
                 conn.request(8, 2, commit)
         broker.kill9()
@@ -199,6 +199,16 @@ class Inspect(unittest.TestCase):
         last = self.files('*.log')[-1]
         flip(last, os.path.getsize(last) - 1000)
         self.verify(DAMAGED, 'offsets 120 to 121')
+
+    def test_a_high_watermark_may_rely_on_the_journal(self):
+        self.copy(self.crashed)
+        for name in glob.glob(os.path.join(self.dir, 'replication-offset-checkpoint*')):
+            os.remove(name)
+        with open(os.path.join(self.dir, 'replication-offset-checkpoint'), 'w') as file:
+            file.write('0\n1\n__consumer_offsets 0 100000\n')
+        self.verify(INCOMPLETE_WRITE)
+        os.remove(os.path.join(self.dir, '.barnabas-journal'))
+        self.verify(DAMAGED)
 
     def test_a_journal_is_checked(self):
         self.copy(self.crashed)

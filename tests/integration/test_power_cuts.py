@@ -48,8 +48,8 @@ SETTINGS = ('auto.create.topics.enable=false', 'log.retention.check.interval.ms=
 CLUSTER_SETTINGS = ('min.insync.replicas=2', 'broker.session.timeout.ms=1500', 'broker.heartbeat.interval.ms=200',
                     'controller.quorum.fetch.timeout.ms=1000', 'controller.quorum.election.timeout.ms=300',
                     'controller.quorum.election.backoff.max.ms=200', 'replica.fetch.backoff.ms=50', 'replica.fetch.wait.max.ms=100')
-# Each start takes one value of each. The first interval also limits the time between the journal's checkpoints.
-VARYING_SETTINGS = {'replica.high.watermark.checkpoint.interval.ms': (100, 5000, 60000, 60000), 'log.flush.offset.checkpoint.interval.ms': (200, 60000),
+# Each start takes one value of each. The second interval also limits the time between the journal's checkpoints.
+VARYING_SETTINGS = {'replica.high.watermark.checkpoint.interval.ms': (100, 5000, 60000, 60000), 'log.flush.offset.checkpoint.interval.ms': (200, 5000, 60000),
                     'log.journal.bytes': (64 << 10, 1 << 20, 1 << 20, 32 << 20)}
 # A power cut leaves incomplete writes, but never damage or a journal that does not match the segments.
 DAMAGE_REPORT = re.compile(r'.*\b(damaged|corrupt|did not replay).*')

@@ -405,6 +405,9 @@ static void set_log_internals(struct server *server)
     /* The same timer frees the working state of idle logs. */
     set_number(server, "replica.high.watermark.checkpoint.interval.ms",
                5000 >> random_below(run, 6));
+    /* This also limits the time between the journal's checkpoints. */
+    set_number(server, "log.flush.offset.checkpoint.interval.ms",
+               random_chance(run, 40) ? 60000 : 5000 >> random_below(run, 5));
 }
 
 void server_speed_up_scrubber(struct server *server)

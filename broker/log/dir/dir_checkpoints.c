@@ -2,8 +2,12 @@
  * before a truncation, deletion or compaction that depends on them.
  *
  * Recovery relies on all records below a checkpointed recovery point or high watermark being
- * synced. Both are therefore capped at the durable end offset, and are lowered on disk before a log
- * is truncated below them. */
+ * durable. Both are therefore capped at the durable end offset, and are lowered on disk before a
+ * log is truncated below them.
+ *
+ * A high watermark may pass records that only the journal holds. Replay precedes recovery, and
+ * Kafka, which ignores the journal, lowers a high watermark to the log end offset
+ * (UnifiedLog.updateHighWatermark). */
 #include "broker/log/format/checked_file.h"
 #include "broker/log/state/missing_logs.h"
 #include "broker/log/log_internal.h"
@@ -46,11 +50,8 @@ static void copy_offsets(struct dir_entry *entry, const struct log *log)
         entry->start = MIN(log->start, entry->start);
         return;
     }
-    int64_t high_watermark = log->high_watermark;
-    int64_t recoverable_end = log_recoverable_end(log);
-    high_watermark = MIN(high_watermark, recoverable_end);
     entry->recovery_point = recovery_point_of(log);
-    entry->high_watermark = high_watermark;
+    entry->high_watermark = MIN(log->high_watermark, log_replayable_end(log));
     entry->start = log->start;
     ASSERT(entry->recovery_point <= log->durable);
 }

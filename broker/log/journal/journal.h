@@ -8,7 +8,7 @@
  *
  * Invariants:
  *  1. A record below log->durable is synced in its segment, or is in an unreleased entry.
- *  2. Offset checkpoints stay below unreleased entries, so they never rely on the journal, and
+ *  2. Recovery points stay below unreleased entries, so they never rely on the journal, and
  *     compaction, which stays below the recovery point, never rewrites a segment that has any.
  *  3. The arbiter admits any other change of a segment's size or name only after journal_release().
  *  4. A log with unreleased entries keeps its files open, so that the checkpoint sees every
@@ -61,10 +61,14 @@ struct journal {
     struct list logs; /* the logs that have unreleased entries */
     int log_count;
     bool has_abandoned_entries; /* A log was freed without being closed, so the file must stay. */
-    size_t copied_bytes;        /* the total capacity of the logs' pending copies */
-    int64_t memory_bytes;       /* for those copies and the running commit */
+    struct journal_buffer
+        *buffers;          /* a hash table of the buffers of the batches that it has taken */
+    int64_t charged_bytes; /* for those batches and buffers */
+    int64_t memory_bytes;  /* the limit for that and the running commit */
     struct journal_policy policy;
 
+    struct checkpoint_needs needs;
+    int64_t waiting_since_ms; /* when checkpoint_timer was armed for the next checkpoint */
     bool checkpoint_requested;
     bool checkpoint_running;
     int64_t checkpoint_head; /* `head` when the running checkpoint started */
@@ -89,29 +93,44 @@ struct journal_member {
     /* The end of the last entry. A checkpoint may start before log->durable has reached it. */
     int64_t end_offset;
     int64_t unsynced_bytes; /* the size of the entries since the last checkpoint started */
-    /* A copy of the bytes that are written and wait for a commit. It begins at copy_start_offset,
-     * and copy_entry locates it. */
-    struct bytes copy;
-    int64_t copy_start_offset;
-    struct journal_entry copy_entry;
+    /* The batches that are written and wait for a commit, as struct pending_batch. They begin at
+     * waiting_start_offset, and waiting_entry locates them; its size is 0 if there are none. */
+    struct list waiting;
+    int64_t waiting_start_offset;
+    struct journal_entry waiting_entry;
+};
+
+/* A log's entry in a commit: its encoded header, `batches`, and then those of the item's write. */
+struct journal_item {
+    size_t header_end; /* in journal_commit.headers; 0 if the item has no entry */
+    struct list batches;
 };
 
 /* The journal's part of a group commit. The round's job owns it. */
 struct journal_commit {
-    struct bytes content;
+    struct bytes headers; /* the content without the batches */
+    size_t size;          /* with the batches; the job adds the padding */
     struct env_file *file;
     uint64_t id;
     int64_t sequence;
     int64_t position;
     enum { JOURNAL_NOT_WRITTEN, JOURNAL_WRITTEN, JOURNAL_NO_SPACE } result;
+    bool is_file_removed;
 };
+
+/* journal_batches.c */
+
+/* Moves written batches (struct pending_batch) to the end of `to`, and charges them to the
+ * journal's memory. Returns false if that has run out; the remaining ones then stay in `from`. */
+bool journal_batches_take(struct log_dir *dir, struct list *to, struct list *from);
+void journal_batches_free(struct journal *journal, struct list *batches);
 
 /* journal_commit.c */
 
 /* Accounts for a finished segment write, before the log end offset advances. Unless the write is
- * `committed`, it keeps a copy of a small one for the log's next commit. */
-void journal_on_write(struct log *log, const struct segment_write *write, bool committed);
-void journal_drop_copy(struct log *log);
+ * `committed`, it takes the batches of a small one for the log's next commit. */
+void journal_on_write(struct log *log, struct segment_write *write, bool committed);
+void journal_drop_batches(struct log *log);
 /* Returns true if the log's next commit, including `queued_bytes` that it would write first, can go
  * through the journal now. */
 bool journal_accepts(const struct log *log, int64_t queued_bytes);
@@ -120,7 +139,7 @@ int64_t journal_free_bytes(const struct journal *journal);
 /* Returns true if the log's next commit fits into the round that is being prepared. */
 bool journal_round_has_room(const struct sync_round *round, const struct log *log,
                             int64_t queued_bytes);
-/* Adds the log's copy and item->write to the round's commit. */
+/* Adds the log's waiting batches and item->write to the round's commit. */
 void journal_add_item(struct log *log, struct sync_item *item);
 /* Called for a commit that syncs the segments. Sets item->journal_marker for a log without a
  * marker. A small commit starts creating the journal, so that later ones can use it. */
@@ -136,6 +155,7 @@ void journal_round_start(struct sync_round *round);
 /* Writes the commit in the round's job. A full disk is not an error, and sets its `result`. */
 enum err journal_commit_write(struct sync_round *round, struct env_fs *fs, struct err_text *text);
 void journal_round_finish(struct sync_round *round);
+void journal_round_release(struct sync_round *round);
 
 /* journal_checkpoint.c */
 
@@ -144,6 +164,8 @@ void journal_init(struct log_dir *dir);
 void journal_create(struct log_dir *dir);
 /* Removes a log from journal.logs. */
 void journal_remove_log(struct log *log);
+/* Brings the next checkpoint forward if a rolled segment of the log has entries. */
+void journal_check_rolled_segments(struct log *log);
 /* Starts a checkpoint that is due, and otherwise arms the timer for the next one. */
 void journal_schedule_checkpoint(struct log_dir *dir);
 /* Erases the entries of all partitions that have left the directory. They are durably gone once

@@ -2,9 +2,9 @@
  *
  * Happy path: a checkpoint starts between two commits. Its job syncs the segments of every log that
  * has entries, and then records the next commit's sequence number in both headers. Commits continue
- * meanwhile. A checkpoint is due when half of the ring is used, when a log waits for one, and after
- * five seconds, because offset checkpoints and compaction cannot pass entries. A shorter
- * replica.high.watermark.checkpoint.interval.ms shortens that time.
+ * meanwhile. A checkpoint costs a write for each log, however little that has received. It is due
+ * when half of the ring is used, when a job waits for one, and otherwise after the delay that
+ * journal_policy.h chooses.
  *
  * An erasure overwrites released entries with zeros, so that deleted records do not outlast their
  * segments. It starts for a purge, or ten minutes after a commit, and takes small steps from the
@@ -426,6 +426,7 @@ static void start_checkpoint(struct log_dir *dir)
     }
     journal->checkpoint_requested = false;
     journal->checkpoint_running = true;
+    journal->needs = (struct checkpoint_needs){0};
     env_timer_after(dir->env, &journal->checkpoint_timer, CHECKPOINT_MAX_MS);
     submit(&t->task);
 }
@@ -541,6 +542,26 @@ static void update_pace(struct journal *journal, int64_t now_ms)
     }
 }
 
+static void arm_checkpoint_timer(struct log_dir *dir)
+{
+    struct journal *journal = &dir->journal;
+    if (!env_timer_armed(&journal->checkpoint_timer)) {
+        journal->waiting_since_ms = env_now_ms(dir->env);
+    }
+    int64_t delay_ms =
+        journal_policy_checkpoint_delay_ms(journal->needs, dir->checkpoints.recovery_interval_ms);
+    env_timer_set(dir->env, &journal->checkpoint_timer, journal->waiting_since_ms + delay_ms);
+}
+
+void journal_check_rolled_segments(struct log *log)
+{
+    if (log->segment_count > 1 &&
+        log->activity->journal.next_first_offset < log_active_segment(log)->base_offset) {
+        log->dir->journal.needs.has_rolled_segment = true;
+        env_post(log->env, &log->dir->journal.checkpoint_post);
+    }
+}
+
 void journal_schedule_checkpoint(struct log_dir *dir)
 {
     struct journal *journal = &dir->journal;
@@ -560,10 +581,8 @@ void journal_schedule_checkpoint(struct log_dir *dir)
     } else if (retiring || journal->checkpoint_requested ||
                journal->head - journal->tail >= journal->ring_bytes / 2) {
         start_checkpoint(dir);
-    } else if (!env_timer_armed(&journal->checkpoint_timer)) {
-        int64_t delay_ms = dir->checkpoints.high_watermark_interval_ms;
-        env_timer_after(dir->env, &journal->checkpoint_timer,
-                        delay_ms < CHECKPOINT_MAX_MS ? delay_ms : CHECKPOINT_MAX_MS);
+    } else {
+        arm_checkpoint_timer(dir);
     }
 }
 
@@ -607,7 +626,7 @@ void journal_stop(struct log_dir *dir)
 
 void journal_fini(struct log_dir *dir)
 {
-    ASSERT(list_empty(&dir->journal.logs) && dir->journal.copied_bytes == 0);
+    ASSERT(list_empty(&dir->journal.logs) && dir->journal.charged_bytes == 0);
     journal_stop(dir);
     env_queue_close(dir->env, dir->journal.queue);
 }

@@ -10,10 +10,7 @@
 #include "broker/log/log_internal.h"
 
 enum {
-    /* Fractions of journal.memory_bytes. A commit's buffer grows by doubling, and is copied once.
-     */
-    COMMIT_MEMORY_SHARE = 8,
-    COPIES_MEMORY_SHARE = 2,
+    COMMIT_MEMORY_SHARE = 8, /* A commit has at most this fraction of journal.memory_bytes. */
     LATENCY_SAMPLE_MAX_BYTES = 32 << 10
 };
 
@@ -54,22 +51,29 @@ static bool may_use_journal(const struct log *log)
 
 static bool is_small(const struct log *log, int64_t added_bytes)
 {
-    return (int64_t)log->activity->journal.copy.size + added_bytes <=
+    return (int64_t)log->activity->journal.waiting_entry.size + added_bytes <=
            journal_policy_max_bytes(&log->dir->journal.policy, env_now_ms(log->env));
 }
 
-/* Returns true if the copy holds exactly the records that are written and not durable. */
-static bool copy_is_complete(const struct log *log)
+/* Returns true if the waiting batches are exactly the records that are written and not durable. */
+static bool has_all_batches(const struct log *log)
 {
     const struct journal_member *member = &log->activity->journal;
-    return member->copy.size == 0 ? log->written == log->durable
-                                  : member->copy_start_offset == log->durable &&
-                                        member->copy_entry.end_offset == log->written;
+    return member->waiting_entry.size == 0 ? log->written == log->durable
+                                           : member->waiting_start_offset == log->durable &&
+                                                 member->waiting_entry.end_offset == log->written;
+}
+
+/* A log has one entry in a commit, and an entry is for one segment. */
+static bool continues_entry(const struct log *log, const struct segment *segment)
+{
+    const struct journal_entry *entry = &log->activity->journal.waiting_entry;
+    return entry->size == 0 || entry->base_offset == segment->base_offset;
 }
 
 static bool suits_journal(const struct log *log, int64_t queued_bytes)
 {
-    return may_use_journal(log) && copy_is_complete(log) && is_small(log, queued_bytes);
+    return may_use_journal(log) && has_all_batches(log) && is_small(log, queued_bytes);
 }
 
 /* Replay does not create files, so a segment's name must be durable before it has entries. */
@@ -96,95 +100,82 @@ bool journal_accepts(const struct log *log, int64_t queued_bytes)
     const struct journal *journal = &log->dir->journal;
     return journal->state == JOURNAL_OPEN && log->journal_marker != 0 &&
            suits_journal(log, queued_bytes) && may_keep_file(log) && !has_new_segment_file(log) &&
-           ring_has_room(journal);
+           ring_has_room(journal) &&
+           (queued_bytes == 0 || continues_entry(log, write_queue_first(log)->segment));
 }
 
 bool journal_round_has_room(const struct sync_round *round, const struct log *log,
                             int64_t queued_bytes)
 {
-    size_t headers_bytes =
-        JOURNAL_COMMIT_HEADER_BYTES +
-        2 * (JOURNAL_ENTRY_HEADER_BYTES + strlen(log->name) + 1 + JOURNAL_TOPIC_ID_BYTES);
-    size_t bytes = round->commit.content.size + headers_bytes + log->activity->journal.copy.size;
+    size_t bytes = round->commit.size + JOURNAL_COMMIT_HEADER_BYTES + JOURNAL_ENTRY_HEADER_BYTES +
+                   LOG_NAME_MAX + log->activity->journal.waiting_entry.size;
     return (int64_t)bytes + queued_bytes <= commit_max_bytes(&log->dir->journal);
 }
 
-static struct journal_entry entry_of(const struct segment_write *write)
+static void extend_entry(struct journal_entry *entry, const struct segment_write *write)
 {
-    return (struct journal_entry){.base_offset = write->segment->base_offset,
-                                  .position = write->position,
-                                  .end_offset = write->end_offset,
-                                  .size = (size_t)write->bytes};
+    if (entry->size == 0) {
+        entry->base_offset = write->base_offset;
+        entry->position = write->position;
+    }
+    ASSERT(entry->base_offset == write->base_offset &&
+           entry->position + (int64_t)entry->size == write->position);
+    entry->size += (size_t)write->bytes;
+    entry->end_offset = write->end_offset;
 }
 
-static void append_batches(struct bytes *out, const struct segment_write *write)
+void journal_drop_batches(struct log *log)
 {
-    LIST_FOREACH_ENTRY(pending, &write->batches, const struct pending_batch, node) {
-        bytes_append(out, pending->buf->data + pending->at, pending->batch.size);
+    if (!list_empty(&log->activity->journal.waiting)) {
+        struct journal_member *member = &log_activate(log)->journal;
+        journal_batches_free(&log->dir->journal, &member->waiting);
+        member->waiting_entry.size = 0;
     }
 }
 
-void journal_drop_copy(struct log *log)
+void journal_on_write(struct log *log, struct segment_write *write, bool committed)
 {
-    if (log->activity->journal.copy.size > 0) {
-        log->dir->journal.copied_bytes -= log->activity->journal.copy.capacity;
-        bytes_free(&log_activate(log)->journal.copy);
-    }
-}
-
-void journal_on_write(struct log *log, const struct segment_write *write, bool committed)
-{
-    struct journal *journal = &log->dir->journal;
     struct journal_member *member = &log_activate(log)->journal;
-    struct journal_entry *entry = &member->copy_entry;
-    bool continues = member->copy.size == 0 || entry->base_offset == write->segment->base_offset;
-    if (committed || !continues || !may_use_journal(log) || !is_small(log, write->bytes) ||
-        (int64_t)journal->copied_bytes + write->bytes >
-            journal->memory_bytes / COPIES_MEMORY_SHARE) {
-        journal_drop_copy(log);
+    if (committed || !continues_entry(log, write->segment) || !may_use_journal(log) ||
+        !is_small(log, write->bytes) ||
+        !journal_batches_take(log->dir, &member->waiting, &write->batches)) {
+        journal_drop_batches(log);
         return;
     }
-    if (member->copy.size == 0) {
-        *entry = entry_of(write);
-        member->copy_start_offset = log->written;
+    if (member->waiting_entry.size == 0) {
+        member->waiting_start_offset = log->written;
     }
-    ASSERT(entry->position + (int64_t)member->copy.size == write->position);
-    size_t old_capacity = member->copy.capacity;
-    append_batches(&member->copy, write);
-    entry->size = member->copy.size;
-    entry->end_offset = write->end_offset;
-    journal->copied_bytes += member->copy.capacity - old_capacity;
+    extend_entry(&member->waiting_entry, write);
 }
 
-static void add_entry(const struct log *log, struct bytes *content, struct journal_entry entry)
+static void add_entry(struct log *log, struct sync_item *item)
 {
+    struct journal_member *member = &log_activate(log)->journal;
+    struct journal_commit *commit = &item->round->commit;
+    struct journal_entry entry = member->waiting_entry;
+    if (item->write.segment != NULL) {
+        extend_entry(&entry, &item->write);
+    }
+    if (entry.size == 0) {
+        return;
+    }
     entry.partition = log->name;
     entry.topic_id = log->topic_id;
     entry.marker = log->journal_marker;
-    journal_commit_add(content, &entry);
+    size_t header_start = commit->headers.size;
+    journal_commit_add(&commit->headers, &entry);
+    commit->size += commit->headers.size - header_start + entry.size;
+    item->journal.header_end = commit->headers.size;
+    list_init(&item->journal.batches);
+    list_splice(&item->journal.batches, &member->waiting);
+    member->waiting_entry.size = 0;
 }
 
 void journal_add_item(struct log *log, struct sync_item *item)
 {
     struct journal_member *member = &log_activate(log)->journal;
-    struct bytes *content = &item->round->commit.content;
-    ASSERT(log->journal_marker != 0 && copy_is_complete(log) && item->path == NULL);
-    const struct journal *journal = &log->dir->journal;
-    if (content->data == NULL && journal->stats.commits > 0) {
-        /* Most commits then fit without being copied to a larger buffer. */
-        int64_t mean_bytes = journal->stats.written_bytes / journal->stats.commits;
-        content->capacity = (size_t)MIN(4 * mean_bytes, commit_max_bytes(journal));
-        content->data = mem_alloc(content->capacity);
-    }
-    if (member->copy.size > 0) {
-        add_entry(log, content, member->copy_entry);
-        bytes_append(content, member->copy.data, member->copy.size);
-        journal_drop_copy(log);
-    }
-    if (item->write.segment != NULL) {
-        add_entry(log, content, entry_of(&item->write));
-        append_batches(content, &item->write);
-    }
+    ASSERT(log->journal_marker != 0 && has_all_batches(log) && item->path == NULL);
+    add_entry(log, item);
     member->unsynced_bytes += item->commit_bytes;
     member->first_offset = MIN(member->first_offset, log->durable);
     member->next_first_offset = MIN(member->next_first_offset, log->durable);
@@ -192,12 +183,17 @@ void journal_add_item(struct log *log, struct sync_item *item)
         list_push(&log->dir->journal.logs, &member->node);
         log->dir->journal.log_count++;
     }
+    journal_check_rolled_segments(log);
 }
 
 void journal_prepare_log(struct log *log, struct sync_item *item)
 {
     bool suits = suits_journal(log, item->write.bytes);
-    journal_drop_copy(log);
+    journal_drop_batches(log);
+    if (suits && !may_keep_file(log)) {
+        log->dir->journal.needs.lacks_files = true;
+        env_post(log->env, &log->dir->journal.checkpoint_post);
+    }
     if (suits) {
         journal_create(log->dir);
     }
@@ -235,25 +231,58 @@ void journal_round_start(struct sync_round *round)
 {
     const struct journal *journal = &round->group->dir->journal;
     struct journal_commit *commit = &round->commit;
-    if (commit->content.size == 0) {
+    if (commit->size == 0) {
         return;
     }
     ASSERT(journal->state == JOURNAL_OPEN && ring_has_room(journal));
-    ASSERT((int64_t)commit->content.size <= commit_max_bytes(journal));
+    ASSERT((int64_t)commit->size <= commit_max_bytes(journal));
     commit->file = env_file_ref(journal->file);
     commit->id = journal->id;
     commit->sequence = journal->next_sequence;
     commit->position = JOURNAL_RING_POSITION + next_commit_start(journal) % journal->ring_bytes;
 }
 
+static void append_batches(struct bytes *out, const struct list *batches)
+{
+    LIST_FOREACH_ENTRY(pending, batches, const struct pending_batch, node) {
+        bytes_append(out, pending->buf->data + pending->at, pending->batch.size);
+    }
+}
+
+/* Makes the only copy of the batches. It is aligned, so that env can write it directly. */
+static struct slice assemble_commit(const struct sync_round *round)
+{
+    const struct journal_commit *commit = &round->commit;
+    struct buf *space = buf_new(commit->size + 2 * ENV_BLOCK_BYTES);
+    struct bytes content = {.data = space->data + -(uintptr_t)space->data % ENV_BLOCK_BYTES,
+                            .capacity = commit->size + ENV_BLOCK_BYTES};
+    size_t at = 0;
+    FOR_EACH(item, round->items, round->item_count) {
+        if (item->journal.header_end > 0) {
+            bytes_append(&content, commit->headers.data + at, item->journal.header_end - at);
+            append_batches(&content, &item->journal.batches);
+            at = item->journal.header_end;
+        }
+        if (item->write.segment != NULL) {
+            append_batches(&content, &item->write.batches);
+        }
+    }
+    ASSERT(content.size == commit->size);
+    journal_commit_seal(&content, commit->id, commit->sequence);
+    return (struct slice){space, content.data, content.size};
+}
+
 enum err journal_commit_write(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
     struct journal_commit *commit = &round->commit;
-    journal_commit_seal(&commit->content, commit->id, commit->sequence);
-    struct env_iov iov = {commit->content.data, commit->content.size};
+    struct slice content = assemble_commit(round);
+    struct env_iov iov = {content.data, content.size};
+    commit->size = content.size;
     int64_t start_us = env_stopwatch_us(round->task.dir->env);
     enum err e = env_fs_write(fs, commit->file, &iov, 1, commit->position, text);
     round->measured.journal_us = env_stopwatch_us(round->task.dir->env) - start_us;
+    slice_unref(content);
+    commit->is_file_removed = env_fs_is_removed(fs, commit->file);
     if (iov.size <= LATENCY_SAMPLE_MAX_BYTES) {
         round->measured.latency_us = round->measured.journal_us;
     }
@@ -274,13 +303,27 @@ void journal_round_finish(struct sync_round *round)
             item->write.succeeded ? item->write.end_offset : item->end_offset;
     }
     if (commit->result == JOURNAL_WRITTEN) {
-        journal->head = next_commit_start(journal) + (int64_t)commit->content.size;
+        journal->head = next_commit_start(journal) + (int64_t)commit->size;
         journal->next_sequence++;
         journal->stats.commits++;
-        journal->stats.written_bytes += (int64_t)commit->content.size;
+        journal->stats.written_bytes += (int64_t)commit->size;
         ASSERT(journal->head - journal->tail <= journal->ring_bytes);
     } else if (commit->result == JOURNAL_NO_SPACE) {
         journal->state = JOURNAL_RETIRING;
     }
+    if (commit->is_file_removed) {
+        journal_request_checkpoint(dir);
+    }
     journal_schedule_checkpoint(dir);
+}
+
+void journal_round_release(struct sync_round *round)
+{
+    FOR_EACH_MUTABLE(item, round->items, round->item_count) {
+        if (item->journal.header_end > 0) {
+            journal_batches_free(&round->task.dir->journal, &item->journal.batches);
+        }
+    }
+    env_file_unref(round->commit.file);
+    bytes_free(&round->commit.headers);
 }

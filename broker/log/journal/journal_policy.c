@@ -22,6 +22,8 @@ enum {
     SATURATED_MAX_MS = 60000,
     SATURATED_RETRY_MS = 10000,
     LATENCY_VALID_MS = 10000,
+    NEEDED_CHECKPOINT_MS = 5000,
+    QUIET_CHECKPOINT_MS = 60000,
     STEP_BYTES = 512 << 10,
     CATCH_UP_STEPS = 4
 };
@@ -106,6 +108,13 @@ int64_t journal_policy_max_bytes(const struct journal_policy *policy, int64_t no
     }
     int64_t wait_us = now_ms < policy->latency_expiry_ms ? policy->latency_us : 0;
     return REQUEST_BYTES + SAVED_WAITS * MAX(wait_us * SPARE_BYTES_PER_MS / 1000, WAIT_MIN_BYTES);
+}
+
+int64_t journal_policy_checkpoint_delay_ms(struct checkpoint_needs needs,
+                                           int64_t recovery_interval_ms)
+{
+    bool is_needed = needs.has_rolled_segment || needs.lacks_files;
+    return MIN(recovery_interval_ms, is_needed ? NEEDED_CHECKPOINT_MS : QUIET_CHECKPOINT_MS);
 }
 
 int64_t journal_policy_write_cost(int64_t bytes)

@@ -20,6 +20,7 @@ struct log_activity *log_activity_new(struct log *log)
         MEM_NEW(struct log_activity, .log = log, .commit.unsynced_since_ms = -1,
                 .journal.first_offset = INT64_MAX, .journal.next_first_offset = INT64_MAX);
     list_init(&activity->journal.node);
+    list_init(&activity->journal.waiting);
     list_init(&activity->tasks);
     arbiter_init(&activity->arbiter);
     list_init(&activity->writer.batches);
@@ -46,7 +47,7 @@ void log_activity_free(struct log *log)
     log_close_queues(log);
     env_post_cancel(log->env, &activity->arbiter.post);
     producer_expiry_cancel(log);
-    journal_drop_copy(log);
+    journal_drop_batches(log);
     if (!list_empty(&activity->journal.node)) {
         log->dir->journal.has_abandoned_entries = true;
         journal_remove_log(log);

@@ -111,6 +111,9 @@ static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
         got = 0; /* The write may replace a bad sector, and fails otherwise. */
     }
     *missing_bytes += (int64_t)(extent->data.size - got);
+    if (memcmp(stored, extent->data.data, got) == 0) {
+        return ERR_NONE;
+    }
     for (size_t i = 0; i < got; i++) {
         *missing_bytes += stored[i] != extent->data.data[i];
         if (stored[i] != extent->data.data[i] && stored[i] != 0 && conflicts++ == 0) {
@@ -445,14 +448,14 @@ bool journal_replay_report(const struct journal_replay *replay, const struct log
     if (replay->damaged) {
         logger_error(logger,
                      "the write-ahead journal of log directory %s was damaged, so records from the "
-                     "last seconds before the crash may be missing. They are copied from other "
+                     "last minute before the crash may be missing. They are copied from other "
                      "replicas where those exist; check the disk",
                      replay->dir_path);
     } else if (replay->skipped_segments > 0) {
         logger_warn(logger,
                     "log directory %s: did not replay the write-ahead journal for %zu segment%s, "
                     "such as one of %s, because another broker has opened them since the crash, or "
-                    "their files were replaced or removed. Records from the last seconds before "
+                    "their files were replaced or removed. Records from the last minute before "
                     "the crash may "
                     "be missing; they are copied from other replicas where those exist",
                     replay->dir_path, QUANTITY(replay->skipped_segments),

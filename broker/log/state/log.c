@@ -380,7 +380,12 @@ bool log_ends_at_truncation(const struct log *log)
 
 int64_t log_recoverable_end(const struct log *log)
 {
-    int64_t end = MIN(log->durable, log->activity->journal.first_offset);
+    return MIN(log_replayable_end(log), log->activity->journal.first_offset);
+}
+
+int64_t log_replayable_end(const struct log *log)
+{
+    int64_t end = log->durable;
     if (!log_ends_at_truncation(log)) {
         return end;
     }

@@ -13,6 +13,7 @@ const struct log_activity log_no_activity = {
     EMPTY_LIST(writer.file_wait_node),
     EMPTY_LIST(expiry.node),
     EMPTY_LIST(journal.node),
+    EMPTY_LIST(journal.waiting),
     .commit.unsynced_since_ms = -1,
     .journal.first_offset = INT64_MAX,
     .journal.next_first_offset = INT64_MAX,

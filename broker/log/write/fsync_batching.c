@@ -28,8 +28,7 @@ static void round_release(struct task *task)
     }
     mem_free(round->files);
     env_file_unref(round->lock);
-    env_file_unref(round->commit.file);
-    bytes_free(&round->commit.content);
+    journal_round_release(round);
 }
 
 struct sync_part sync_round_as_part(struct sync_round *round)

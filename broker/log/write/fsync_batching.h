@@ -40,6 +40,7 @@ struct sync_item {
     struct bytes content;  /* the content of the file to create */
     struct uuid copied_id; /* If this is not zero, the job writes the copy of partition.metadata. */
     struct segment_write write;
+    struct journal_item journal;
     int64_t commit_bytes; /* what the commit makes durable */
     size_t first_file;    /* The log's files are [first_file, end_file) of sync_round.files. */
     size_t end_file;

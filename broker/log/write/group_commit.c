@@ -407,7 +407,7 @@ void group_commit_renew_point(struct log *log)
 void group_commit_cancel(struct log *log)
 {
     sync_group_leave(&log_activate(log)->commit.sync);
-    journal_drop_copy(log);
+    journal_drop_batches(log);
     log_activate(log)->commit.unsynced_since_ms = -1;
     env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
 }

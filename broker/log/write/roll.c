@@ -107,5 +107,6 @@ void roll_submit(struct log *log, struct segment *segment)
     txns_encode(&log->producers->aborted, segment->base_offset, segment->end_offset, &task->txns);
     log->entry->clean = false;
     log_write_deferred_files(log);
+    journal_check_rolled_segments(log);
     arbiter_submit(&task->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
 }

@@ -20,6 +20,7 @@
 #define SEGMENT   PARTITION "/00000000000000000000.log"
 
 enum { JOURNAL_BYTES = 256 << 10, SEEDS = 12, BROKER_EPOCH = 5 };
+enum { CHECKPOINT_MS = 61000 }; /* A checkpoint that nothing needs has ended by then. */
 
 static void commit(struct log_fixture *fx, int count, size_t value_bytes)
 {
@@ -188,7 +189,7 @@ static void test_full_ring_is_not_overwritten(void **state)
 }
 
 /* Kafka must find an ordinary unclean shutdown if it opens the directory without the journal. */
-static void test_offset_checkpoints_do_not_rely_on_journal(void **state)
+static void test_recovery_points_do_not_rely_on_journal(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_log(4);
@@ -198,10 +199,10 @@ static void test_offset_checkpoints_do_not_rely_on_journal(void **state)
     log_set_high_watermark(fx->log, 6);
     dir_request_checkpoint(fx->dir, CHECKPOINT_ALL);
     assert_true(fixture_run(fx, 1000));
-    assert_int_equal(fx->log->entry->checkpointed_high_watermark, 1);
-    assert_int_equal(fx->log->entry->checkpointed_recovery_point, 1);
-    assert_true(fixture_run(fx, 11000));
     assert_int_equal(fx->log->entry->checkpointed_high_watermark, 6);
+    assert_int_equal(fx->log->entry->checkpointed_recovery_point, 1);
+    assert_true(fixture_run(fx, 2 * CHECKPOINT_MS));
+    assert_int_equal(fx->log->entry->checkpointed_recovery_point, 6);
     assert_true(sim_disk_stored_byte(fx->node, SEGMENT, (int64_t)synced_size + 500) >= 0);
     fixture_free(fx);
 }
@@ -544,7 +545,7 @@ static void test_older_copy_has_damage(void **state)
     struct dir_image copy;
     dir_image_save(&copy, fx->node, PARTITION);
     commit(fx, 3, 100);
-    assert_true(fixture_run(fx, 6000));
+    assert_true(fixture_run(fx, CHECKPOINT_MS));
     lose_five_records(fx);
     dir_image_restore(&copy);
     dir_image_free(&copy);
@@ -683,7 +684,7 @@ static void test_removed_journal_is_replaced(void **state)
     struct log_fixture *fx = open_log(18);
     commit(fx, 3, 100);
     sim_disk_remove(fx->node, JOURNAL);
-    assert_true(fixture_run(fx, 70000));
+    assert_true(fixture_run(fx, CHECKPOINT_MS + 65000));
     commit(fx, 1, 100);
     assert_true(fixture_run(fx, 500) && sim_disk_exists(fx->node, JOURNAL));
     commit(fx, 3, 100);
@@ -732,7 +733,7 @@ static void test_failed_writeback_releases_nothing(void **state)
     log_dir_limit_open_files(fx->dir, OPEN_FILES_MIN);
     assert_true(list_empty(&fx->dir->files.idle));
     sim_disk_fail_writeback(fx->node, SEGMENT);
-    assert_true(fixture_run(fx, 6000) && log_dir_failed(fx->dir));
+    assert_true(fixture_run(fx, CHECKPOINT_MS) && log_dir_failed(fx->dir));
     check_after_power_loss(fx);
     assert_int_equal(log_end(fx->log), 6);
     fixture_free(fx);
@@ -748,7 +749,8 @@ static void test_overwrite_without_space(void **state)
         sim_disk_fail(fx->node, 1U << SIM_WRITE, JOURNAL_FILE, 1, ERR_NO_SPACE, true);
         commit(fx, in_checkpoint ? 0 : 1, 100);
         assert_true(in_checkpoint || sim_disk_stored_byte(fx->node, SEGMENT, 600) >= 0);
-        assert_true(fixture_run(fx, 6000) && !sim_disk_exists(fx->node, JOURNAL));
+        assert_true(fixture_run(fx, in_checkpoint ? CHECKPOINT_MS : 6000) &&
+                    !sim_disk_exists(fx->node, JOURNAL));
         commit(fx, 2, 100);
         assert_int_equal(journal_commits(fx), 3);
         sim_disk_heal(fx->node);
@@ -802,7 +804,7 @@ static void test_removed_marker_is_restored(void **state)
         sim_disk_remove(fx->node, marker);
         mem_free(marker);
         commit(fx, 1, 100);
-        assert_true(fixture_run(fx, 6000));
+        assert_true(fixture_run(fx, CHECKPOINT_MS));
         commit(fx, 5, 100);
         assert_int_equal(journal_commits(fx), 6);
         check_after_power_loss(fx);
@@ -849,6 +851,136 @@ static void test_power_loss_while_replaying_an_unsynced_commit(void **state)
     }
 }
 
+static int64_t checkpoints(const struct log_fixture *fx)
+{
+    return log_dir_journal_stats(fx->dir).checkpoints;
+}
+
+static void test_quiet_log_is_synced_once_a_minute(void **state UNUSED)
+{
+    struct log_fixture *fx = open_log(1);
+    log_dir_configure_checkpoints(fx->dir, 5000, 3600000);
+    for (int i = 1; i <= 20; i++) {
+        commit(fx, 1, 100);
+        log_set_high_watermark(fx->log, i + 1);
+        assert_true(fixture_run(fx, 6200));
+        assert_int_equal(fx->log->entry->checkpointed_high_watermark, i + 1);
+        assert_int_equal(checkpoints(fx), i / 10);
+    }
+    fixture_free(fx);
+}
+
+static void test_high_watermark_reveals_lost_journal(void **state UNUSED)
+{
+    for (int is_lost = 0; is_lost < 2; is_lost++) {
+        struct log_fixture *fx = open_log(2);
+        size_t synced_size = file_size(fx, SEGMENT);
+        commit(fx, 5, 100);
+        log_set_high_watermark(fx->log, 6);
+        assert_true(fixture_run(fx, 5500));
+        fixture_crash(fx, SIM_POWER);
+        cut_file(fx, SEGMENT, synced_size);
+        if (is_lost) {
+            sim_disk_remove(fx->node, JOURNAL);
+        }
+        reopen(fx);
+        assert_int_equal(log_recovered_high_watermark(fx->log), 6);
+        assert_int_equal(log_damage_count(fx->log), is_lost);
+        fixture_free(fx);
+    }
+}
+
+static void test_missing_replica_is_noticed_before_release(void **state UNUSED)
+{
+    struct log_fixture *fx = open_log(3);
+    fixture_truncate(fx, 0);
+    assert_true(fixture_run(fx, 1000));
+    commit(fx, 3, 100);
+    log_set_high_watermark(fx->log, 3);
+    assert_true(fixture_run(fx, 5500));
+    assert_true(journal_commits(fx) > 0 && checkpoints(fx) == 0);
+    fixture_crash(fx, SIM_POWER);
+    sim_disk_remove(fx->node, PARTITION);
+    fixture_restart(fx);
+    assert_true(fixture_open_dir(fx));
+    assert_true(log_dir_is_missing_partition(fx->dir, "topic", 3));
+    fixture_free(fx);
+}
+
+static void test_rolled_segment_is_released_soon(void **state UNUSED)
+{
+    for (int rolls_first = 0; rolls_first < 2; rolls_first++) {
+        struct log_fixture *fx = open_log(4);
+        assert_int_equal(fixture_append(fx, 1, 100, -1), 0);
+        assert_true(rolls_first || fixture_wait_durable(fx));
+        log_roll(fx->log);
+        assert_true(fixture_run(fx, 5500));
+        assert_int_equal(journal_commits(fx), 1);
+        assert_int_equal(log_recoverable_end(fx->log), 2);
+        commit(fx, 3, 100);
+        assert_true(fixture_run(fx, 50000));
+        assert_int_equal(checkpoints(fx), 1);
+        fixture_free(fx);
+    }
+}
+
+static void test_purge_does_not_wait_for_the_clock(void **state UNUSED)
+{
+    static const uint8_t zeros[JOURNAL_BYTES - JOURNAL_RING_POSITION];
+    struct log_fixture *fx = open_log(6);
+    LOCAL_BYTES(content);
+    commit(fx, 3, 100);
+    dir_purge_checkpoints(fx->dir);
+    journal_erase_removed_logs(fx->dir);
+    assert_true(fixture_run(fx, 1000) && sim_disk_get(fx->node, JOURNAL, &content));
+    assert_memory_equal(content.data + JOURNAL_RING_POSITION, zeros, sizeof zeros);
+    fixture_free(fx);
+}
+
+static void test_commit_notices_removed_journal(void **state UNUSED)
+{
+    struct log_fixture *fx = open_log(7);
+    sim_disk_remove(fx->node, JOURNAL);
+    commit(fx, 1, 100);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(log_recoverable_end(fx->log), 2);
+    fixture_free(fx);
+}
+
+/* Three batches share a request of 1 MiB, or one that exceeds the journal's memory. */
+static void test_buffers_are_shared_and_charged(void **state UNUSED)
+{
+    for (int fits = 0; fits < 2; fits++) {
+        struct log_fixture *fx = open_log(8);
+        size_t synced_size = file_size(fx, SEGMENT);
+        struct buf *batch = fixture_build(fx, 1, 100, -1, 1000);
+        struct buf *request = buf_new(fits ? 1 << 20 : 20 << 20);
+        for (int i = 0; i < 3; i++, request->size += batch->size) {
+            memcpy(request->data + request->size, batch->data, batch->size);
+        }
+        struct log_append_result result;
+        log_set_has_followers(fx->log, true);
+        sim_disk_hang(fx->node, 1U << SIM_WRITE, JOURNAL_FILE, 1000000);
+        log_append_as_leader(fx->log, request, 0, request->size, fx->epoch, &result);
+        assert_true(fixture_run(fx, 500));
+        assert_int_equal(request->refs, fits ? 4 : 1);
+        assert_in_range(fx->dir->journal.charged_bytes - (fits << 20), 300, 3000);
+        assert_true(fixture_run(fx, 1000));
+        assert_int_equal(request->refs, 1);
+        assert_int_equal(fx->dir->journal.charged_bytes, 0);
+        fixture_crash(fx, SIM_KILL);
+        cut_file(fx, SEGMENT, synced_size);
+        reopen(fx);
+        LOCAL_BYTES(content);
+        assert_true(sim_disk_get(fx->node, SEGMENT, &content));
+        assert_int_equal(content.size, synced_size + request->size);
+        assert_memory_equal(content.data + synced_size, request->data, request->size);
+        buf_unref(request);
+        buf_unref(batch);
+        fixture_free(fx);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -859,7 +991,7 @@ TEST_MAIN()
         cmocka_unit_test(test_released_entries_are_erased_in_time),
         cmocka_unit_test(test_erasure_spares_unreleased_entries),
         cmocka_unit_test(test_full_ring_is_not_overwritten),
-        cmocka_unit_test(test_offset_checkpoints_do_not_rely_on_journal),
+        cmocka_unit_test(test_recovery_points_do_not_rely_on_journal),
         cmocka_unit_test(test_clean_close_leaves_no_trace),
         cmocka_unit_test(test_truncated_records_do_not_return),
         cmocka_unit_test(test_repeated_truncation_leaves_no_old_commit_point),
@@ -889,6 +1021,13 @@ TEST_MAIN()
         cmocka_unit_test(test_rare_high_watermark_checkpoints),
         cmocka_unit_test(test_removed_marker_is_restored),
         cmocka_unit_test(test_journal_needs_free_space),
+        cmocka_unit_test(test_quiet_log_is_synced_once_a_minute),
+        cmocka_unit_test(test_high_watermark_reveals_lost_journal),
+        cmocka_unit_test(test_missing_replica_is_noticed_before_release),
+        cmocka_unit_test(test_rolled_segment_is_released_soon),
+        cmocka_unit_test(test_purge_does_not_wait_for_the_clock),
+        cmocka_unit_test(test_commit_notices_removed_journal),
+        cmocka_unit_test(test_buffers_are_shared_and_charged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

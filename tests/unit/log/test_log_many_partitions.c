@@ -619,6 +619,8 @@ static void test_journal_leaves_half_of_the_file_cache(void **state)
     }
     assert_int_equal(c.fx->dir->journal.log_count, LOG_COUNT / 2 + 1);
     assert_int_equal(c.fx->dir->files.idle_count, LOG_COUNT - c.fx->dir->journal.log_count);
+    assert_true(fixture_run(c.fx, 5000)); /* The refused logs need a checkpoint. */
+    assert_int_equal(c.fx->dir->journal.log_count, 0);
     assert_true(log_set_close(&c));
     fixture_free(c.fx);
 }
@@ -681,17 +683,21 @@ static void test_copies_behind_a_slow_commit_stay_within_their_memory(void **sta
 {
     struct log_set c;
     open_used_logs(&c, 9, 1 << 20);
-    c.fx->dir->journal.memory_bytes = 2 << 20;
+    c.fx->dir->journal.memory_bytes = 1 << 20;
     sim_disk_hang(c.fx->node, 1U << SIM_WRITE, JOURNAL_FILE, 9000000);
     for (int i = 0; i < 2 * LOG_COUNT; i++) {
         append_to(&c, i / 2, i / 2 + 1, i % 2 == 0 ? 50 << 10 : 50);
         assert_true(fixture_run(c.fx, 50));
     }
-    size_t bytes = 0;
+    int64_t bytes = 0;
     FOR_EACH(m, c.members, LOG_COUNT) {
-        bytes += m->log->activity->journal.copy.capacity;
+        LIST_FOREACH_ENTRY(pending, &m->log->activity->journal.waiting, struct pending_batch,
+                           node) {
+            bytes += (int64_t)pending->buf->capacity;
+        }
     }
-    assert_in_range(bytes, 900 << 10, 1100 << 10);
+    assert_in_range(bytes, 550 << 10, c.fx->dir->journal.charged_bytes);
+    assert_true(c.fx->dir->journal.charged_bytes < 720 << 10);
     check_power_loss_and_free(&c);
 }
 
