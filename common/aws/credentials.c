@@ -185,6 +185,19 @@ static bool copy_value(char *to, size_t size, const char *value)
     return is_header_value(value) && (size_t)snprintf(to, size, "%s", value) < size;
 }
 
+/* A credential_process may report local time. The effect of strptime()'s %z varies by system. */
+static int64_t parse_utc_offset_s(const char *zone)
+{
+    if (zone[0] != '+' && zone[0] != '-') {
+        return 0;
+    }
+    char hours[3] = "";
+    snprintf(hours, sizeof hours, "%.2s", zone + 1);
+    const char *rest = zone + 1 + strlen(hours);
+    int64_t minutes = strtol(hours, NULL, 10) * 60 + strtol(rest + (*rest == ':'), NULL, 10) % 60;
+    return minutes * (zone[0] == '-' ? -60 : 60);
+}
+
 static enum err take_credentials(const struct search *search, struct credentials *out)
 {
     struct tm utc = {0};
@@ -199,9 +212,7 @@ static enum err take_credentials(const struct search *search, struct credentials
                               "missing, too long or malformed");
         return ERR_INVALID;
     }
-    /* A credential_process may report local time. */
-    int64_t offset_s =
-        strptime(zone + strspn(zone, ".0123456789"), "%z", &utc) != NULL ? utc.tm_gmtoff : 0;
+    int64_t offset_s = parse_utc_offset_s(zone + strspn(zone, ".0123456789 "));
     out->expires_ms = search->expiration != NULL ? (timegm(&utc) - offset_s) * 1000 : INT64_MAX;
     return ERR_NONE;
 }

@@ -11,12 +11,12 @@ struct entry {
 static bool next_entry(const char **at, struct entry *out)
 {
     const char *start = *at;
-    const char *end = strchrnul(start, '\n');
+    const char *end = start + strcspn(start, "\n");
     size_t key_size = strcspn(start, "= \t\n");
     bool is_setting = key_size > 0 && strchr("#;![", *start) == NULL &&
                       start[key_size + strspn(start + key_size, " \t")] == '=';
     while (is_setting && *end == '\n' && (end[1] == ' ' || end[1] == '\t')) {
-        end = strchrnul(end + 1, '\n');
+        end += 1 + strcspn(end + 1, "\n");
     }
     *out = (struct entry){start, (int)(end - start), is_setting ? (int)key_size : 0};
     *at = end + (*end == '\n');

@@ -5,6 +5,9 @@
 #include "common/base/crash.h"
 #include "common/base/prelude.h"
 
+/* The usual size on Linux. The default of macOS is 512 KiB. */
+enum { DEFAULT_STACK_BYTES = 8 << 20 };
+
 struct thread_entry {
     void *(*run)(void *arg);
     void *arg;
@@ -25,7 +28,11 @@ int thread_start(pthread_t *thread, const pthread_attr_t *attr, void *(*run)(voi
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     struct thread_entry *entry = MEM_NEW(struct thread_entry, .run = run, .arg = arg);
-    int error = pthread_create(thread, attr, run_thread, entry);
+    pthread_attr_t defaults;
+    pthread_attr_init(&defaults);
+    pthread_attr_setstacksize(&defaults, DEFAULT_STACK_BYTES);
+    int error = pthread_create(thread, attr != NULL ? attr : &defaults, run_thread, entry);
+    pthread_attr_destroy(&defaults);
     if (error != 0) {
         mem_free(entry);
     }

@@ -58,7 +58,9 @@ static bool is_transient_error(int errnum)
     case ENETDOWN:
     case ENOPROTOOPT:
     case EHOSTDOWN:
+#ifdef ENONET
     case ENONET:
+#endif
     case EHOSTUNREACH:
     case ENETUNREACH:
     case EPERM: /* rejected by a firewall rule */

@@ -117,7 +117,7 @@ static ssize_t send_bytes(struct net_conn *c, size_t budget)
             (struct iovec){.iov_base = (void *)(uintptr_t)p->bytes.data, .iov_len = p->bytes.size};
         total += p->bytes.size;
     }
-    msg.msg_iovlen = i;
+    msg.msg_iovlen = (uint16_t)i; /* The field is signed on some systems. */
     /* If more output follows immediately, let the kernel put it in the same TCP segment. */
     return net_sys_send(c->socket->fd, &msg, i < c->out_count && total < budget);
 }

@@ -129,7 +129,7 @@ ssize_t net_receive(struct net_conn *c, struct iovec *iov, int count, struct err
 {
     if (c->stream == NULL) {
         /* recvmsg is cheaper than readv, which passes through the kernel's file layer. */
-        struct msghdr msg = {.msg_iov = iov, .msg_iovlen = (unsigned)count};
+        struct msghdr msg = {.msg_iov = iov, .msg_iovlen = (uint16_t)count};
         return recvmsg(c->socket->fd, &msg, 0);
     }
     return c->stream->ops->read(c->stream, iov[0].iov_base, iov[0].iov_len, why);

@@ -1,6 +1,7 @@
 #include "common/secrets/read_file.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum { MAX_BYTES = 16 << 20, STEP_BYTES = 16 << 10 };
 
@@ -76,4 +77,15 @@ enum err file_read_into(UNUSED void *ctx, const char *path, struct bytes *out,
     bytes_append(out, data, size);
     file_wipe(data, size);
     return e;
+}
+
+ssize_t file_read_some(int fd, struct bytes *out)
+{
+    char piece[STEP_BYTES];
+    ssize_t size = read(fd, piece, sizeof piece);
+    if (size > 0) {
+        bytes_append(out, piece, (size_t)size);
+        explicit_bzero(piece, (size_t)size);
+    }
+    return size;
 }

@@ -15,3 +15,5 @@ enum err file_refuse_pipe(const char *path, struct err_text *text);
 void file_wipe(char *data, size_t size);
 /* Does the same for a string. */
 void password_free(char *secret);
+/* Appends the data of one read() to `out`, and returns its result. */
+ssize_t file_read_some(int fd, struct bytes *out);

@@ -1,4 +1,4 @@
-/* Happy path: a child process prints each part into memory, a few at a time, so the commands run
+/* Happy path: a child process prints each part into a pipe, a few at a time, so the commands run
  * unchanged and share one password prompt. The parent masks the output and adds it to the archive,
  * which it writes to the file only at the end.
  *
@@ -6,13 +6,14 @@
  * not affect the others. */
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/mman.h>
+#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "common/base/version.h"
 #include "common/libraries/libarchive.h"
+#include "common/secrets/read_file.h"
 #include "console/app/bundle_parts.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
@@ -24,11 +25,13 @@ enum { FAILED = 1, INCOMPLETE = 3, MAX_CHILDREN = 6 };
 /* The time limits of one part and of starting the last one, in multiples of --timeout. */
 enum { PART_TIMEOUTS = 8, BUNDLE_TIMEOUTS = 40 };
 
+enum { OUTPUT, ERRORS, STREAMS };
+
 struct child {
     pid_t pid;
     const struct bundle_part *part;
-    FILE *output;
-    FILE *errors;
+    int fds[STREAMS]; /* Each is -1 after its end. */
+    struct bytes unmasked[STREAMS];
 };
 
 struct bundle {
@@ -63,25 +66,27 @@ static int append_json(const char *text, size_t size, void *to)
     return 0;
 }
 
-/* Appends the masked contents of a file, and closes it. */
-static void read_masked(FILE *file, struct bytes *to)
+/* Appends the masked form of `text`, and frees `text`. */
+static void append_masked(struct bytes *text, struct bytes *to)
 {
-    rewind(file);
-    json_t *document = json_loadf(file, 0, NULL);
+    bytes_append(text, "", 1);
+    const char *line = (const char *)text->data;
+    json_t *document = json_loads(line, 0, NULL);
     if (document != NULL) {
         mask_json(document);
         json_dump_callback(document, append_json, to, JSON_INDENT(1) | JSON_REAL_PRECISION(15));
         json_decref(document);
     } else {
-        char *line = NULL;
-        size_t capacity = 0;
-        for (rewind(file); getline(&line, &capacity, file) > 0;) {
+        while (*line != '\0') {
             LOCAL_ARENA(arena);
-            bytes_printf(to, "%s", connector_secret_mask(&arena, "", line, NULL));
+            int size = (int)strcspn(line, "\n");
+            size += line[size] == '\n';
+            char *copy = arena_printf(&arena, "%.*s", size, line);
+            bytes_printf(to, "%s", connector_secret_mask(&arena, "", copy, NULL));
+            line += size;
         }
-        mem_free(line);
     }
-    fclose(file);
+    bytes_free(text);
 }
 
 static void add_file(struct bundle *b, const char *name, const struct bytes *contents)
@@ -113,41 +118,77 @@ static void add_to_index(struct bundle *b, const struct bundle_part *part, int s
             state);
 }
 
+static void close_pipe(int *fd)
+{
+    if (*fd >= 0) {
+        close(*fd);
+        *fd = -1;
+    }
+}
+
 static bool start_child(struct bundle *b, const struct bundle_part *part, const struct options *o)
 {
     ASSERT(b->child_count < MAX_CHILDREN);
-    struct child child = {.part = part,
-                          .output = fdopen(memfd_create("output", MFD_CLOEXEC), "r"),
-                          .errors = fdopen(memfd_create("errors", MFD_CLOEXEC), "r")};
-    child.pid = child.output != NULL && child.errors != NULL ? fork() : -1;
-    if (child.pid == 0) {
-        dup2(fileno(child.output), STDOUT_FILENO);
-        dup2(fileno(child.errors), STDERR_FILENO);
+    int output[2] = {-1, -1};
+    int errors[2] = {-1, -1};
+    pid_t pid = uv_pipe(output, 0, 0) == 0 && uv_pipe(errors, 0, 0) == 0 ? fork() : -1;
+    if (pid == 0) {
+        dup2(output[1], STDOUT_FILENO);
+        dup2(errors[1], STDERR_FILENO);
+        close_pipe(&output[0]);
+        close_pipe(&errors[0]);
         alarm((unsigned)(o->timeout_ms * PART_TIMEOUTS / 1000 + 1));
         int status = part->print(part, o);
         _exit(fflush(stdout) == 0 && !ferror(stdout) ? status : FAILED);
     }
-    if (child.pid > 0) {
-        b->children[b->child_count++] = child;
+    close_pipe(&output[1]);
+    close_pipe(&errors[1]);
+    if (pid < 0) {
+        close_pipe(&output[0]);
+        close_pipe(&errors[0]);
+        return false;
     }
-    return child.pid > 0;
+    b->children[b->child_count++] =
+        (struct child){.pid = pid, .part = part, .fds = {output[0], errors[0]}};
+    return true;
+}
+
+/* Reads from all children until one has closed its pipes, and returns its index. */
+static int await_child(struct bundle *b)
+{
+    for (;;) {
+        struct pollfd pipes[MAX_CHILDREN * STREAMS];
+        int count = b->child_count * STREAMS;
+        for (int i = 0; i < count; i++) {
+            pipes[i] = (struct pollfd){b->children[i / STREAMS].fds[i % STREAMS], POLLIN, 0};
+        }
+        poll(pipes, (nfds_t)count, -1);
+        for (int i = 0; i < count; i++) {
+            struct child *child = &b->children[i / STREAMS];
+            if (pipes[i].revents != 0 &&
+                file_read_some(pipes[i].fd, &child->unmasked[i % STREAMS]) <= 0) {
+                close_pipe(&child->fds[i % STREAMS]);
+            }
+            if (child->fds[OUTPUT] < 0 && child->fds[ERRORS] < 0) {
+                return i / STREAMS;
+            }
+        }
+    }
 }
 
 static void finish_child(struct bundle *b)
 {
     int status = 0;
-    pid_t pid = wait(&status);
-    ASSERT(pid > 0 || errno == EINTR);
-    int at = FIND_INDEX(i, b->child_count, b->children[i].pid == pid);
-    if (at < 0) {
-        return;
-    }
+    int at = await_child(b);
     struct child child = b->children[at];
+    while (waitpid(child.pid, &status, 0) < 0) {
+        ASSERT(errno == EINTR);
+    }
     b->children[at] = b->children[--b->child_count];
     LOCAL_BYTES(output);
     LOCAL_BYTES(errors);
-    read_masked(child.output, &output);
-    read_masked(child.errors, &errors);
+    append_masked(&child.unmasked[OUTPUT], &output);
+    append_masked(&child.unmasked[ERRORS], &errors);
     bytes_printf(&errors, "%s",
                  WIFEXITED(status)             ? ""
                  : WTERMSIG(status) == SIGALRM ? "timed out; raise --timeout"

@@ -235,10 +235,10 @@ static void open_editor(struct app *app)
     uv_timer_start(&app->editor_poll, on_editor_poll, 0, RECORD_EDITOR_POLL_MS);
 }
 
-static void on_keys(uv_poll_t *handle, int status, UNUSED int events)
+static void on_keys(uv_poll_t *handle, int status, int events)
 {
     struct app *app = handle->data;
-    if (status < 0) {
+    if (status < 0 || (events & UV_DISCONNECT) != 0) {
         begin_shutdown(app, 1);
         return;
     }

@@ -100,24 +100,24 @@ int64_t config_value_number(const char *text)
     return str_parse_unsigned(text, INT64_MAX, &number) ? number : -1;
 }
 
-static bool parse_number(const char *text, long double *out)
+static bool parse_number(const char *text, double *out)
 {
     char *end = NULL;
-    *out = strtold(text, &end);
+    *out = strtod(text, &end);
     return end != text && *end == '\0';
 }
 
 bool config_value_equal(const char *a, const char *b)
 {
-    long double x = 0;
-    long double y = 0;
+    double x = 0;
+    double y = 0;
     if (a == NULL || b == NULL || strcmp(a, b) == 0) {
         return (a == NULL) == (b == NULL);
     }
     if (parse_number(a, &x) && parse_number(b, &y)) {
         /* A broker rounds a fraction to a double, which cannot hold every 64-bit integer. */
-        bool has_fraction = strchr(a, '.') != NULL && strchr(b, '.') != NULL;
-        return has_fraction ? strtod(a, NULL) == strtod(b, NULL) : x == y;
+        bool are_integers = strpbrk(a, ".eExX") == NULL && strpbrk(b, ".eExX") == NULL;
+        return x == y && (!are_integers || strtoll(a, NULL, 10) == strtoll(b, NULL, 10));
     }
     if (strcasecmp(a, "true") == 0 || strcasecmp(a, "false") == 0) {
         return strcasecmp(a, b) == 0;

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "console/cluster/config/client_config.h"
 #include "console/records/format.h"
@@ -45,7 +46,9 @@ struct jq_filter *jq_filter_new(const char *expression, const char *topic,
 static bool start_worker(struct jq_filter *f)
 {
     int fds[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0) {
+    int error = uv_socketpair(SOCK_STREAM, 0, fds, UV_NONBLOCK_PIPE, 0);
+    if (error != 0) {
+        errno = -error;
         return false;
     }
     /* The console's signal handlers must not run in the child. */
@@ -193,7 +196,7 @@ static bool parse_response(struct jq_filter *f, struct jq_result *result)
 static void send_requests(struct jq_filter *f)
 {
     ssize_t size = send(f->socket_fd, f->requests.data + f->sent_bytes,
-                        f->requests.size - f->sent_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
+                        f->requests.size - f->sent_bytes, MSG_NOSIGNAL);
     f->sent_bytes += size > 0 ? (size_t)size : 0;
 }
 
@@ -206,7 +209,7 @@ static bool receive_responses(struct jq_filter *f)
         memmove(in->data, in->data + f->parsed_bytes, in->size);
         f->parsed_bytes = 0;
     }
-    ssize_t size = recv(f->socket_fd, bytes_extend(in, READ_BYTES), READ_BYTES, MSG_DONTWAIT);
+    ssize_t size = recv(f->socket_fd, bytes_extend(in, READ_BYTES), READ_BYTES, 0);
     in->size -= READ_BYTES - (size > 0 ? (size_t)size : 0);
     return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
 }

@@ -188,7 +188,11 @@ bool json_input_time(const struct json_input *in, const char *text, enum avro_lo
         rest = strptime(rest, logical == AVRO_DATE ? "-%m-%d" : "-%m-%dT%T", &tm);
         tm.tm_year = (int)MAX(MIN(year, INT_MAX / 2), INT_MIN / 2) - 1900;
     }
-    *seconds = timegm(&tm);
+    /* Not every timegm() accepts a year before 1900. The calendar repeats after 400 years. */
+    const int64_t cycle_seconds = INT64_C(146097) * 24 * 3600;
+    int cycles = tm.tm_year / 400 - 1;
+    tm.tm_year -= cycles * 400;
+    *seconds = timegm(&tm) + cycles * cycle_seconds;
     /* Printing the result finds dates that do not exist, which timegm() moves. */
     if (rest != NULL && avro_logical_add_time(logical, *seconds, 0, digits, &printed) &&
         strncmp((char *)printed.data + 1, text, (size_t)(rest - text)) == 0 &&

@@ -221,7 +221,7 @@ static bool put_duration(struct decoder *d, const struct protobuf_message *m)
     }
     bytes_printf(d->out, "\"%s%" PRId64, seconds == 0 && fraction < 0 ? "-" : "", seconds);
     if (fraction != 0) {
-        bytes_printf(d->out, ".%0*" PRId64, digits, imaxabs(fraction));
+        bytes_printf(d->out, ".%0*" PRIdMAX, digits, imaxabs(fraction));
     }
     put(d, "s\"");
     return true;
@@ -296,13 +296,14 @@ enum protobuf_json_form protobuf_json_form_of(const struct protobuf_type *type)
 static bool put_any(struct decoder *d, const struct protobuf_message *m)
 {
     struct wire_bytes url = value_of(m, 0).bytes;
-    const uint8_t *slash = memrchr(url.data, '/', (size_t)url.size);
+    int32_t name_at = url.size;
+    while (name_at > 0 && url.data[name_at - 1] != '/') {
+        name_at--;
+    }
     const struct protobuf_type *type =
-        slash == NULL
-            ? NULL
-            : protobuf_pool_find(
-                  d->pool,
-                  (struct wire_bytes){slash + 1, (int32_t)(url.data + url.size - slash - 1)});
+        name_at <= 0 ? NULL
+                     : protobuf_pool_find(
+                           d->pool, (struct wire_bytes){url.data + name_at, url.size - name_at});
     struct protobuf_message content;
     if (type == NULL || !protobuf_message_parse(type, value_of(m, 1).bytes, &d->memory, &content)) {
         return false;

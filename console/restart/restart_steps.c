@@ -24,7 +24,7 @@ enum {
     REPORT_REPEAT_MS = 30000 /* An unchanged reason is repeated this often. */
 };
 
-struct wait {
+struct node_wait {
     struct restart_run *run;
     struct restart_node *node;
     struct node_watch *watch;
@@ -81,7 +81,7 @@ bool restart_record(struct restart_run *run, struct restart_node *node, enum res
 }
 
 /* Takes the next observation. Returns false if the run cannot go on. */
-static bool observe(struct wait *w)
+static bool observe(struct node_wait *w)
 {
     struct restart_run *run = w->run;
     w->seen = node_watch_next(w->watch);
@@ -105,7 +105,7 @@ static bool observe(struct wait *w)
 }
 
 /* Reports why the wait goes on. Returns false if it has timed out. */
-static bool keep_waiting(struct wait *w, const char *goal, const char *why)
+static bool keep_waiting(struct node_wait *w, const char *goal, const char *why)
 {
     int64_t quiet_ms = now_ms() - w->reported_ms;
     if (now_ms() - w->since_ms > w->run->plan.timeout_ms) {
@@ -122,10 +122,10 @@ static bool keep_waiting(struct wait *w, const char *goal, const char *why)
 }
 
 static bool run_step(struct restart_run *run, struct restart_node *node,
-                     bool (*step)(struct wait *))
+                     bool (*step)(struct node_wait *))
 {
     struct err_text text;
-    struct wait w = {.run = run, .node = node, .since_ms = now_ms(), .reported_ms = now_ms()};
+    struct node_wait w = {.run = run, .node = node, .since_ms = now_ms(), .reported_ms = now_ms()};
     if (node_watch_new(run->target, node, run->request_ms, &w.watch, &text) != ERR_NONE) {
         text_add(run->error, "%s", text.text);
         return false;
@@ -136,7 +136,7 @@ static bool run_step(struct restart_run *run, struct restart_node *node,
     return is_complete;
 }
 
-static bool await_safety(struct wait *w)
+static bool await_safety(struct node_wait *w)
 {
     while (observe(w)) {
         char why[TEXT_MAX] = "";
@@ -197,7 +197,7 @@ static bool shows_new_process(const struct restart_node *node, const struct node
 }
 
 /* Like observe(), and journals the end of the old process, which a later run could not see. */
-static bool observe_process(struct wait *w)
+static bool observe_process(struct node_wait *w)
 {
     if (!observe(w)) {
         return false;
@@ -209,13 +209,13 @@ static bool observe_process(struct wait *w)
     return restart_record(w->run, w->node, w->node->step);
 }
 
-static const char *copy_version(const struct wait *w)
+static const char *copy_version(const struct node_wait *w)
 {
     const char *version = w->seen->version;
     return version[0] == '\0' ? NULL : arena_strdup(&w->run->plan.arena, version);
 }
 
-static bool accept_new_process(struct wait *w)
+static bool accept_new_process(struct node_wait *w)
 {
     struct restart_node *node = w->node;
     node->new_version = copy_version(w);
@@ -235,7 +235,7 @@ static bool accept_new_process(struct wait *w)
 }
 
 /* The operator may take hours, and the cluster can change meanwhile. */
-static void explain_operator_wait(const struct wait *w, char why[TEXT_MAX])
+static void explain_operator_wait(const struct node_wait *w, char why[TEXT_MAX])
 {
     char danger[TEXT_MAX] = "";
     const struct model *m = w->seen->model;
@@ -247,7 +247,7 @@ static void explain_operator_wait(const struct wait *w, char why[TEXT_MAX])
     }
 }
 
-static bool await_new_process(struct wait *w)
+static bool await_new_process(struct node_wait *w)
 {
     const struct restart_node *node = w->node;
     bool has_command = w->run->plan.command != NULL;
@@ -273,7 +273,7 @@ static bool await_new_process(struct wait *w)
 }
 
 /* Returns the command's lock, or -1. A command from a run that was killed may still hold it. */
-static int await_command_lock(struct wait *w)
+static int await_command_lock(struct node_wait *w)
 {
     struct err_text text;
     int fd = -1;
@@ -292,7 +292,7 @@ static int await_command_lock(struct wait *w)
     return fd;
 }
 
-static bool await_command(struct wait *w, pid_t pid)
+static bool await_command(struct node_wait *w, pid_t pid)
 {
     int status = 0;
     pid_t ended;
@@ -316,7 +316,7 @@ static bool await_command(struct wait *w, pid_t pid)
     return w->run->error[0] == '\0';
 }
 
-static bool run_command(struct wait *w, int lock_fd)
+static bool run_command(struct node_wait *w, int lock_fd)
 {
     struct restart_run *run = w->run;
     struct err_text text;
@@ -340,7 +340,7 @@ static bool run_command(struct wait *w, int lock_fd)
     return succeeded;
 }
 
-static bool start_process(struct wait *w, int lock_fd)
+static bool start_process(struct node_wait *w, int lock_fd)
 {
     struct restart_node *node = w->node;
     if (!restart_record(w->run, node, RESTART_RESTARTING)) {
@@ -361,7 +361,7 @@ static bool start_process(struct wait *w, int lock_fd)
 
 /* Calls `step` with the command's lock. A failure after the journal says RESTART_RESTARTING is
  * recorded, so that the next run knows that it has to repeat the command. */
-static bool run_with_lock(struct wait *w, bool (*step)(struct wait *w, int lock_fd))
+static bool run_with_lock(struct node_wait *w, bool (*step)(struct node_wait *w, int lock_fd))
 {
     int lock_fd = await_command_lock(w);
     if (lock_fd < 0) {
@@ -378,7 +378,7 @@ static bool run_with_lock(struct wait *w, bool (*step)(struct wait *w, int lock_
     return is_complete;
 }
 
-static bool replace_locked(struct wait *w, int lock_fd)
+static bool replace_locked(struct node_wait *w, int lock_fd)
 {
     struct restart_node *node = w->node;
     if (!await_safety(w)) {
@@ -397,7 +397,7 @@ static bool replace_locked(struct wait *w, int lock_fd)
     return start_process(w, lock_fd);
 }
 
-static bool replace_process(struct wait *w)
+static bool replace_process(struct node_wait *w)
 {
     return run_with_lock(w, replace_locked);
 }
@@ -407,7 +407,7 @@ bool restart_replace_process(struct restart_run *run, struct restart_node *node)
     return run_step(run, node, replace_process);
 }
 
-static bool recover_locked(struct wait *w, int lock_fd)
+static bool recover_locked(struct node_wait *w, int lock_fd)
 {
     struct restart_node *node = w->node;
     do {
@@ -431,7 +431,7 @@ static bool recover_locked(struct wait *w, int lock_fd)
     return repeats ? start_process(w, lock_fd) : await_new_process(w);
 }
 
-static bool recover(struct wait *w)
+static bool recover(struct node_wait *w)
 {
     return run_with_lock(w, recover_locked);
 }
@@ -441,7 +441,7 @@ bool restart_recover(struct restart_run *run, struct restart_node *node)
     return run_step(run, node, recover);
 }
 
-static bool await_rejoin(struct wait *w)
+static bool await_rejoin(struct node_wait *w)
 {
     static const char goal[] = "for it to catch up";
     int fewest_lagging = INT_MAX;

@@ -197,7 +197,9 @@ void cell_sort_by(struct cell *c, int64_t number)
 void cell_text(struct cell *c, const char *text)
 {
     text = text == NULL ? glyph(GLYPH_MISSING) : text;
-    *(char *)mempcpy(c->text, text, strnlen(text, sizeof c->text - 1)) = '\0';
+    size_t size = strnlen(text, sizeof c->text - 1);
+    memcpy(c->text, text, size);
+    c->text[size] = '\0';
 }
 
 void cell_number(struct cell *c, int64_t number)

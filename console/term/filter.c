@@ -223,7 +223,7 @@ static bool parse_term(const struct table *t, const char **at, struct term *term
     }
     bool is_quoted = **at == '"' || **at == '\'';
     const char *start = *at + is_quoted;
-    const char *end = is_quoted ? strchr(start, **at) : strchrnul(start, ' ');
+    const char *end = is_quoted ? strchr(start, **at) : start + strcspn(start, " ");
     if (end == NULL || end == *at) {
         text_format(why, "%s is missing", end == NULL ? "the closing quote" : "a value");
         return false;

@@ -41,15 +41,16 @@ struct sort_item {
     size_t row;
     int64_t number;
     char *text; /* NULL for a numeric cell. */
+    bool is_descending;
 };
 
-static int compare_items(const void *a, const void *b, void *is_descending)
+static int compare_items(const void *a, const void *b)
 {
     const struct sort_item *x = a;
     const struct sort_item *y = b;
     int order = x->text != NULL && y->text != NULL ? strcasecmp(x->text, y->text)
                                                    : COMPARE(x->number, y->number);
-    return order == 0 ? COMPARE(x->row, y->row) : *(bool *)is_descending ? -order : order;
+    return order == 0 ? COMPARE(x->row, y->row) : x->is_descending ? -order : order;
 }
 
 static struct sort_item read_sort_item(const struct table *t, const struct column *column,
@@ -60,11 +61,13 @@ static struct sort_item read_sort_item(const struct table *t, const struct colum
     if (unit >= UNIT_COUNT && unit < UNIT_VALUES) { /* A number need not be formatted. */
         LOCAL_ARENA(arena);
         return (struct sort_item){
-            row, column_read(column, t->model, &t->rows[row], &arena, &unit).number, NULL};
+            .row = row,
+            .number = column_read(column, t->model, &t->rows[row], &arena, &unit).number};
     }
     struct cell cell = {0};
     column_fill(column, t->model, &t->rows[row], &cell);
-    return (struct sort_item){row, cell.number, cell.numeric ? NULL : mem_strdup(cell.text)};
+    return (struct sort_item){
+        .row = row, .number = cell.number, .text = cell.numeric ? NULL : mem_strdup(cell.text)};
 }
 
 static void sort_indexes(const struct table *t, size_t *indexes, size_t count,
@@ -73,8 +76,9 @@ static void sort_indexes(const struct table *t, size_t *indexes, size_t count,
     AUTO_FREE struct sort_item *items = mem_array(count + 1, sizeof *items);
     for (size_t i = 0; i < count; i++) {
         items[i] = read_sort_item(t, column, indexes[i]);
+        items[i].is_descending = is_descending;
     }
-    qsort_r(items, count, sizeof *items, compare_items, &is_descending);
+    qsort(items, count, sizeof *items, compare_items);
     for (size_t i = 0; i < count; i++) {
         indexes[i] = items[i].row;
         mem_free(items[i].text);

@@ -7,6 +7,7 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/base/natural_order.h"
 #include "console/model/text/command.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
@@ -335,7 +336,7 @@ static bool supports_patch(const struct connector *c)
 {
     const char *version = JSON_TEXT(c->worker, "version");
     return version == NULL ||
-           strverscmp(version, strstr(version, "-c") != NULL ? "7.8" : "3.8") >= 0;
+           natural_order_compare(version, strstr(version, "-c") != NULL ? "7.8" : "3.8") >= 0;
 }
 
 static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,

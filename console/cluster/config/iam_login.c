@@ -10,9 +10,9 @@
 #include <regex.h>
 #include <signal.h>
 #include <spawn.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "common/aws/signature.h"
 #include "common/base/thread.h"
@@ -103,6 +103,25 @@ static enum err send_request(void *ctx, const struct credentials_request *reques
     return l->is_stopping ? ERR_CANCELLED : e;
 }
 
+/* Returns the wait status, or -1. A daemon that the command has started may keep the pipe open. */
+static int collect_output(const struct iam_login *l, pid_t pid, int fd, struct bytes *out)
+{
+    for (int ms = 0;; ms += PROCESS_POLL_MS) {
+        int status = -1;
+        bool has_ended = waitpid(pid, &status, WNOHANG) != 0;
+        while (out->size <= CREDENTIALS_DOCUMENT_MAX_BYTES && file_read_some(fd, out) > 0) {
+        }
+        if (has_ended) {
+            return status;
+        }
+        if (l->is_stopping || ms > PROCESS_TIMEOUT_MS ||
+            out->size > CREDENTIALS_DOCUMENT_MAX_BYTES) {
+            kill(-pid, SIGKILL);
+        }
+        usleep(PROCESS_POLL_MS * 1000);
+    }
+}
+
 /* The command gets a session of its own and no terminal, so that it cannot disturb the screen. */
 static enum err run_command(void *ctx, const char *command, struct bytes *out,
                             struct err_text *text)
@@ -110,38 +129,30 @@ static enum err run_command(void *ctx, const char *command, struct bytes *out,
     struct iam_login *l = ctx;
     LOCAL_ARENA(arena);
     char *words[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, arena_strdup(&arena, command), NULL};
-    int fd = memfd_create("credentials", MFD_CLOEXEC);
+    int fds[2];
+    int error = uv_pipe(fds, UV_NONBLOCK_PIPE, 0);
+    if (error != 0) {
+        return ERR_FAIL(text, ERR_IO, "cannot run credential_process: %s", uv_strerror(error));
+    }
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, fd, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, fds[1], STDOUT_FILENO);
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDWR, 0);
     posix_spawn_file_actions_adddup2(&actions, STDIN_FILENO, STDERR_FILENO);
     posix_spawnattr_init(&attributes);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
     pid_t pid = 0;
-    int status = -1;
-    bool has_started =
-        fd >= 0 && posix_spawn(&pid, words[0], &actions, &attributes, words, environ) == 0;
-    for (int ms = 0; has_started && waitpid(pid, &status, WNOHANG) == 0; ms += PROCESS_POLL_MS) {
-        if (l->is_stopping || ms > PROCESS_TIMEOUT_MS ||
-            lseek(fd, 0, SEEK_CUR) > CREDENTIALS_DOCUMENT_MAX_BYTES) {
-            kill(-pid, SIGKILL);
-        }
-        usleep(PROCESS_POLL_MS * 1000);
-    }
+    error = posix_spawn(&pid, words[0], &actions, &attributes, words, environ);
+    close(fds[1]);
+    int status = error == 0 ? collect_output(l, pid, fds[0], out) : -1;
+    close(fds[0]);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     err_set(text, "credential_process %s; it has no terminal here, so run it in a shell first",
             WIFEXITED(status) ? arena_printf(&arena, "failed with status %d", WEXITSTATUS(status))
                               : "failed or timed out");
-    enum err e =
-        status != 0 ? ERR_IO
-                    : file_read_into(NULL, arena_printf(&arena, "/proc/self/fd/%d", fd), out, text);
-    if (fd >= 0) {
-        close(fd);
-    }
-    return e;
+    return status != 0 ? ERR_IO : ERR_NONE;
 }
 
 static void *fetch_identity(void *ctx)

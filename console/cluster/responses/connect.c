@@ -2,6 +2,7 @@
 
 #include "common/base/utf8.h"
 #include "console/base/json_strings.h"
+#include "console/base/natural_order.h"
 
 enum {
     CONNECT_MAX_TOPICS = 10000,
@@ -85,7 +86,8 @@ static void parse_trace(struct arena *arena, const char *trace,
 DEFINE_ORDER(order_connect_settings, struct connect_setting, strcmp(a->name, b->name))
 DEFINE_ORDER(order_connect_topics, struct connect_topic, strcmp(a->name, b->name))
 DEFINE_ORDER(order_connect_tasks, struct connect_status, COMPARE(a->task, b->task))
-DEFINE_ORDER(order_connect_offsets, struct connect_offset, strverscmp(a->partition, b->partition))
+DEFINE_ORDER(order_connect_offsets, struct connect_offset,
+             natural_order_compare(a->partition, b->partition))
 
 void connect_parse_status(struct arena *arena, const json_t *body,
                           const struct connector_secrets *secrets, bool keeps_frames,

@@ -389,8 +389,9 @@ static struct protobuf_type *resolve(const struct protobuf_pool *pool, const cha
         if (found != NULL || size == 0 || tried == 2 * MAX_NESTING) {
             return found != NULL ? &found->type : NULL;
         }
-        const char *dot = memrchr(scope, '.', (size_t)size);
-        size = dot != NULL ? (int)(dot - scope) : 0;
+        do {
+            size--;
+        } while (size > 0 && scope[size] != '.');
     }
 }
 

@@ -3,7 +3,7 @@
  *   console_driver [--mock FILE] [--script FILE] [OPTION...]
  *
  * mock.h and script.h describe the two files. Everything else is the console's own code: the
- * linker's --wrap option puts this file in front of its main() and app_run(). With both options the
+ * build renames main() and app_run() in its main.c, so this file runs first. With both options the
  * clock is frozen between steps, so the output is deterministic.
  *
  * The exit status is the console's, or 1 if a step fails, or 2 if a file is invalid. */
@@ -29,9 +29,8 @@ static struct script *script;
 static uv_timer_t step_timer;
 static struct err_text script_error;
 
-int __real_main(int argc, char **argv);
-int __wrap_main(int argc, char **argv);
-int __wrap_app_run(struct options *o, char next[APP_NEXT_BYTES]);
+int console_main(int argc, char **argv);
+int driver_app_run(struct options *o, char next[APP_NEXT_BYTES]);
 
 static enum err start(uv_loop_t *loop, struct options *o, struct err_text *text)
 {
@@ -75,7 +74,7 @@ static enum app_input next_input(struct ui *ui, struct screen *screen)
                                      : APP_INPUT_ENDED;
 }
 
-int __wrap_app_run(struct options *o, char next[APP_NEXT_BYTES])
+int driver_app_run(struct options *o, char next[APP_NEXT_BYTES])
 {
     struct app_driver driver = {.start = start, .stop = stop};
     if (script_path != NULL) {
@@ -94,7 +93,7 @@ int __wrap_app_run(struct options *o, char next[APP_NEXT_BYTES])
     return script_error.text[0] != '\0' ? 1 : status;
 }
 
-int __wrap_main(int argc, char **argv)
+int main(int argc, char **argv)
 {
     int kept = 1;
     for (int i = 1; i < argc; i++) {
@@ -107,7 +106,7 @@ int __wrap_main(int argc, char **argv)
         }
     }
     argv[kept] = NULL;
-    int status = __real_main(kept, argv);
+    int status = console_main(kept, argv);
     if (status == 0 && (mock_path != NULL || script_path != NULL)) {
         fprintf(stderr, "console_driver: --mock and --script have no effect on a command\n");
         return 2;
