@@ -19,6 +19,9 @@ set(BARNABAS_SANITIZE "" CACHE STRING "Comma-separated sanitizers to pass to -fs
 set(BARNABAS_WITHOUT "" CACHE STRING "Libraries to leave out even if they are installed: backtrace;jose;microhttpd")
 set(BARNABAS_COMMIT "" CACHE STRING "The commit that --version shows, for sources that are neither a checkout nor an archive")
 
+if(APPLE)
+  include(common/macos.cmake)
+endif()
 include(common/modules.cmake)
 include(common/dependencies.cmake)
 

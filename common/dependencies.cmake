@@ -46,11 +46,11 @@ function(print_features)
   message(STATUS "Features:${features}")
 endfunction()
 
-# loaded_library(NAME SONAME MODULES ... DEBIAN PACKAGE RPM PACKAGE PROGRAMS ... FEATURE TEXT)
+# loaded_library(NAME SONAME MODULES ... DEBIAN PACKAGE RPM PACKAGE [BREW FORMULA] PROGRAMS ... FEATURE TEXT)
 #
 # Declares a library that common/libraries loads on first need, and the target Headers::NAME, which links nothing.
 function(loaded_library name file)
-  cmake_parse_arguments(L "" "DEBIAN;RPM;FEATURE" "MODULES;PROGRAMS" ${ARGN})
+  cmake_parse_arguments(L "" "DEBIAN;RPM;BREW;FEATURE" "MODULES;PROGRAMS" ${ARGN})
   string(TOLOWER ${name} lower_name)
   string(REGEX REPLACE "\\.so.*" "" stem ${file})
   if(lower_name IN_LIST omissible_libraries)
@@ -67,18 +67,19 @@ function(loaded_library name file)
     set(L_RPM ${stem}-devel)
     set(L_PROGRAMS "")
   elseif(APPLE)
-    # The loader does not search Homebrew's folders.
-    list(GET L_MODULES 0 module)
-    string(REGEX REPLACE ">=.*" "" module ${module})
-    pkg_get_variable(folder ${module} libdir)
-    set(file ${folder}/${stem}.dylib)
+    # The loader does not search Homebrew's folders. pkg-config would name one that the next upgrade removes.
+    set(file ${HOMEBREW_PREFIX}/opt/${L_BREW}/lib/${stem}.dylib)
+  endif()
+  set(packages "${L_DEBIAN} (Debian, Ubuntu) or ${L_RPM} (RHEL, Fedora)")
+  if(APPLE)
+    set(packages "${L_BREW} (Homebrew)")
   endif()
   foreach(program IN LISTS L_PROGRAMS)
     set_property(GLOBAL APPEND_STRING PROPERTY BARNABAS_SONAMES_${program} "${file}\n")
     set_property(GLOBAL APPEND PROPERTY BARNABAS_DEBIAN_PACKAGES_${program} ${L_DEBIAN})
   endforeach()
   set_property(GLOBAL APPEND_STRING PROPERTY BARNABAS_DEFINITIONS
-    "#define ${name}_FILE_AND_PACKAGES \"${file}\", \"${L_DEBIAN}\", \"${L_RPM}\"\n")
+    "#define ${name}_FILE_AND_PACKAGES \"${file}\", \"${packages}\"\n")
 endfunction()
 
 set(omissible_libraries backtrace jose microhttpd)
@@ -97,7 +98,6 @@ linked_library(NCURSESW ncursesw>=6.2)
 linked_library(OPENSSL openssl>=3)
 linked_library(PCRE2 libpcre2-8>=10.36)
 linked_library(PROTOBUF_C libprotobuf-c>=1.3.3)
-linked_library(SNAPPY snappy>=1.1.8)
 linked_library(SODIUM libsodium>=1.0.18)
 linked_library(YAML yaml-0.1>=0.2.2)
 linked_library(ZLIB zlib>=1.2.11)
@@ -105,16 +105,17 @@ linked_library(ZSTD libzstd>=1.4.8)
 # Some systems have no pkg-config files for these.
 find_library(INIH_LIBRARY inih REQUIRED)
 find_library(JQ_LIBRARY jq REQUIRED)
+find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_path(UTHASH_INCLUDE_DIR uthash.h REQUIRED)
 find_program(PROTOC protoc REQUIRED)
 
-loaded_library(CURL libcurl.so.4 MODULES libcurl>=7.76 DEBIAN libcurl4 RPM libcurl PROGRAMS barnabasd barnabas
+loaded_library(CURL libcurl.so.4 MODULES libcurl>=7.76 DEBIAN libcurl4 RPM libcurl BREW curl PROGRAMS barnabasd barnabas
   FEATURE "S3, AWS IAM, schema registries and Kafka Connect")
-loaded_library(GSSAPI libgssapi_krb5.so.2 MODULES krb5-gssapi>=1.18 krb5 DEBIAN libgssapi-krb5-2 RPM krb5-libs
+loaded_library(GSSAPI libgssapi_krb5.so.2 MODULES krb5-gssapi>=1.18 krb5 DEBIAN libgssapi-krb5-2 RPM krb5-libs BREW krb5
   PROGRAMS barnabasd barnabas FEATURE "Kerberos (GSSAPI)")
-loaded_library(JOSE libjose.so.0 MODULES jose>=11 DEBIAN libjose0 RPM libjose PROGRAMS barnabasd barnabas
+loaded_library(JOSE libjose.so.0 MODULES jose>=11 DEBIAN libjose0 RPM libjose BREW jose PROGRAMS barnabasd barnabas
   FEATURE "OAuth (OAUTHBEARER)")
-loaded_library(ARCHIVE libarchive.so.13 MODULES libarchive>=3.4 DEBIAN libarchive13 RPM libarchive PROGRAMS barnabas
+loaded_library(ARCHIVE libarchive.so.13 MODULES libarchive>=3.4 DEBIAN libarchive13 RPM libarchive BREW libarchive PROGRAMS barnabas
   FEATURE "barnabas cluster bundle")
 
 if(BARNABAS_BROKER)

@@ -12,7 +12,7 @@ PACKAGES_DEB='binutils dpkg-dev file'
 PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount
     curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1 python3-pytest python3-pytest-xdist python3-pytest-timeout'
 # Additional packages for tests/run.sh --ci and --all, and for tests/long.sh.
-PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 systemd systemd-container debootstrap lintian
+PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 lld-14 systemd systemd-container debootstrap lintian
     ccache python3-pip zsh'
 
 # packages_missing NAME...: prints the packages that are not installed.

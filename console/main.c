@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "common/base/crash.h"
+#include "common/base/platform.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"
@@ -131,7 +132,7 @@ int main(int argc, char **argv)
     argv = secrets_hide_arguments(argc, argv, public_argument_size);
     configure_allocator();
     kerberos_apply_java_options();
-    setlocale(LC_ALL, "");
+    platform_prepare_console();
     setlocale(LC_NUMERIC, "C"); /* Number formats must not depend on the locale. */
     text_init();
     if (argc == 3 && strcmp(argv[1], SHELL_COMPLETION_ARGUMENT) == 0) {

@@ -27,6 +27,8 @@ jobs:
             command: tests/run.sh
           - name: Compiler warnings and clang-tidy
             command: tests/lint/compiler_warnings.sh && tests/lint/clang_tidy.py
+          - name: The console compiles and links for macOS
+            command: python3 -m tests.lint.macos_build
           - name: AddressSanitizer and UndefinedBehaviorSanitizer
             command: >-
               cmake --preset asan && cmake --build --preset asan &&
@@ -77,6 +79,38 @@ jobs:
       - name: Let ordinary users create namespaces, as Debian does
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: sudo tests/service/${{ matrix.script }}
+
+  macos:
+    name: The console on macOS
+    runs-on: macos-15
+    timeout-minutes: 45
+    env:
+      BARNABAS_BUILD: build/macos
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: '3.11'
+      - run: brew bundle --file conf/Brewfile
+      - run: cmake --preset macos -DBARNABAS_TESTS=ON && cmake --build --preset macos
+      - run: sudo cmake --install build/macos && /usr/local/bin/barnabas --version
+      - name: Install the tools of the tests
+        run: |
+          brew install bash kafka tmux
+          python3 -m venv build/python
+          build/python/bin/pip install pytest==7.4.4 pytest-xdist==3.5.0 pytest-timeout==2.2.0
+      - name: Start Apache Kafka
+        run: |
+          config=$RUNNER_TEMP/server.properties
+          grep -v '^log.dirs=' "$(brew --prefix)/etc/kafka/server.properties" >"$config"
+          echo "log.dirs=$RUNNER_TEMP/kafka" >>"$config"
+          kafka-storage format --standalone --config "$config" --cluster-id "$(kafka-storage random-uuid)"
+          kafka-server-start -daemon "$config"
+          kafka-topics --bootstrap-server localhost:9092 --list
+      - run: build/python/bin/pytest tests/console/test_golden_screens.py tests/console/test_platform.py
+        env:
+          BARNABAS_CLUSTER: localhost:9092
+      - run: bash tests/console/test_terminal_handling.sh "$PWD/build/macos/console/barnabas"
 
   docker:
     name: The image under Docker

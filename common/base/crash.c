@@ -3,7 +3,6 @@
 #include <dependencies.h>
 #include <dlfcn.h>
 #include <fcntl.h>
-#include <link.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -16,6 +15,7 @@
 #include <execinfo.h>
 #endif
 
+#include "common/base/platform.h"
 #include "common/base/version.h"
 
 enum { SIGNAL_STACK_BYTES = 256 << 10, FRAMES_MAX = 64, REPORT_TIMEOUT_S = 5, BUILD_ID_BYTES = 32 };
@@ -24,6 +24,9 @@ enum { SIGNAL_STACK_BYTES = 256 << 10, FRAMES_MAX = 64, REPORT_TIMEOUT_S = 5, BU
 #define SUMMARY_MARKER "\377crash\377"
 
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP, SIGSYS};
+static const char *const signal_names[NSIG] = {
+    [SIGSEGV] = "SEGV", [SIGBUS] = "BUS",   [SIGFPE] = "FPE", [SIGILL] = "ILL",
+    [SIGABRT] = "ABRT", [SIGTRAP] = "TRAP", [SIGSYS] = "SYS"};
 
 static struct {
     const char *program; /* NULL until crash_install(). */
@@ -52,17 +55,23 @@ __attribute__((format(printf, 1, 2))) static void print_line(const char *format,
     UNUSED ssize_t written = write(STDERR_FILENO, line, size);
 }
 
+static const char *file_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : path;
+}
+
 static int print_frame(uintptr_t pc, const char *file, int line, const char *function)
 {
     Dl_info object = {.dli_fname = "?"};
     dladdr((void *)pc, &object);
-    print_line("  #%d %s+0x%" PRIxPTR " %s (%s:%d)", crash.frame_count, basename(object.dli_fname),
+    print_line("  #%d %s+0x%" PRIxPTR " %s (%s:%d)", crash.frame_count, file_name(object.dli_fname),
                pc - (uintptr_t)object.dli_fbase, function != NULL ? function : "?",
-               file != NULL ? basename(file) : "?", line);
+               file != NULL ? file_name(file) : "?", line);
     size_t used = strlen(crash.summary);
     if (function == NULL) {
         snprintf(crash.summary + used, sizeof crash.summary - used, " %s+0x%" PRIxPTR,
-                 basename(object.dli_fname), pc - (uintptr_t)object.dli_fbase);
+                 file_name(object.dli_fname), pc - (uintptr_t)object.dli_fbase);
     } else {
         snprintf(crash.summary + used, sizeof crash.summary - used, " %s:%d", function, line);
     }
@@ -152,7 +161,7 @@ static void on_fatal_signal(int number, siginfo_t *info, UNUSED void *context)
     char thread[16] = "";
     pthread_getname_np(pthread_self(), thread, sizeof thread);
     print_line("%s %s crashed: SIG%s in thread %s; build id %s", crash.program, version_string(),
-               sigabbrev_np(number), thread, crash.build_id);
+               signal_names[number], thread, crash.build_id);
     if (abort_message != NULL) {
         print_line("  %s", abort_message);
     } else if (info->si_code > 0) {
@@ -161,30 +170,12 @@ static void on_fatal_signal(int number, siginfo_t *info, UNUSED void *context)
         print_line("  sent by process %d", (int)info->si_pid);
     }
     snprintf(crash.summary, sizeof crash.summary,
-             SUMMARY_MARKER "SIG%s in version %s; stack:", sigabbrev_np(number), version_string());
+             SUMMARY_MARKER "SIG%s in version %s; stack:", signal_names[number], version_string());
     print_stack();
     print_line("Please report this; see \"Reporting a bug\" in the README.");
     int fd = open(crash.summary_path, O_WRONLY | O_APPEND | O_CLOEXEC);
     UNUSED ssize_t written = fd >= 0 ? write(fd, crash.summary, sizeof crash.summary) : 0;
     end_process(0);
-}
-
-/* The first object is the program. elf(5) describes its notes. */
-static int read_build_id(struct dl_phdr_info *object, UNUSED size_t size, UNUSED void *ctx)
-{
-    FOR_EACH(segment, object->dlpi_phdr, object->dlpi_phnum) {
-        uintptr_t at = object->dlpi_addr + segment->p_vaddr;
-        for (uintptr_t end = at + segment->p_memsz; segment->p_type == PT_NOTE && at < end;) {
-            const ElfW(Nhdr) *note = (const void *)at;
-            const uint8_t *value = (const uint8_t *)(note + 1) + roundup(note->n_namesz, 4U);
-            size_t id_bytes = note->n_type == NT_GNU_BUILD_ID ? note->n_descsz : 0;
-            for (size_t i = 0; i < id_bytes && i < BUILD_ID_BYTES; i++) {
-                snprintf(crash.build_id + 2 * i, 3, "%02x", value[i]);
-            }
-            at = (uintptr_t)value + roundup(note->n_descsz, 4U);
-        }
-    }
-    return 1;
 }
 
 static void free_signal_stack(void *memory)
@@ -221,7 +212,11 @@ void crash_install(const char *program)
     backtrace(&(void *){NULL}, 1); /* The first call loads a library, which a handler must not. */
 #endif
     pthread_key_create(&crash.stack_key, free_signal_stack);
-    dl_iterate_phdr(read_build_id, NULL);
+    size_t id_bytes;
+    const unsigned char *id = platform_build_id(&id_bytes);
+    for (size_t i = 0; i < id_bytes && i < BUILD_ID_BYTES; i++) {
+        snprintf(crash.build_id + 2 * i, 3, "%02x", id[i]);
+    }
     FOR_EACH(number, fatal_signals, ARRAY_LENGTH(fatal_signals)) {
         struct sigaction before;
         if (sigaction(*number, NULL, &before) == 0 && before.sa_handler == SIG_DFL) {

@@ -41,9 +41,8 @@ enum err library_load(struct library *library, const char *feature, struct err_t
     }
     if (library->file[0] == '\0') {
         return ERR_FAIL(text, ERR_UNSUPPORTED,
-                        "%s is off in this build: install the package %s (Debian, Ubuntu) or %s "
-                        "(RHEL, Fedora), and build Barnabas again",
-                        feature, library->debian_package, library->rpm_package);
+                        "%s is off in this build: install the package %s, and build Barnabas again",
+                        feature, library->packages);
     }
     struct err_text cause = {""};
     pthread_mutex_lock(&loading);
@@ -51,10 +50,8 @@ enum err library_load(struct library *library, const char *feature, struct err_t
     library->is_loaded = error == ERR_NONE;
     pthread_mutex_unlock(&loading);
     if (error != ERR_NONE) {
-        err_set(text,
-                "%s needs a library that cannot be loaded: install the package %s (Debian, Ubuntu) "
-                "or %s (RHEL, Fedora); %s",
-                feature, library->debian_package, library->rpm_package, cause.text);
+        err_set(text, "%s needs a library that cannot be loaded: install the package %s; %s",
+                feature, library->packages, cause.text);
     }
     return error;
 }

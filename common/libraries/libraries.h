@@ -13,9 +13,8 @@ struct library_symbol {
 };
 
 struct library {
-    const char *file; /* The soname, or "" if the program was built without the library. */
-    const char *debian_package;
-    const char *rpm_package;
+    const char *file;     /* The soname, or "" if the program was built without the library. */
+    const char *packages; /* For messages: the name of its package on each system. */
     const struct library_symbol *symbols;
     enum err (*initialize)(struct err_text *text); /* Runs before any other use. May be NULL. */
     _Atomic bool is_loaded;

@@ -13,4 +13,4 @@ file(GLOB sources CONFIGURE_DEPENDS *.c)
 module(wire
   SOURCES ${sources} ${generated}/messages.c
   USES base
-  LINKS PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::LZ4 PkgConfig::ZSTD)
+  LINKS PkgConfig::ZLIB ${SNAPPY_LIBRARY} PkgConfig::LZ4 PkgConfig::ZSTD)

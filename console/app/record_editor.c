@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/platform.h"
 #include "common/secrets/read_file.h"
 #include "console/app/record_input.h"
 #include "console/app/record_output.h"
@@ -103,16 +104,20 @@ static enum err start_editor(struct record_editor *e, struct err_text *error)
         return ERR_INVALID;
     }
     char shell[] = "/bin/sh";
-    char *script =
-        arena_printf(&e->arena, "exec %s \"$1\" </dev/tty >/dev/tty", record_editor_command());
+    const char *terminal = platform_terminal_path();
+    char *script = arena_printf(&e->arena, "exec %s \"$1\" <%s >%s", record_editor_command(),
+                                terminal, terminal);
     posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
     posix_spawn_file_actions_init(&files);
+    posix_spawnattr_init(&attributes);
     /* libcurl's sockets would stay open otherwise. */
-    posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+    platform_spawn_close_others(&files, &attributes);
     int code =
-        posix_spawn(&e->pid, shell, &files, NULL,
+        posix_spawn(&e->pid, shell, &files, &attributes,
                     (char *[]){shell, (char[]){"-c"}, script, shell, e->path, NULL}, environ);
     posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&attributes);
     if (code != 0) {
         return ERR_FAIL(error, ERR_INVALID, "cannot run %s: %s", shell, strerror(code));
     }

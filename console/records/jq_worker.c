@@ -6,6 +6,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "common/base/platform.h"
 #include "console/records/jq_filter.h"
 #include "console/records/jq_program.h"
 
@@ -17,7 +18,7 @@ static volatile long max_resident_kib;
 static long peak_resident_kib(void)
 {
     struct rusage usage;
-    return getrusage(RUSAGE_SELF, &usage) == 0 ? usage.ru_maxrss : 0;
+    return getrusage(RUSAGE_SELF, &usage) == 0 ? usage.ru_maxrss / PLATFORM_MAXRSS_PER_KIB : 0;
 }
 
 /* Runs after each TICK_MS of CPU time. RLIMIT_CPU cannot be renewed for each record, and RLIMIT_AS
@@ -48,7 +49,9 @@ static void isolate(int socket_fd)
 {
     const char *zone = getenv("TZ");
     zone = zone == NULL ? NULL : strdup(zone);
-    if (setsid() < 0 || dup2(socket_fd, SOCKET_FD) < 0 || clearenv() != 0 ||
+    static char *no_variables[] = {NULL};
+    environ = no_variables;
+    if (setsid() < 0 || dup2(socket_fd, SOCKET_FD) < 0 ||
         setenv("TZ", zone != NULL ? zone : ":/etc/localtime", 1) != 0) {
         _exit(EXIT_FAILURE);
     }

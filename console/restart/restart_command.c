@@ -4,6 +4,8 @@
 #include <spawn.h>
 #include <unistd.h>
 
+#include "common/base/platform.h"
+
 enum { LOCK_FD = 9, MAX_HOST_BYTES = 255 };
 
 static const char host_placeholder[] = "{host}";
@@ -112,7 +114,7 @@ enum err restart_command_start(const char *command, const struct restart_node *n
     char *const arguments[] = {shell, option, parent, shell, (char *)script.data, host, id, NULL};
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&files, lock_fd, LOCK_FD);
+    platform_spawn_pass(&files, lock_fd, LOCK_FD);
     /* The console ignores SIGPIPE, and a child would inherit that. */
     sigemptyset(&signals);
     sigaddset(&signals, SIGPIPE);

@@ -5,10 +5,10 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <termios.h>
 #include <unistd.h>
 
+#include "common/base/platform.h"
 #include "common/base/prelude.h"
 
 enum { RESET_SEQUENCE_BYTES = 256, DRAIN_TIMEOUT_MS = 500 };
@@ -25,7 +25,11 @@ struct tty {
 /* Signals that terminate the process by default and that the event loop does not handle. */
 static const int crash_signals[] = {SIGSEGV, SIGBUS,  SIGFPE,  SIGILL,    SIGABRT, SIGQUIT,
                                     SIGTRAP, SIGSYS,  SIGXCPU, SIGXFSZ,   SIGPIPE, SIGALRM,
-                                    SIGUSR1, SIGUSR2, SIGPROF, SIGVTALRM, SIGPOLL};
+                                    SIGUSR1, SIGUSR2, SIGPROF, SIGVTALRM,
+#ifdef SIGPOLL
+                                    SIGPOLL
+#endif
+};
 enum { CRASH_SIGNALS = sizeof crash_signals / sizeof *crash_signals };
 
 /* State for the crash handler. It is global because signal handlers have no context argument. */
@@ -107,27 +111,12 @@ static void remove_crash_handler(void)
     }
 }
 
-/* Creates an anonymous file, in memory where possible so that it works with a full disk. */
-static int open_buffer_file(void)
-{
-#ifdef MFD_CLOEXEC
-    return memfd_create("barnabas-screen", MFD_CLOEXEC);
-#else
-    char path[] = "/tmp/barnabas-screen.XXXXXX";
-    int fd = mkostemp(path, O_CLOEXEC);
-    if (fd >= 0) {
-        unlink(path);
-    }
-    return fd;
-#endif
-}
-
 struct tty *tty_open(void)
 {
     struct tty *t = mem_zalloc(sizeof *t);
-    int in = open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    int buffer_fd = open_buffer_file();
-    t->out = open("/dev/tty", O_WRONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int in = open(platform_terminal_path(), O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    int buffer_fd = platform_anonymous_file();
+    t->out = open(platform_terminal_path(), O_WRONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     t->in = in < 0 ? NULL : fdopen(in, "r");
     t->buffer = buffer_fd < 0 ? NULL : fdopen(buffer_fd, "w");
     if (t->in == NULL || t->out < 0 || t->buffer == NULL || tcgetattr(t->out, &t->saved) != 0) {
@@ -152,7 +141,8 @@ FILE *tty_output_buffer(const struct tty *t)
 static void apply_modes(const struct tty *t)
 {
     struct termios modes = t->saved;
-    modes.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ECHONL);
+    /* With IEXTEN, a BSD terminal would still act on Ctrl-O, Ctrl-V and Ctrl-Y. */
+    modes.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ECHONL | IEXTEN);
     modes.c_iflag &= ~(tcflag_t)(ICRNL | INLCR | IGNCR);
     /* Disable newline and tab translation, because curses uses those characters to move the
      * cursor. */

@@ -1,7 +1,7 @@
 /* The terminal device: its modes, non-blocking output, and restoring it on exit.
  *
  * /dev/tty is opened separately, so that O_NONBLOCK does not affect descriptors shared with the
- * shell. Curses writes to an in-memory file whose contents are then queued for the terminal. Only
+ * shell. Curses writes to an anonymous file whose contents are then queued for the terminal. Only
  * tty_pause and tty_close wait for output, and they give up after 500 ms without progress.
  * tty_close restores the terminal on a normal exit, and a signal handler does so on a fatal signal.
  * Only one tty may exist at a time. */

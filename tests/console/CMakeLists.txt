@@ -1,5 +1,7 @@
 add_subdirectory(driver)
 add_subdirectory(simulation)
+add_library(macos_imitation SHARED macos_imitation.c)
+target_compile_options(macos_imitation PRIVATE -U_FORTIFY_SOURCE)
 
 # Set BARNABAS_CLUSTER=HOST:PORT to also test the screens against that cluster.
 add_test(NAME console_terminal

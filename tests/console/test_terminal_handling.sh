@@ -48,8 +48,9 @@ start() { # Starts the console with the environment assignments in $1 and the ar
     keys "clear; $1 $console -b $where $2; echo left-with-\$?" Enter
     expect 'barnabas (overview|brokers|topics|partitions|groups)' || expect 'minimum size is 60x15'
 }
+echo 'use Fcntl; print fcntl($_, F_GETFL, 0) + 0, "\n" for *STDIN, *STDERR' >"$scratch/flags.pl"
 flags() { # Saves the terminal modes and file descriptor flags to the file $1.
-    keys "clear; stty -a > $scratch/$1; grep flags /proc/self/fdinfo/[012] >> $scratch/$1; echo flags-written-\$?" Enter
+    keys "clear; stty -a > $scratch/$1; perl $scratch/flags.pl >> $scratch/$1; echo flags-written-\$?" Enter
     expect 'flags-written-0'
 }
 same_flags() { cmp -s "$scratch/before" "$scratch/after" || fail "terminal flags differ after $1"; }
@@ -121,7 +122,10 @@ for signal in SEGV ABRT QUIT USR1; do
     start "" ""
     kill -"$signal" "$(pid)"
     expect "left-with-$((128 + $(kill -l "$signal")))"
-    case $signal in SEGV | ABRT) expect ' main \(main.c:' ;; esac
+    case $(uname)-$signal in
+    Linux-SEGV | Linux-ABRT) expect ' main \(main.c:' ;;
+    *-SEGV | *-ABRT) expect ' barnabas\+0x' ;;
+    esac
     flags after
     same_flags "SIG$signal"
 done

@@ -27,6 +27,7 @@ HEAP_USAGE_REPORTER = built('tests/integration/libheap_usage_reporter.so')
 OBJECT_STORE_TEST = built('tests/unit/os/test_object_store')
 WRITE_LOG_FOR_KAFKA = built('tests/unit/log/write_log_for_kafka')
 READ_LOG_FROM_KAFKA = built('tests/unit/log/read_log_from_kafka')
+MACOS_IMITATION = built('tests/console/libmacos_imitation.so')
 NAME_SERVER_STUB = built('tests/integration/libname_server_stub.so')
 
 

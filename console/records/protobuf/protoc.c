@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/platform.h"
 #include "console/records/protobuf/protobuf_pool.h"
 
 enum {
@@ -35,12 +35,12 @@ struct command {
 
 static int create_file(struct command *c, const void *data, size_t size)
 {
-    int fd = memfd_create("protoc", MFD_CLOEXEC);
-    if (fd < 0 || (size > 0 && write(fd, data, size) != (ssize_t)size)) {
+    int fd = platform_anonymous_file();
+    /* The offset stays at 0, because protoc may share it. */
+    if (fd < 0 || (size > 0 && pwrite(fd, data, size, 0) != (ssize_t)size)) {
         c->failure = fd < 0 ? errno : ENOSPC;
     } else {
-        /* Duplicating a descriptor onto itself makes the child inherit it. */
-        posix_spawn_file_actions_adddup2(&c->actions, fd, fd);
+        platform_spawn_pass(&c->actions, fd, fd);
     }
     return fd;
 }
@@ -66,13 +66,13 @@ static void build_command(struct command *c, const struct protoc *p, const struc
     *word++ = arena_strdup(&c->arena, "--include_imports");
     /* protoc 3.12 to 3.14 need this for `optional` in proto3; later releases ignore it. */
     *word++ = arena_strdup(&c->arena, "--experimental_allow_proto3_optional");
-    *word++ = arena_printf(&c->arena, "--descriptor_set_out=/proc/self/fd/%d", p->set_fd);
+    *word++ = arena_printf(&c->arena, "--descriptor_set_out=" PLATFORM_FD_PATH, p->set_fd);
     *word++ = arena_printf(
-        &c->arena, "--descriptor_set_in=/proc/self/fd/%d:/proc/self/fd/%d",
+        &c->arena, "--descriptor_set_in=" PLATFORM_FD_PATH ":" PLATFORM_FD_PATH,
         create_input(c, in->descriptors.data, (size_t)in->descriptors.size),
         create_input(c, protobuf_builtin_imports.data, (size_t)protobuf_builtin_imports.size));
     for (size_t i = 0; i < in->text_count; i++) {
-        *word++ = arena_printf(&c->arena, "--proto_path=%s=/proc/self/fd/%d", in->texts[i].name,
+        *word++ = arena_printf(&c->arena, "--proto_path=%s=" PLATFORM_FD_PATH, in->texts[i].name,
                                create_input(c, in->texts[i].text, strlen(in->texts[i].text)));
     }
     for (size_t i = 0; i < in->directory_count; i++) {
@@ -86,7 +86,7 @@ static void build_command(struct command *c, const struct protoc *p, const struc
 static void spawn(struct command *c, struct protoc *p)
 {
     static const struct {
-        __rlimit_resource_t resource;
+        int resource;
         rlim_t value;
     } limits[] = {{RLIMIT_AS, MAX_MEMORY_BYTES},
                   {RLIMIT_FSIZE, MAX_OUTPUT_BYTES},
@@ -97,9 +97,7 @@ static void spawn(struct command *c, struct protoc *p)
     posix_spawn_file_actions_adddup2(&c->actions, p->log_fd, STDERR_FILENO);
     c->failure = posix_spawnp(&p->pid, c->words[0], &c->actions, NULL, c->words, (char *[]){NULL});
     for (size_t i = 0; i < sizeof limits / sizeof *limits && c->failure == 0; i++) {
-        /* This fails only if the process has ended or already has a lower limit. */
-        prlimit(p->pid, limits[i].resource, &(struct rlimit){limits[i].value, limits[i].value},
-                NULL);
+        platform_limit_child(p->pid, limits[i].resource, limits[i].value);
     }
 }
 

@@ -1,7 +1,8 @@
 /* Compiles .proto files to a FileDescriptorSet by running protoc, without blocking.
  *
- * Input and output are anonymous memory files, so no name from a registry becomes a path on disk,
- * and nothing is left behind. The process has no environment, and limited time and memory. */
+ * Input and output are anonymous files, so no name from a registry becomes a path on disk, and
+ * nothing is left behind. The process has no environment, a deadline and, on Linux, limited memory.
+ */
 #pragma once
 
 #include "common/wire/wire.h"
