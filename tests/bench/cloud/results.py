@@ -1,13 +1,30 @@
 """Stores the samples as they arrive, and formats them as a Markdown table."""
+import dataclasses
 import json
 import statistics
 
-from tests.bench.cloud.rows import ROWS
 from tests.bench.suite.report import format_median, format_ratios, markdown, paired_ratios
 
 TITLES = {'baseline': 'Baseline', 'barnabas': 'Barnabas', 'kafka': 'Kafka', 'kafka-autotuned': 'Kafka, autotuned', 'kafka-sync': 'Kafka, syncing'}
 COLUMNS = ('Measure', 'File system', 'Unit', *TITLES.values(), 'Barnabas / baseline', 'Target',
            *('Barnabas / ' + title for system, title in TITLES.items() if system.startswith('kafka')))
+
+
+@dataclasses.dataclass
+class Figure:
+    title: str
+    unit: str
+    target: float = None  # The worst acceptable ratio of Barnabas to the baseline.
+    kafka_target: float = None  # The worst acceptable ratio of Barnabas to Kafka.
+    more_is_better: bool = False
+
+
+@dataclasses.dataclass
+class Row:
+    measure: object
+    figures: dict
+    has_modelled_disks: bool = False
+    is_default: bool = True
 
 
 def verdict(figure, ratio, target):
@@ -36,7 +53,8 @@ def figure_cells(figure, file_system, values):
 class Results:
     """A series holds the runs of one system in one row on one file system. With `keep`, stored series stay until they are replaced."""
 
-    def __init__(self, directory, keep):
+    def __init__(self, rows, directory, keep):
+        self.rows = rows
         directory.mkdir(parents=True, exist_ok=True)
         self.path = directory / 'results.json'
         # {row: {file system: {system: [sample]}}}
@@ -54,7 +72,7 @@ class Results:
 
     def table(self):
         lines = []
-        for name, row in ROWS.items():
+        for name, row in self.rows.items():
             for file_system, systems in self.series.get(name, {}).items():
                 for key, figure in row.figures.items():
                     values = {system: [sample[key] for sample in samples] for system, samples in systems.items()}

@@ -1,10 +1,10 @@
 """The workloads and their targets. A row's function starts a cluster, and yields {figure: value} for each run."""
-import dataclasses
 import functools
 import statistics
 import time
 
 from tests.bench.cloud.hardware import PacketLinks, ProxyLinks
+from tests.bench.cloud.results import Figure, Row
 from tests.bench.cloud.testbed import Testbed
 from tests.bench.suite.systems import warm_free_memory
 from tests.support import resources
@@ -125,23 +125,6 @@ def cold_reads(system, runs):
         before = bed.disks[0].count('reads')
         result = bed.run(3, bed.consumers(topic, 16, partitions_each=1, stops_at_end=True))
         yield dict(reads=(bed.disks[0].count('reads') - before) / result.seconds * request_ms / 1000, throughput=result.mb_per_s)
-
-
-@dataclasses.dataclass
-class Figure:
-    title: str
-    unit: str
-    target: float = None  # The worst acceptable ratio of Barnabas to the baseline.
-    kafka_target: float = None  # The worst acceptable ratio of Barnabas to Kafka.
-    more_is_better: bool = False
-
-
-@dataclasses.dataclass
-class Row:
-    measure: object
-    figures: dict
-    has_modelled_disks: bool = False
-    is_default: bool = True
 
 
 def distance_figures(title):

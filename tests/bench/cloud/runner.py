@@ -1,0 +1,107 @@
+"""Parses the options of `cloud` and `secured`, and runs their rows on each system."""
+import argparse
+import os
+import platform
+import resource
+import signal
+import subprocess
+import sys
+import traceback
+from pathlib import Path
+
+from tests.bench.broker_helpers import BENCHMARK_KAFKA
+from tests.bench.cloud.hardware import ModelledDisk
+from tests.bench.cloud.results import TITLES, Results
+from tests.bench.cloud.testbed import System
+from tests.bench.suite.file_systems import describe_host
+from tests.bench.suite.report import progress
+from tests.support import resources
+from tests.support.cluster import read
+from tests.support.programs import BARNABASD, ROOT
+from tests.support.software import Barnabas, older_release
+
+KAFKA_SETTINGS = {
+    'kafka': (),
+    'kafka-autotuned': ('socket.send.buffer.bytes=-1', 'socket.receive.buffer.bytes=-1', 'replica.socket.receive.buffer.bytes=-1'),
+    'kafka-sync': ('log.flush.interval.messages=1',),
+}
+
+
+def make_parser(name, description, rows, baseline):
+    parser = argparse.ArgumentParser(prog='tests/bench/run.sh ' + name, description=description)
+    optional = ', '.join(key for key, row in rows.items() if not row.is_default)
+    parser.add_argument('rows', nargs='*', metavar='ROW', help='the rows to run (default: all but %s): %s' % (optional, ', '.join(rows)))
+    parser.add_argument('--systems', default='baseline,barnabas,kafka', metavar='LIST', type=lambda text: text.split(','),
+                        help='some of %s (default: %%(default)s)' % ', '.join(TITLES))
+    parser.add_argument('--no-kafka', action='store_true', help='leave Kafka out of the systems')
+    parser.add_argument('--pairs', type=int, default=3, metavar='N', help='the runs of Barnabas and of the baseline (default: 3)')
+    parser.add_argument('--kafka-runs', type=int, default=1, metavar='N', help="Kafka's runs, which share one warm cluster (default: 1)")
+    parser.add_argument('--warm-up', type=float, default=45, metavar='SECONDS', help="the limit on each of Kafka's warm-ups (default: 45)")
+    parser.add_argument('--barnabasd', default=BARNABASD, metavar='FILE', help='the broker to measure')
+    parser.add_argument('--baseline', default=baseline, metavar='FILE', help='the earlier barnabasd (default: a build of commit %(default)s)')
+    parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for Barnabas, but not for the baseline')
+    parser.add_argument('--file-system', default='xfs', choices=ModelledDisk.FILE_SYSTEMS, help='on the modelled disks (default: xfs)')
+    parser.add_argument('--output', type=Path, default=ROOT / 'build/bench' / name, metavar='DIR',
+                        help='where to write results.json and results.md (default: build/bench/%s)' % name)
+    parser.add_argument('--keep', action='store_true', help='keep the stored results of the rows and systems that do not run now')
+    return parser
+
+
+def parse_options(parser, rows):
+    options = parser.parse_intermixed_args()
+    options.rows = options.rows or [name for name, row in rows.items() if row.is_default]
+    for kind, chosen, known in ('row', options.rows, rows), ('system', options.systems, TITLES):
+        if set(chosen) - set(known):
+            parser.error('unknown %s; choose from %s' % (kind, ', '.join(known)))
+    if min(options.pairs, options.kafka_runs) < 1:
+        parser.error('--pairs and --kafka-runs must be at least 1')
+    return options
+
+
+def make_system(options, name):
+    if name == 'barnabas':
+        software, settings = Barnabas(os.path.abspath(options.barnabasd)), options.set
+    elif name == 'baseline':
+        software, settings = older_release(options.baseline), ()
+    else:
+        software, settings = BENCHMARK_KAFKA, KAFKA_SETTINGS[name]
+    return System(software, settings, options.file_system, options.warm_up)
+
+
+def plan(options):
+    """Yields (row, system, runs) for each cluster to start. The order within a pair alternates, and Kafka comes last."""
+    paired = [name for name in options.systems if name not in KAFKA_SETTINGS]
+    kafkas = [name for name in options.systems if name in KAFKA_SETTINGS and not options.no_kafka]
+    for row in options.rows:
+        for pair in range(options.pairs):
+            yield from ((row, name, 1) for name in (reversed(paired) if pair % 2 else paired))
+    for row in options.rows:
+        yield from ((row, name, options.kafka_runs) for name in kafkas)
+
+
+def main(parser, rows):
+    options = parse_options(parser, rows)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
+    systems = {name: make_system(options, name) for name in options.systems}
+    conditions = dict(commit=subprocess.getoutput('git describe --always --dirty 2>/dev/null'), cores=len(os.sched_getaffinity(0)),
+                      kernel=platform.release(), congestion_control=read('/proc/sys/net/ipv4/tcp_congestion_control').strip(),
+                      load_at_start=round(os.getloadavg()[0], 1), arguments=' '.join(sys.argv[1:]))
+    progress(', '.join('%s %s' % pair for pair in conditions.items()))
+    results, steps, failures = Results(rows, options.output, options.keep), list(plan(options)), []
+    try:
+        for number, (row, name, runs) in enumerate(steps, 1):
+            progress('%d of %d: %s on %s' % (number, len(steps), row, name))
+            file_system = options.file_system + ', modelled disk' if rows[row].has_modelled_disks else describe_host()
+            try:
+                with resources.scope():
+                    for sample in rows[row].measure(systems[name], runs):
+                        progress('  ' + ', '.join('%s %.4g' % pair for pair in sample.items()))
+                        results.add(row, file_system, name, dict(sample, conditions=conditions))
+            except (AssertionError, OSError, ZeroDivisionError):  # The remaining runs are still of use.
+                traceback.print_exc()
+                failures.append('%s on %s' % (row, name))
+    finally:
+        print(results.table())
+    if failures:
+        sys.exit('These runs failed and are missing from the table: ' + ', '.join(failures))
