@@ -1,6 +1,6 @@
 /* Runs hundreds of clients on one thread, at little cost to the brokers that share its cores.
  *
- *   bench_load produce|fetch|commit TOPIC [OPTION=NUMBER...]
+ *   bench_load produce|fetch|commit|metadata TOPIC [OPTION=NUMBER...]
  *
  * The options are the fields that set_option lists. Stdin first has a line for each client:
  *
@@ -11,9 +11,11 @@
  *
  * Failure modes: a request that fails is counted and not retried. A closed connection or a missing
  * response ends the program with exit status 1. */
+#include <signal.h>
 #include <sys/epoll.h>
 
 #include "common/wire/frame.h"
+#include "tests/bench/cloud/load_connection.h"
 #include "tests/bench/cloud/load_requests.h"
 #include "tests/bench/cloud/system_calls.h"
 #include "tests/support/rng.h"
@@ -22,7 +24,7 @@ enum { IN_FLIGHT_MAX = 64, EVENTS_MAX = 256, RESPONSE_TIMEOUT_S = 60 };
 
 struct client {
     struct load_session session;
-    int fd;
+    struct load_connection connection;
     struct framer input;
     struct wire_out output;
     size_t output_sent;
@@ -46,10 +48,12 @@ struct load {
     const struct load_api *api;
     struct load_workload workload;
     int client_count;
-    int max_in_flight; /* per client */
-    int batches_per_s; /* of all clients together; 0 is as fast as possible */
-    int pause_ms;      /* between a response and the client's next request */
-    int max_bytes;     /* ends a round early; 0 is no limit */
+    int max_in_flight;  /* per client */
+    int batches_per_s;  /* of all clients together; 0 is as fast as possible */
+    int pause_ms;       /* between a response and the client's next request */
+    int max_bytes;      /* ends a round early; 0 is no limit */
+    int fills_requests; /* If not 0, a client with a rate also sends `max_batches` at once. */
+    int is_secured;     /* If not 0, the clients use TLS and SCRAM. */
     struct client *clients;
     int epoll_fd;
     struct rng rng;
@@ -60,15 +64,12 @@ static void flush_output(struct client *client)
 {
     struct bytes *output = &client->output.bytes;
     while (client->output_sent < output->size) {
-        ssize_t size = send(client->fd, output->data + client->output_sent,
-                            output->size - client->output_sent, MSG_DONTWAIT | MSG_NOSIGNAL);
-        if (size < 0 && errno == EAGAIN) {
+        size_t size = load_connection_send(&client->connection, output->data + client->output_sent,
+                                           output->size - client->output_sent);
+        if (size == 0) {
             return;
         }
-        if (size < 0) {
-            err(1, "cannot send a request");
-        }
-        client->output_sent += (size_t)size;
+        client->output_sent += size;
     }
     client->output_sent = output->size = 0;
 }
@@ -82,14 +83,7 @@ static void send_request(struct load *load, struct client *client, int batches, 
     wire_defaults(schema, request);
     api->build(&client->session, batches, request, &arena);
 
-    struct wire_out *out = &client->output;
-    struct wire_request_header header = {api->key, api->version, client->sent, wire_str("load")};
-    size_t length_at = out->bytes.size;
-    wire_put_i32(out, 0);
-    wire_put_request_header(out, &header);
-    enum err error = wire_encode(schema, api->version, request, out);
-    ASSERT(error == ERR_NONE);
-    wire_patch_i32(out, length_at, (int32_t)(out->bytes.size - length_at - sizeof(int32_t)));
+    load_connection_encode(api->key, api->version, client->sent, request, &client->output);
 
     client->started_s[client->sent++ % IN_FLIGHT_MAX] = started_s;
     load->round.in_flight++;
@@ -128,7 +122,9 @@ static void send_due_requests(struct load *load, struct client *client)
         int batches = MIN(load->workload.max_batches, client->session.partition_count);
         double started_s = now;
         if (interval_s > 0) {
-            batches = MIN(batches, 1 + (int)((now - client->due_s) / interval_s));
+            if (!load->fills_requests) {
+                batches = MIN(batches, 1 + (int)((now - client->due_s) / interval_s));
+            }
             started_s = client->is_behind ? client->due_s : now;
             double jitter = random_fraction(load) - 0.5;
             client->due_s += (batches + jitter) * interval_s;
@@ -140,16 +136,10 @@ static void send_due_requests(struct load *load, struct client *client)
 static void handle_response(struct load *load, struct client *client, const struct buf *frame)
 {
     const struct load_api *api = load->api;
-    const struct wire_message *schema = wire_api_of(api->key)->response;
     LOCAL_ARENA(arena);
-    void *response = arena_alloc(&arena, wire_message_size(schema));
-    struct wire_in in = wire_in_of(frame->data, frame->size);
-    int32_t id;
-    if (wire_get_response_header(&in, api->key, api->version, &id) != ERR_NONE ||
-        wire_decode(schema, api->version, &in, response, &arena) != ERR_NONE ||
-        id != client->answered) {
-        errx(1, "a %s response is malformed or out of order", api->name);
-    }
+    int32_t id = client->answered;
+    void *response = load_connection_decode(api->key, api->version, id,
+                                            wire_in_of(frame->data, frame->size), &arena);
     struct round *round = &load->round;
     enum kafka_error error = api->read(&client->session, response, &round->bytes);
     if (error == KAFKA_NONE) {
@@ -169,19 +159,13 @@ static void handle_response(struct load *load, struct client *client, const stru
 static void receive_responses(struct load *load, struct client *client)
 {
     static uint8_t data[256 << 10];
-    ssize_t size;
+    size_t size;
     do {
-        size = recv(client->fd, data, sizeof data, MSG_DONTWAIT);
-        if (size < 0 && errno == EAGAIN) {
-            return;
-        }
-        if (size <= 0) {
-            errx(1, "the broker closed a connection");
-        }
-        for (size_t at = 0, used = 0; at < (size_t)size; at += used) {
+        size = load_connection_receive(&client->connection, data, sizeof data);
+        for (size_t at = 0, used = 0; at < size; at += used) {
             struct buf *frame;
             struct err_text text;
-            if (framer_push(&client->input, data + at, (size_t)size - at, &used, &frame, &text) !=
+            if (framer_push(&client->input, data + at, size - at, &used, &frame, &text) !=
                 ERR_NONE) {
                 errx(1, "%s", text.text);
             }
@@ -190,7 +174,7 @@ static void receive_responses(struct load *load, struct client *client)
                 buf_unref(frame);
             }
         }
-    } while ((size_t)size == sizeof data);
+    } while (size == sizeof data);
 }
 
 /* Sends the due requests of all clients. Returns the milliseconds until the next one is due. */
@@ -283,10 +267,10 @@ static void connect_client(struct load *load, struct client *client)
         }
     }
     framer_init(&client->input, INT32_MAX);
-    client->fd = connect_to(ipv4_address(host, port));
+    client->connection = load_connection_open(host, port, load->is_secured);
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLET, .data.ptr = client};
-    if (client->fd < 0 || epoll_ctl(load->epoll_fd, EPOLL_CTL_ADD, client->fd, &event) != 0) {
-        err(1, "cannot connect to %s:%d", host, port);
+    if (epoll_ctl(load->epoll_fd, EPOLL_CTL_ADD, client->connection.fd, &event) != 0) {
+        err(1, "cannot watch the connection to %s:%d", host, port);
     }
 }
 
@@ -302,10 +286,14 @@ static void set_option(struct load *load, const char *argument)
         {"batches_per_s", &load->batches_per_s, 0, INT32_MAX},
         {"pause_ms", &load->pause_ms, 0, INT32_MAX},
         {"max_bytes", &load->max_bytes, 0, INT32_MAX},
+        {"fills_requests", &load->fills_requests, 0, 1},
+        {"is_secured", &load->is_secured, 0, 1},
         {"records", &load->workload.records, 1, INT32_MAX},
         {"record_bytes", &load->workload.record_bytes, 1, INT32_MAX},
         {"max_batches", &load->workload.max_batches, 1, INT32_MAX},
         {"stops_at_end", &load->workload.stops_at_end, 0, 1},
+        {"rewinds_at_end", &load->workload.rewinds_at_end, 0, 1},
+        {"max_wait_ms", &load->workload.max_wait_ms, 0, INT32_MAX},
     };
     char name[32];
     int value;
@@ -324,18 +312,20 @@ static void set_option(struct load *load, const char *argument)
 
 int main(int argc, char **argv)
 {
-    static struct load load = {.workload = {.records = 1, .record_bytes = 100, .max_batches = 1},
-                               .client_count = 1,
-                               .max_in_flight = 1};
+    static struct load load = {
+        .workload = {.records = 1, .record_bytes = 100, .max_batches = 1, .max_wait_ms = 200},
+        .client_count = 1,
+        .max_in_flight = 1};
     load.api = argc >= 3 ? load_find_api(argv[1]) : NULL;
     if (load.api == NULL) {
-        errx(2, "usage: bench_load produce|fetch|commit TOPIC [OPTION=NUMBER...]");
+        errx(2, "usage: bench_load produce|fetch|commit|metadata TOPIC [OPTION=NUMBER...]");
     }
     load.workload.topic = argv[2];
     for (int i = 3; i < argc; i++) {
         set_option(&load, argv[i]);
     }
     load_prepare_batches(&load.workload);
+    signal(SIGPIPE, SIG_IGN);
     rng_seed(&load.rng, 1);
     load.epoll_fd = epoll_create1(0);
     load.clients = mem_array((size_t)load.client_count, sizeof *load.clients);

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/wire/messages/fetch.h"
+#include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
 
@@ -74,7 +75,7 @@ static void build_fetch(struct load_session *session, int batches, void *body, s
 {
     (void)batches;
     struct fetch_request *request = body;
-    request->max_wait_ms = 200;
+    request->max_wait_ms = session->workload->max_wait_ms;
     request->min_bytes = 1;
     request->max_bytes = 50 << 20;
     ITEMS_NEW(arena, request->topics, 1);
@@ -119,7 +120,11 @@ static enum kafka_error read_fetch(struct load_session *session, const void *bod
         }
         ASSERT(fetched->partition_index == session->partitions[i].index);
         *bytes += consume_batches(&session->partitions[i], fetched->records);
-        is_at_end = is_at_end && session->partitions[i].position >= fetched->high_watermark;
+        if (session->partitions[i].position < fetched->high_watermark) {
+            is_at_end = false;
+        } else if (session->workload->rewinds_at_end) {
+            session->partitions[i].position = 0;
+        }
     }
     session->is_finished = is_at_end && session->workload->stops_at_end;
     return KAFKA_NONE;
@@ -157,12 +162,34 @@ static enum kafka_error read_commit(struct load_session *session, const void *bo
     return KAFKA_NONE;
 }
 
+static void build_metadata(UNUSED struct load_session *session, UNUSED int batches, void *body,
+                           UNUSED struct arena *arena)
+{
+    struct metadata_request *request = body;
+    request->topics.count = -1; /* all topics */
+    request->allow_auto_topic_creation = false;
+}
+
+static enum kafka_error read_metadata(UNUSED struct load_session *session, const void *body,
+                                      UNUSED int64_t *bytes)
+{
+    const struct metadata_response *response = body;
+    ASSERT(response->topics.count > 0);
+    for (int i = 0; i < response->topics.count; i++) {
+        if (response->topics.items[i].error_code != KAFKA_NONE) {
+            return response->topics.items[i].error_code;
+        }
+    }
+    return KAFKA_NONE;
+}
+
 const struct load_api *load_find_api(const char *name)
 {
     static const struct load_api apis[] = {
         {"produce", WIRE_PRODUCE, 12, build_produce, read_produce},
         {"fetch", WIRE_FETCH, 11, build_fetch, read_fetch},
         {"commit", WIRE_OFFSET_COMMIT, 7, build_commit, read_commit},
+        {"metadata", WIRE_METADATA, 12, build_metadata, read_metadata},
     };
     for (size_t i = 0; i < ARRAY_LENGTH(apis); i++) {
         if (strcmp(apis[i].name, name) == 0) {

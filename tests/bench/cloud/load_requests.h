@@ -8,8 +8,10 @@ struct load_workload {
     const char *topic;
     int records; /* per batch */
     int record_bytes;
-    int max_batches;  /* per Produce request */
-    int stops_at_end; /* If not 0, a consumer finishes at the high watermark. */
+    int max_batches;    /* per Produce request */
+    int stops_at_end;   /* If not 0, a consumer finishes at the high watermark. */
+    int rewinds_at_end; /* If not 0, a consumer returns from there to offset 0. */
+    int max_wait_ms;    /* of a Fetch request */
     struct batch header;
     struct bytes batches; /* `max_batches` copies of one batch */
 };
@@ -40,7 +42,7 @@ struct load_api {
     enum kafka_error (*read)(struct load_session *session, const void *response, int64_t *bytes);
 };
 
-/* Returns the API for "produce", "fetch" or "commit", or else NULL. */
+/* Returns the API for "produce", "fetch", "commit" or "metadata", or else NULL. */
 const struct load_api *load_find_api(const char *name);
 /* Sets `header` and `batches` from the other fields. */
 void load_prepare_batches(struct load_workload *workload);

@@ -1,5 +1,6 @@
 """Stores the samples as they arrive, and formats them as a Markdown table."""
 import dataclasses
+import enum
 import json
 import statistics
 
@@ -19,12 +20,20 @@ class Figure:
     more_is_better: bool = False
 
 
+class Schedule(enum.Enum):
+    """How the runs of a row are divided among clusters."""
+    ALTERNATING = enum.auto()  # Barnabas and the baseline take turns, each time on a new cluster.
+    ONE_CLUSTER = enum.auto()  # Each system, also Kafka, makes --pairs runs on one cluster.
+    CONCURRENT = enum.auto()  # `measure` takes a list with the system of each run, and returns their samples.
+
+
 @dataclasses.dataclass
 class Row:
     measure: object
     figures: dict
     has_modelled_disks: bool = False
     is_default: bool = True
+    schedule: Schedule = Schedule.ALTERNATING
 
 
 def verdict(figure, ratio, target):
@@ -46,7 +55,7 @@ def figure_cells(figure, file_system, values):
         if ours and system.startswith('kafka'):
             ratio = statistics.median(ours) / statistics.median(values[system])
             outcome = verdict(figure, ratio, figure.kafka_target)
-            cells['Barnabas / ' + TITLES[system]] = '%.2f (%s)' % (ratio, outcome) if outcome else '%.2f' % ratio
+            cells['Barnabas / ' + TITLES[system]] = '%#.3g (%s)' % (ratio, outcome) if outcome else '%#.3g' % ratio
     return cells
 
 

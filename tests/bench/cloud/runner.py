@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.bench.broker_helpers import BENCHMARK_KAFKA
 from tests.bench.cloud.hardware import ModelledDisk
-from tests.bench.cloud.results import TITLES, Results
+from tests.bench.cloud.results import TITLES, Results, Schedule
 from tests.bench.cloud.testbed import System
 from tests.bench.suite.file_systems import describe_host
 from tests.bench.suite.report import progress
@@ -44,6 +44,7 @@ def make_parser(name, description, rows, baseline):
     parser.add_argument('--output', type=Path, default=ROOT / 'build/bench' / name, metavar='DIR',
                         help='where to write results.json and results.md (default: build/bench/%s)' % name)
     parser.add_argument('--keep', action='store_true', help='keep the stored results of the rows and systems that do not run now')
+    parser.set_defaults(scale=1)
     return parser
 
 
@@ -65,18 +66,28 @@ def make_system(options, name):
         software, settings = older_release(options.baseline), ()
     else:
         software, settings = BENCHMARK_KAFKA, KAFKA_SETTINGS[name]
-    return System(software, settings, options.file_system, options.warm_up)
+    return System(software, settings, options.file_system, options.warm_up, options.scale)
 
 
-def plan(options):
-    """Yields (row, system, runs) for each cluster to start. The order within a pair alternates, and Kafka comes last."""
+def plan(options, rows):
+    """Returns the steps, each a row and the system of each of its runs. The order within a pair alternates, and Kafka comes last."""
     paired = [name for name in options.systems if name not in KAFKA_SETTINGS]
     kafkas = [name for name in options.systems if name in KAFKA_SETTINGS and not options.no_kafka]
+    turns = [name for pair in range(options.pairs) for name in (reversed(paired) if pair % 2 else paired)]
+    steps, kafka_steps = [], []
     for row in options.rows:
-        for pair in range(options.pairs):
-            yield from ((row, name, 1) for name in (reversed(paired) if pair % 2 else paired))
-    for row in options.rows:
-        yield from ((row, name, options.kafka_runs) for name in kafkas)
+        if rows[row].schedule is Schedule.CONCURRENT:
+            steps.append((row, kafkas * options.kafka_runs + turns))
+        elif rows[row].schedule is Schedule.ONE_CLUSTER:
+            steps += [(row, [name] * options.pairs) for name in paired + kafkas]
+        else:
+            steps += [(row, [name]) for name in turns]
+            kafka_steps += [(row, [name] * options.kafka_runs) for name in kafkas]
+    return steps + kafka_steps
+
+
+def measure(row, systems):
+    return row.measure(systems) if row.schedule is Schedule.CONCURRENT else row.measure(systems[0], len(systems))
 
 
 def main(parser, rows):
@@ -88,19 +99,20 @@ def main(parser, rows):
                       kernel=platform.release(), congestion_control=read('/proc/sys/net/ipv4/tcp_congestion_control').strip(),
                       load_at_start=round(os.getloadavg()[0], 1), arguments=' '.join(sys.argv[1:]))
     progress(', '.join('%s %s' % pair for pair in conditions.items()))
-    results, steps, failures = Results(rows, options.output, options.keep), list(plan(options)), []
+    results, steps, failures = Results(rows, options.output, options.keep), plan(options, rows), []
     try:
-        for number, (row, name, runs) in enumerate(steps, 1):
-            progress('%d of %d: %s on %s' % (number, len(steps), row, name))
+        for number, (row, names) in enumerate(steps, 1):
+            step = '%s on %s' % (row, ', '.join(dict.fromkeys(names)))
+            progress('%d of %d: %s' % (number, len(steps), step))
             file_system = options.file_system + ', modelled disk' if rows[row].has_modelled_disks else describe_host()
             try:
                 with resources.scope():
-                    for sample in rows[row].measure(systems[name], runs):
-                        progress('  ' + ', '.join('%s %.4g' % pair for pair in sample.items()))
+                    for sample, name in zip(measure(rows[row], [systems[name] for name in names]), names):
+                        progress('  %s: ' % name + ', '.join('%s %.4g' % pair for pair in sample.items()))
                         results.add(row, file_system, name, dict(sample, conditions=conditions))
             except (AssertionError, OSError, ZeroDivisionError):  # The remaining runs are still of use.
                 traceback.print_exc()
-                failures.append('%s on %s' % (row, name))
+                failures.append(step)
     finally:
         print(results.table())
     if failures:

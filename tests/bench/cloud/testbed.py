@@ -26,6 +26,10 @@ class System:
     settings: tuple
     file_system: str  # For modelled disks.
     max_warm_up_s: float  # For each workload of a JVM.
+    scale: float = 1  # Multiplies the sizes in the rows of `secured`.
+
+    def scaled(self, count):
+        return max(1, round(count * self.scale))
 
 
 @dataclasses.dataclass
@@ -49,12 +53,12 @@ class Load(Program):
     """Connected clients, which send requests during Testbed.run(). load.c describes the options."""
 
     def __init__(self, api, topic, clients, **options):
-        """Each client is (node, group, producer id, {partition: position})."""
+        """Each client is (address, group, producer id, {partition: position})."""
         super().__init__('bench_load', api, topic.name, 'client_count=%d' % len(clients), *('%s=%d' % pair for pair in options.items()))
         # A coordinator returns retriable errors when it is overloaded.
         self.may_fail = api == 'commit'
-        for node, group, producer_id, positions in clients:
-            self.send(*node.address.split(':'), group, producer_id, len(positions), *('%d %d' % pair for pair in positions.items()))
+        for address, group, producer_id, positions in clients:
+            self.send(*address.split(':'), group, producer_id, len(positions), *('%d %d' % pair for pair in positions.items()))
         self.receive()
 
     def result(self):
@@ -62,6 +66,10 @@ class Load(Program):
         assert self.may_fail or not result.errors, '%d requests failed, the last with error code %d' % (result.errors, result.last_error)
         result.mb_per_s = result.bytes / result.seconds / 1e6
         return result
+
+    def close(self):
+        self.process.kill()  # A round may still be running.
+        super().close()
 
 
 class CpuTimes:
@@ -81,7 +89,7 @@ class CpuTimes:
 
 
 class Testbed:
-    """A running cluster, in which every topic has a replica on every node. It is closed with the enclosing resources.scope().
+    """A running cluster, in which a topic has a replica on every node by default. It is closed with the enclosing resources.scope().
 
     modelled_disks  Gives each node a ModelledDisk instead of a directory in $TMPDIR.
     links           ProxyLinks or PacketLinks, which put `round_trip_ms` between the nodes, but not between them and the clients.
@@ -99,27 +107,35 @@ class Testbed:
         if links:
             self.links = links(cluster)
             self.links.set_round_trip(round_trip_ms)
+        self.configure_nodes()
         if self.is_kafka:
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 list(pool.map(Broker.format, self.nodes))
         cluster.start()
+        self.connect_admin()
+
+    def configure_nodes(self):
+        """A subclass may change the settings of the nodes here, before they start."""
+
+    def connect_admin(self):
         self.admin = resources.register(contextlib.ExitStack()).enter_context(self.nodes[0].connect())
-        wait_for('all brokers', lambda: len(self.admin.call('Metadata', 4, Topics=[])['Brokers']) == count)
+        wait_for('all brokers', lambda: len(self.admin.call('Metadata', 4, Topics=[])['Brokers']) == len(self.nodes))
 
     def set_disk_limits(self, **limits):
         for disk in self.disks:
             disk.set_limits(**limits)
 
-    def create_topic(self, partitions, leaders=1):
+    def create_topic(self, partitions, leaders=1, replicas=None, configs=()):
         """The first `leaders` nodes take turns to lead the partitions."""
         topic = Topic('t%d' % self.topic_count, {self.nodes[i]: range(i, partitions, leaders) for i in range(leaders)})
         self.topic_count += 1
-        ids = [node.node_id for node in self.nodes]
+        ids = [node.node_id for node in self.nodes[:replicas]]
+        configs = [dict(Name=key, Value=value) for key, value in configs]
         assignments = [dict(PartitionIndex=i, BrokerIds=ids[i % leaders:] + ids[:i % leaders]) for i in range(partitions)]
         response = self.admin.call('CreateTopics', 4, TimeoutMs=30000,
-                                   Topics=[dict(Name=topic.name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments)])
+                                   Topics=[dict(Name=topic.name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments, Configs=configs)])
         assert response['Topics'][0]['ErrorCode'] == 0, response
-        wait_for('the leaders of ' + topic.name, lambda: set(self.end_offsets(topic).values()) == {0})
+        wait_for('the leaders of ' + topic.name, lambda: set(self.end_offsets(topic).values()) == {0}, seconds=180)
         return topic
 
     def end_offsets(self, topic):
@@ -138,17 +154,21 @@ class Testbed:
             return response['ErrorCode'] == 0 and response
         return wait_for('a successful ' + api, attempt)
 
-    def producers(self, topic, count, **options):
+    def load(self, api, topic, clients, **options):
+        """Each client is (node, group, producer id, {partition: position})."""
+        return Load(api, topic, [(node.address, *rest) for node, *rest in clients], **options)
+
+    def producers(self, topic, count, partitions_each=None, **options):
         clients = []
-        for node, partitions in topic.assign(count):
+        for node, partitions in topic.assign(count, partitions_each):
             producer_id = self.call_until_success('InitProducerId', 1, TransactionalId=None)['ProducerId']
             clients.append((node, '-', producer_id, dict.fromkeys(partitions, 0)))
-        return Load('produce', topic, clients, **options)
+        return self.load('produce', topic, clients, **options)
 
     def consumers(self, topic, count, partitions_each, **options):
         """The consumers start at offset 0."""
         clients = [(node, '-', -1, dict.fromkeys(partitions, 0)) for node, partitions in topic.assign(count, partitions_each)]
-        return Load('fetch', topic, clients, **options)
+        return self.load('fetch', topic, clients, **options)
 
     def committers(self, topic, count, partitions_each):
         """Each client commits offsets for a group of its own."""
@@ -159,7 +179,7 @@ class Testbed:
             with coordinator.connect() as conn:
                 wait_for('a loaded coordinator', lambda: conn.commit_offsets(group, topic.name, {partitions[0]: 0}) == {partitions[0]: 0})
             clients.append((coordinator, group, -1, dict.fromkeys(partitions, 0)))
-        return Load('commit', topic, clients)
+        return self.load('commit', topic, clients)
 
     def run(self, seconds, *loads):
         """Runs the loads together. Returns the first one's result, with CPU seconds that are summed over the nodes."""
