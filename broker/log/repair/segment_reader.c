@@ -57,6 +57,10 @@ enum err segment_reader_report(const struct segment_reader *reader, struct log *
     if (reader->findings.count == 0) {
         return ERR_NONE;
     }
+    if (log->failed && log_is_truncating(log)) { /* That truncation will never end. */
+        *text = *log_error_text(log);
+        return log->error;
+    }
     bool replaced = log_segment_by_base(log, reader->context.base_offset) == log->segment_count;
     return replaced || log_is_truncating(log) ? ERR_CANCELLED
                                               : damage_list_report(log, &reader->findings, text);

@@ -23,7 +23,8 @@ void segment_reader_prepare(struct segment_reader *reader, const struct log *log
                             const struct segment *segment);
 void segment_reader_free(struct segment_reader *reader);
 /* Lists the findings with damage_list_report, unless a truncation or repair is changing the files.
- * Returns ERR_CANCELLED in that case. Event-loop thread only. */
+ * Returns ERR_CANCELLED in that case, or the log's error if it has failed. Event-loop thread only.
+ */
 enum err segment_reader_report(const struct segment_reader *reader, struct log *log,
                                struct err_text *text);
 
