@@ -100,6 +100,11 @@ const struct setting_def table_cluster[] = {
     NUMBER("initial.broker.registration.timeout.ms", INT, "60000", 0, 0, "ms", IMPLEMENTED, 0,
            "Specifies how long a broker tries to register with the controller at startup before "
            "it exits."),
+    NUMBER(
+        "internal.log.checkpoint.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IMPLEMENTED,
+        OURS | HIDDEN,
+        "The number of appended bytes after which the active segment gets a checkpoint for crash "
+        "recovery. This setting is intended for tests."),
     NUMBER("internal.metadata.delete.delay.millis", LONG, "60000", 0, 0, "ms", IGNORED, HIDDEN,
            "Specifies how long the files of a deleted metadata log segment are kept before they "
            "are removed from disk."),

@@ -193,6 +193,8 @@ struct log_config {
 
     /* If positive, the cleaner may roll a segment of more than this size in order to compact it. */
     int64_t early_roll_min_bytes;
+    /* The active segment gets a checkpoint for recovery after this many bytes. Positive. */
+    int64_t checkpoint_bytes;
     int64_t producer_id_expiration_ms;
     int64_t set_aside_retention_ms; /* log.set.aside.retention.ms */
     int32_t epoch_limit; /* On open, every leader epoch is below this one. 0 if unknown. */

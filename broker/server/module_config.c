@@ -78,6 +78,8 @@ void module_config_topic(void *ctx, const char *topic, const struct uuid *hosted
         out->log.early_roll_min_bytes =
             settings_long(broker->settings->values, "log.cleaner.coordinator.min.bytes");
     }
+    out->log.checkpoint_bytes =
+        settings_int(broker->settings->values, "internal.log.checkpoint.bytes");
     out->log.set_aside_retention_ms =
         settings_long(broker->settings->values, "log.set.aside.retention.ms");
     out->log.producer_id_expiration_ms =

@@ -50,7 +50,7 @@ CLUSTER_SETTINGS = ('min.insync.replicas=2', 'broker.session.timeout.ms=1500', '
                     'controller.quorum.election.backoff.max.ms=200', 'replica.fetch.backoff.ms=50', 'replica.fetch.wait.max.ms=100')
 # Each start takes one value of each. The second interval also limits the time between the journal's checkpoints.
 VARYING_SETTINGS = {'replica.high.watermark.checkpoint.interval.ms': (100, 5000, 60000, 60000), 'log.flush.offset.checkpoint.interval.ms': (200, 5000, 60000),
-                    'log.journal.bytes': (64 << 10, 1 << 20, 1 << 20, 32 << 20)}
+                    'log.journal.bytes': (64 << 10, 1 << 20, 1 << 20, 32 << 20), 'internal.log.checkpoint.bytes': (64, 1024, 1 << 20)}
 # A power cut leaves incomplete writes, but never damage or a journal that does not match the segments.
 DAMAGE_REPORT = re.compile(r'.*\b(damaged|corrupt|did not replay).*')
 REPLAY_REPORT = re.compile(r'restored \d+ bytes .* from the write-ahead journal')

@@ -8,6 +8,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/sim/checkers/capacity.h"
+#include "tests/sim/checkers/checkpointed_bytes.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/pipelining.h"
@@ -398,6 +399,9 @@ static void set_log_internals(struct server *server)
     /* The journal is off, or so small that it often wraps and fills. */
     set_number(server, "log.journal.bytes",
                random_chance(run, 15) ? 0 : LOG_JOURNAL_MIN_BYTES << random_below(run, 3));
+    /* Segments get a checkpoint after nearly every batch, or none at all. */
+    set_number(server, "internal.log.checkpoint.bytes",
+               random_chance(run, 25) ? INT32_MAX : 16 << random_below(run, 7));
     /* The scrubber is off, or takes from one batch to a whole segment in each step. */
     set_number(server, "log.scrubber.io.max.bytes.per.second",
                random_chance(run, 25) ? 0 : INT64_C(1) << random_below(run, 24));
@@ -583,6 +587,7 @@ static void handle_exit(struct server *server)
     if (!any_up) {
         history_end_pending_commits(run->history, sim_now_us(run->sim));
     }
+    checkpointed_bytes_check(server);
     faults_derived_files_on_server_exit(server);
     schedule_restart(server);
 }

@@ -22,6 +22,7 @@
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/segment_backup.h"
+#include "tests/sim/faults/segment_checkpoints.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/operator_mistakes.h"
@@ -495,6 +496,7 @@ static void simulation_fini(struct simulation *run)
     lost_records_free(run);
     excused_losses_free(run);
     segment_backup_free(run);
+    faults_free_checkpoints(run);
     healing_scenario_free(run->healing);
     store_scenario_free(run->scenario);
     voters_end(run);

@@ -82,8 +82,9 @@ struct server {
     /* The fault kind under which a scheduled crash is counted in the statistics. */
     enum fault at_op;
     struct disk_faults disk;
-    uint64_t data_losses;      /* How often the server has lost its disks or unsynced writes. */
-    bool allows_short_timeout; /* broker.unresponsive.timeout.ms is in effect. */
+    bool has_replaced_checkpoints; /* See faults/segment_checkpoints.h. */
+    uint64_t data_losses;          /* How often the server has lost its disks or unsynced writes. */
+    bool allows_short_timeout;     /* broker.unresponsive.timeout.ms is in effect. */
     struct fencing_state fencing;
     struct account_state {
         unsigned protected_dirs; /* A bit for each log directory that must not refuse writes. */
@@ -315,6 +316,7 @@ struct simulation {
     int flip_count;
     int64_t flips_ended_us;
     bool always_damages;
+    struct checkpoint_copies *checkpoint_copies;
     struct segment_backup *segment_backup; /* NULL until __remote_log_metadata is damaged. */
     struct loss_checker *losses;
     struct excused_losses *excused;

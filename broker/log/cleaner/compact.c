@@ -607,6 +607,9 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
     enum err e = rename_all(c, fs, base, ".cleaned", ".swap", text);
     c->swap_committed = c->swap_committed || e == ERR_NONE;
     if (e == ERR_NONE) {
+        e = segment_remove_file(fs, c->path, base, SEGMENT_CHECKPOINT_SUFFIX, text);
+    }
+    if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, c->path, text);
     }
     if (e == ERR_NONE) {

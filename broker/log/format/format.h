@@ -111,6 +111,9 @@ struct segment_index {
 };
 
 void index_free(struct segment_index *index);
+/* Returns a copy of both indexes from the given entries on. The caller frees it. */
+struct segment_index index_copy_from(const struct segment_index *index, size_t first_offset,
+                                     size_t first_time);
 void index_add_offset(struct segment_index *index, int64_t base_offset, int64_t last_offset,
                       int32_t position);
 /* Adds an entry only if `timestamp` is larger than the last entry's. */
@@ -319,15 +322,20 @@ struct producer_append producer_append_of(const struct batch *batch, const uint8
 enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const char *path,
                                  int64_t offset, struct err_text *text);
 #define SNAPSHOT_DAMAGED "is malformed or does not match its checksum"
+struct segment_checkpoint;
 /* Rebuilds the producer state `p` by replaying the log up to `end_offset`. On entry, `p` holds the
  * producer snapshot taken at the offset `snapshot`, or is empty if `snapshot` is -1. `bases` lists
  * the segments' base offsets, and `txns` is true if any segment may have a .txnindex or .txnsum.
  * The records from `log_start_offset` to `start_offset` are only remote.
  *
+ * `checkpoint` may be NULL. The replay skips the bytes that it covers, and takes over its producer
+ * state if that is newer than the snapshot.
+ *
  * A .txnindex that its checksum does not confirm is replaced by a scan of its segment. Unless
  * `rebuilt` is NULL, the file is also rewritten; the log must then be synced up to `end_offset`. */
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
-                           int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
+                           int64_t snapshot, struct segment_checkpoint *checkpoint,
+                           const int64_t *bases, size_t base_count, bool txns,
                            int64_t log_start_offset, int64_t start_offset, int64_t end_offset,
                            struct rebuilt_files *rebuilt, struct err_text *text);
 /* Computes the producer state below `end_offset` into the empty `p`, from the newest valid snapshot
@@ -339,7 +347,8 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
                           const int64_t *bases, size_t base_count, int64_t start_offset,
                           int64_t remote_end, int64_t end_offset, struct err_text *text);
 
-/* Durably removes the snapshots above `offset`, so that the batches after it are replayed. */
+/* Durably removes the snapshots and segment checkpoints above `offset`, so that the batches after
+ * it are replayed. */
 enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,
                                           struct err_text *text);
 

@@ -12,6 +12,23 @@ void index_free(struct segment_index *index)
     *index = (struct segment_index){0};
 }
 
+struct segment_index index_copy_from(const struct segment_index *index, size_t first_offset,
+                                     size_t first_time)
+{
+    ASSERT(first_offset <= index->offset_count && first_time <= index->time_count);
+    struct segment_index copy = {.omits_batches = index->omits_batches};
+    copy.offset_count = copy.offset_capacity = index->offset_count - first_offset;
+    copy.time_count = copy.time_capacity = index->time_count - first_time;
+    if (copy.offset_count > 0) {
+        copy.offsets =
+            mem_dup(index->offsets + first_offset, copy.offset_count * sizeof *copy.offsets);
+    }
+    if (copy.time_count > 0) {
+        copy.times = mem_dup(index->times + first_time, copy.time_count * sizeof *copy.times);
+    }
+    return copy;
+}
+
 void index_add_offset(struct segment_index *index, int64_t base_offset, int64_t last_offset,
                       int32_t position)
 {

@@ -2,13 +2,14 @@
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/format.h"
 #include "broker/log/format/index_file.h"
-#include "broker/log/format/segment_checker.h"
+#include "broker/log/format/segment_checkpoint.h"
 
 struct replay {
     struct producers *producers;
     int64_t from;
     int64_t start_offset; /* Damage below the log start offset is never repaired. */
     int64_t next_offset;  /* the end of the last batch that was read */
+    const struct segment_checkpoint *checkpoint; /* may be NULL */
     bool found_gap;
     bool found_damage; /* anywhere above `from` */
 };
@@ -88,6 +89,11 @@ static enum err replay_segment(struct replay *replay, struct env_fs *fs, const c
         struct index_search search = {
             .fs = fs, .log_path = path, .base_offset = base, .file = file, .file_size = size};
         int64_t position = replay->from > base ? index_file_floor(&search, replay->from - 1) : 0;
+        const struct segment_checkpoint *checkpoint = replay->checkpoint;
+        if (checkpoint != NULL && checkpoint->summary.base_offset == base &&
+            checkpoint->summary.end_offset <= replay->from) {
+            position = MAX(position, checkpoint->summary.size - checkpoint->last_batch.size);
+        }
         e = replay_file(replay, fs, path, file, position, size, base, end_offset, text);
     }
     if (e == ERR_CORRUPT) {
@@ -120,6 +126,7 @@ struct replay_log {
     struct err_text *text;
     bool needs_snapshot; /* The log has remote records before its first segment. */
     int64_t remote_end;  /* The segments below this offset also have a remote copy. */
+    const struct segment_checkpoint *checkpoint; /* may be NULL */
 };
 
 /* Any remote record may belong to a transaction whose marker is local. */
@@ -161,7 +168,10 @@ static enum err replay_range(const struct replay_log *log, struct replay *replay
 static enum err replay_from(const struct replay_log *log, struct producers *p, int64_t from,
                             int64_t end)
 {
-    struct replay replay = {.producers = p, .from = from, .start_offset = log->start_offset};
+    struct replay replay = {.producers = p,
+                            .from = from,
+                            .start_offset = log->start_offset,
+                            .checkpoint = log->checkpoint};
     enum err e = replay_range(log, &replay, end);
     if (e == ERR_NONE && replay.found_gap && p->open.count > 0 && p->open.first_offsets[0] < from) {
         producers_free(p);
@@ -207,7 +217,7 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
     ASSERT(base_count > 0 && p->table.count == 0);
     struct replay_log log = {fs,           path,       bases, base_count,
                              start_offset, end_offset, text,  start_offset < bases[0],
-                             remote_end};
+                             remote_end,   NULL};
     int64_t at = bases[0];
     enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
     if (e == ERR_NONE && p->damage.lacks_snapshot) {
@@ -219,6 +229,32 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
         return ERR_CORRUPT;
     }
     return e;
+}
+
+static enum err remove_checkpoints_above(struct env_fs *fs, const char *path, int64_t offset,
+                                         struct err_text *text)
+{
+    struct offset_list bases = {0};
+    enum err e = segment_list_offsets(fs, path, SEGMENT_CHECKPOINTS, &bases, text);
+    for (size_t i = bases.count; e == ERR_NONE && i > 0; i--) {
+        e = segment_checkpoint_truncate(fs, path, bases.items[i - 1], offset, text);
+    }
+    mem_free(bases.items);
+    return e;
+}
+
+enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,
+                                          struct err_text *text)
+{
+    RETURN_IF_ERROR(remove_checkpoints_above(fs, path, offset, text));
+    struct offset_list snapshots = {0};
+    enum err e = segment_list_offsets(fs, path, SEGMENT_SNAPSHOT, &snapshots, text);
+    size_t kept = snapshots.count;
+    while (e == ERR_NONE && kept > 0 && snapshots.items[kept - 1] > offset) {
+        e = segment_remove_file(fs, path, snapshots.items[--kept], ".snapshot", text);
+    }
+    mem_free(snapshots.items);
+    return e == ERR_NONE && kept < snapshots.count ? env_fs_sync_dir(fs, path, text) : e;
 }
 
 enum txn_index_state { TXN_INDEX_VALID, TXN_INDEX_UNVERIFIED, TXN_INDEX_INVALID };
@@ -312,7 +348,8 @@ static enum err remove_stale_txn_indexes(const struct replay_log *log, int64_t s
 }
 
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
-                           int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
+                           int64_t snapshot, struct segment_checkpoint *checkpoint,
+                           const int64_t *bases, size_t base_count, bool txns,
                            int64_t log_start_offset, int64_t start_offset, int64_t end_offset,
                            struct rebuilt_files *rebuilt, struct err_text *text)
 {
@@ -326,12 +363,27 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
                              end_offset,
                              text,
                              has_remote && log_start_offset < bases[0],
-                             has_remote ? start_offset : 0};
+                             has_remote ? start_offset : 0,
+                             checkpoint};
     enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;
-    if (txns && base_count > 0 && snapshot > start_offset) {
-        e = load_aborted(&log, snapshot, p, states);
+    int64_t indexed_end = snapshot; /* The .txnindex files list the abort markers below this. */
+    struct txns unindexed = {0};
+    if (checkpoint != NULL && checkpoint->summary.end_offset > snapshot) {
+        ASSERT(checkpoint->summary.end_offset <= end_offset);
+        producers_swap(p, &checkpoint->producers);
+        unindexed = p->aborted;
+        p->aborted = (struct txns){0};
+        snapshot = checkpoint->summary.end_offset;
+        indexed_end = checkpoint->summary.base_offset;
     }
+    if (txns && base_count > 0 && indexed_end > start_offset) {
+        e = load_aborted(&log, indexed_end, p, states);
+    }
+    FOR_EACH_ITEM(txn, unindexed) {
+        txns_add(&p->aborted, txn);
+    }
+    txns_free(&unindexed);
     if (e == ERR_NONE && p->damage.found) {
         /* A .txnindex may now be written from incomplete state, and those below a snapshot are
          * trusted. Without the snapshots, the replay after the repair corrects them. */
@@ -343,7 +395,7 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
         e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);
     }
     if (e == ERR_NONE && txns && !p->damage.found) {
-        e = remove_stale_txn_indexes(&log, snapshot, &p->aborted);
+        e = remove_stale_txn_indexes(&log, indexed_end, &p->aborted);
     }
     if (e == ERR_NONE && rebuilt != NULL) {
         e = rewrite_txn_indexes(&log, &p->aborted, states, rebuilt);

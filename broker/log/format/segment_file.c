@@ -1,9 +1,10 @@
 /* Blocking operations on segment files. */
 #include "broker/log/format/segment_file.h"
 
-#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/segment_checkpoint.h"
 
 const struct segment_file_kind segment_file_kinds[] = {
+    {.suffix = SEGMENT_CHECKPOINT_SUFFIX, .content = SEGMENT_CHECKPOINTS},
     {.suffix = ".index", .content = SEGMENT_INDEXES},
     {.suffix = ".timeindex", .content = SEGMENT_INDEXES},
     {.suffix = DAMAGE_MARKER_SUFFIX, .content = SEGMENT_INDEXES},
@@ -46,6 +47,21 @@ void segment_summary_append(struct segment_summary *f, const struct batch *batch
     f->end_offset = last_offset + 1;
 }
 
+static void skip_checkpointed_bytes(struct segment_checkpoint *checkpoint,
+                                    struct segment_checker *checker,
+                                    struct segment_summary *summary)
+{
+    ASSERT(checkpoint->summary.base_offset == summary->base_offset);
+    if (checkpoint->summary.size > checker->scan.size) {
+        return; /* Another program has cut the file since the checkpoint was read. */
+    }
+    *summary = checkpoint->summary;
+    summary->checkpointed_bytes = summary->size;
+    checkpoint->summary.index = (struct segment_index){0};
+    checker->scan.at = summary->size;
+    segment_checker_set_previous(checker, &checkpoint->last_batch);
+}
+
 enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
                       const struct segment_scan_options *options, struct segment_summary *summary,
                       struct err_text *text)
@@ -56,6 +72,9 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
     index_free(&summary->index);
     *summary = segment_summary_empty(options->context.base_offset);
     segment_checker_init(&checker, fs, file, 0, size, &options->context);
+    if (options->checkpoint != NULL) {
+        skip_checkpointed_bytes(options->checkpoint, &checker, summary);
+    }
     enum err e = ERR_NONE;
     while (e == ERR_NONE && summary->end_offset < stop_offset) {
         e = options->on_damage != NULL ? segment_checker_next(&checker, &found, text)
@@ -141,19 +160,6 @@ enum err segment_list_offsets(struct env_fs *fs, const char *dir_path, int conte
                               struct offset_list *out, struct err_text *text)
 {
     return env_fs_list(fs, dir_path, add_offset, &(struct listing){contents, out}, text);
-}
-
-enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,
-                                          struct err_text *text)
-{
-    struct offset_list snapshots = {0};
-    enum err e = segment_list_offsets(fs, path, SEGMENT_SNAPSHOT, &snapshots, text);
-    size_t kept = snapshots.count;
-    while (e == ERR_NONE && kept > 0 && snapshots.items[kept - 1] > offset) {
-        e = segment_remove_file(fs, path, snapshots.items[--kept], ".snapshot", text);
-    }
-    mem_free(snapshots.items);
-    return e == ERR_NONE && kept < snapshots.count ? env_fs_sync_dir(fs, path, text) : e;
 }
 
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,

@@ -13,7 +13,8 @@ struct segment_summary {
     int64_t max_timestamp;
     int64_t max_timestamp_offset;
     int64_t first_timestamp;
-    int64_t modified_ms; /* the file's modification time, or 0 if it was not read */
+    int64_t modified_ms;        /* the file's modification time, or 0 if it was not read */
+    int64_t checkpointed_bytes; /* the part of `size` that a segment checkpoint covers */
     int32_t unindexed_bytes;
     bool flushed; /* the indexes are on disk, and `index` is empty */
     struct segment_index index;
@@ -27,6 +28,8 @@ void segment_summary_append(struct segment_summary *summary, const struct batch 
 struct segment_scan_options {
     struct segment_context context;
     int32_t index_interval_bytes;
+    /* If this is set, the scan begins after the checkpoint, and takes over its index. */
+    struct segment_checkpoint *checkpoint;
     bool stops; /* The scan ends before the first batch that reaches stop_offset. */
     int64_t stop_offset;
     void (*on_batch)(void *ctx, const struct scanned_batch *found); /* may be NULL */
@@ -97,6 +100,7 @@ enum segment_content {
     SEGMENT_TXNS = 4,     /* the aborted transactions */
     SEGMENT_SNAPSHOT = 8, /* the producer state before the segment */
     SEGMENT_GAPS = 16,    /* the offsets that have no batch */
+    SEGMENT_CHECKPOINTS = 32,
 };
 
 struct segment_file_kind {
@@ -106,6 +110,10 @@ struct segment_file_kind {
 
 /* A segment with a file of this suffix had lasting damage, and is checked when the log opens. */
 #define DAMAGE_MARKER_SUFFIX ".damaged"
+
+/* See segment_checkpoint.h. Other brokers remove the file when they load the log. Kafka would keep
+ * a name that ends in ".checkpoint.deleted" (LogLoader.removeTempFilesAndCollectSwapFiles). */
+#define SEGMENT_CHECKPOINT_SUFFIX ".recovery.deleted"
 
 /* Every file that is named after a segment's base offset. Deletion follows this order, so that an
  * interruption leaves no orphans. A move copies them in the reverse order. */

@@ -2,7 +2,7 @@
  *
  * The state is freed only from a callback of its own, so pointers into it stay valid for the
  * duration of any other callback. */
-#include "broker/log/log_internal.h"
+#include "broker/log/write/checkpointer.h"
 
 /* A burst of work on many logs must not leave all of them active. Idle logs are therefore also
  * released whenever the number of active ones has doubled and grown by this much. */
@@ -47,6 +47,7 @@ void log_activity_free(struct log *log)
     log_close_queues(log);
     env_post_cancel(log->env, &activity->arbiter.post);
     producer_expiry_cancel(log);
+    checkpointer_cancel(log);
     journal_drop_batches(log);
     if (!list_empty(&activity->journal.node)) {
         log->dir->journal.has_abandoned_entries = true;
@@ -69,7 +70,8 @@ static bool awaits_callback(const struct log_activity *a)
 {
     return !list_empty(&a->writer.post.node) || !list_empty(&a->events.post.node) ||
            !list_empty(&a->closing.post.node) || !list_empty(&a->writer.file_wait_node) ||
-           !list_empty(&a->expiry.node) || env_timer_armed(&a->commit.flush_timer);
+           !list_empty(&a->expiry.node) || env_timer_armed(&a->commit.flush_timer) ||
+           env_timer_armed(&a->checkpointer.timer);
 }
 
 static bool is_idle(const struct log *log)

@@ -4,6 +4,7 @@
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/repair/derived_files.h"
 #include "broker/log/load/load.h"
+#include "broker/log/write/checkpointer.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
  * keep the holes if there were one for every partition at once. */
@@ -230,6 +231,9 @@ static void load_finished(struct task *task)
     if (log->assigned > load->facts.saved_epochs_end) {
         group_commit_renew_point(log);
     }
+    if (checkpointer_has_work(log)) {
+        write_queue_schedule(log);
+    }
     log_report_rebuilt_files(log, &load->rebuilt);
     if (load->restored_headers > 0) {
         log_report(log, LOGGER_WARN,
@@ -285,6 +289,7 @@ static struct load *load_new(struct log *log)
     load->id_file.is_required = config->needs_topic_id;
     load->id_file.is_set_aside = held_logs_has_copy(log);
     load->verify = config->verify;
+    load->owner = log_checkpoint_owner(log);
     load->now_ms = env_timestamp_ms(log->env);
     load->facts.traits =
         (struct log_traits){.is_only_compacted = config->compacted && !config->cleanup_delete,
@@ -313,6 +318,7 @@ void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entr
     log->config = config;
     log->owner.events = events;
     producer_expiry_cancel(log);
+    checkpointer_cancel(log);
     log->dir = dir;
     log->entry = entry;
     set_path(log);

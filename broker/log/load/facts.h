@@ -6,7 +6,7 @@
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/commit_point.h"
-#include "broker/log/format/segment_file.h"
+#include "broker/log/format/segment_checkpoint.h"
 
 /* What the log's owner knows. */
 struct log_traits {
@@ -49,6 +49,7 @@ struct log_files {
     struct offset_list txn_sums;
     struct offset_list gap_indexes;
     struct offset_list snapshots;
+    struct offset_list checkpoints;
     struct offset_list damage_markers;
     struct offset_list swaps;   /* the .log.swap files of an interrupted compaction */
     struct name_list leftovers; /* temporary files */
@@ -81,7 +82,7 @@ enum segment_reading {
     SEGMENT_FROM_MANIFEST,
     SEGMENT_FROM_INDEXES, /* only the batches after the last index entries */
     SEGMENT_REINDEXED,    /* all batches, because the indexes were unusable */
-    SEGMENT_RECOVERED     /* all batches, because they or their leader epochs are in doubt */
+    SEGMENT_RECOVERED     /* all batches after its checkpoint, because they are in doubt */
 };
 
 struct segment_facts {
@@ -105,6 +106,12 @@ struct log_facts {
     struct log_checkpoints checkpoints;
     struct log_files files;
     struct epoch_file_facts epoch_file;
+    /* The checkpoints that the recovered segments confirm, in ascending order. */
+    struct {
+        struct segment_checkpoint *items;
+        size_t count;
+        size_t capacity;
+    } segment_checkpoints;
     /* segments[i] describes files.segments.items[i]. The survey stops where the log ends. */
     struct segment_facts *segments;
     size_t segment_count;

@@ -59,11 +59,18 @@ static int64_t manifest_end(const struct log_facts *facts)
     return count > 0 ? facts->checkpoints.manifest[count - 1].end_offset : 0;
 }
 
+static int64_t segment_checkpoint_end(const struct log_facts *facts)
+{
+    size_t count = facts->segment_checkpoints.count;
+    return count > 0 ? facts->segment_checkpoints.items[count - 1].summary.end_offset : 0;
+}
+
 int64_t judge_synced_end(const struct log_facts *facts)
 {
     const struct log_checkpoints *points = &facts->checkpoints;
-    return MAX(MAX(points->recovery_point, points->high_watermark),
-               MAX(points->commit.end_offset, manifest_end(facts)));
+    int64_t end = MAX(MAX(points->recovery_point, points->high_watermark),
+                      MAX(points->commit.end_offset, manifest_end(facts)));
+    return MAX(end, segment_checkpoint_end(facts));
 }
 
 /* Returns the source which shows that a record at `offset` was synced. */
@@ -75,6 +82,9 @@ static enum range_evidence evidence_of_sync(const struct log_facts *facts, int64
     }
     if (offset < points->commit.end_offset) {
         return EVIDENCE_COMMIT_POINT;
+    }
+    if (offset < segment_checkpoint_end(facts)) {
+        return EVIDENCE_SEGMENT_CHECKPOINT;
     }
     return offset < manifest_end(facts) ? EVIDENCE_MANIFEST : EVIDENCE_NONE;
 }
@@ -496,6 +506,7 @@ const char *judge_explain(const struct log_range *range)
         [EVIDENCE_READ_ERROR] = "the disk cannot read them",
         [EVIDENCE_CHECKPOINTS] = "they are below the log's checkpointed offsets",
         [EVIDENCE_COMMIT_POINT] = "the log's commit point shows how far it was synced",
+        [EVIDENCE_SEGMENT_CHECKPOINT] = "a later segment has a checkpoint",
         [EVIDENCE_CLEAN_SHUTDOWN] = "the last shutdown was clean",
         [EVIDENCE_MANIFEST] = "the files differ from those at the last shutdown",
         [EVIDENCE_LOG_START] = "the checkpointed log start offset has not passed them",

@@ -23,6 +23,7 @@ enum range_evidence {
     EVIDENCE_READ_ERROR,
     EVIDENCE_CHECKPOINTS, /* the recovery point or the high watermark */
     EVIDENCE_COMMIT_POINT,
+    EVIDENCE_SEGMENT_CHECKPOINT,
     EVIDENCE_CLEAN_SHUTDOWN,
     EVIDENCE_MANIFEST,
     EVIDENCE_LOG_START,

@@ -140,6 +140,7 @@ void load_run(struct task *task, struct env_fs *fs)
                                   .path = task->path,
                                   .text = &task->text,
                                   .scans_all = load->verify,
+                                  .owner = load->had_write_failure ? NULL : &load->owner,
                                   .is_cancelled = &task->dir->shutting_down,
                                   .scanned_bytes =
                                       load->counted ? &task->dir->loads.recovered_bytes : NULL};

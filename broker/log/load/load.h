@@ -16,8 +16,9 @@ struct load {
     bool counted;   /* the load is included in the directory's progress counters */
     /* An earlier run had an I/O error, so data may be in the page cache but not on disk. */
     bool had_write_failure;
-    bool verify;                     /* check the CRC of every batch in the log */
-    int64_t now_ms;                  /* Unix time, for the names of files that are set aside */
+    bool verify;    /* check the CRC of every batch in the log */
+    int64_t now_ms; /* Unix time, for the names of files that are set aside */
+    struct checkpoint_owner owner;
     struct manifest_entry *manifest; /* owned; facts.checkpoints borrows it */
     /* The survey and its verdicts. */
     struct log_facts facts;
@@ -38,8 +39,9 @@ struct load {
     struct damage_findings damage;
     /* Working state of load_derived.c. */
     bool from_manifest;
-    int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */
-    bool lost_snapshot;    /* a newer one was damaged or missing */
+    bool has_removed_snapshots; /* and with them, segment checkpoints that the survey has read */
+    int64_t best_snapshot;      /* offset of the newest usable producer snapshot, or -1 */
+    bool lost_snapshot;         /* a newer one was damaged or missing */
 };
 
 void load_run(struct task *task, struct env_fs *fs);

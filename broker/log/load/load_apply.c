@@ -21,6 +21,7 @@ static enum err remove_snapshots_above(struct load *load, struct env_fs *fs, int
     while (snapshots->count > 0 && snapshots->items[snapshots->count - 1] > offset) {
         snapshots->count--;
     }
+    load->has_removed_snapshots = true;
     return producers_remove_snapshots_above(fs, load->task.path, offset, &load->task.text);
 }
 
@@ -91,6 +92,25 @@ static enum err list_damage(struct load *load, struct env_fs *fs)
         damage_findings_add(&load->damage, summary->base_offset, &bytes, &cause);
         if (range->invalid != NULL && range->invalid->may_hide_segments) {
             RETURN_IF_ERROR(remove_snapshots_above(load, fs, summary->base_offset));
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Removes the checkpoints that a scan has not used, and those without a segment. Others stay for
+ * the next crash, which an idle log may meet without another write. */
+static enum err settle_checkpoints(struct load *load, struct env_fs *fs)
+{
+    struct log_facts *facts = &load->facts;
+    FOR_EACH_ITEM(base, facts->files.checkpoints) {
+        int at =
+            FIND_INDEX(i, facts->segment_count, facts->segments[i].summary.base_offset == *base);
+        struct segment_facts *segment = at >= 0 ? &facts->segments[at] : NULL;
+        if (segment != NULL && segment->reading < SEGMENT_REINDEXED) {
+            segment->summary.checkpointed_bytes = segment->summary.size;
+        } else if (segment == NULL || segment->summary.checkpointed_bytes == 0) {
+            RETURN_IF_ERROR(
+                segment_checkpoint_truncate(fs, load->task.path, *base, 0, &load->task.text));
         }
     }
     return ERR_NONE;
@@ -405,7 +425,8 @@ static bool names_are_synced(const struct load *load, struct env_fs *fs)
 enum err load_apply(struct load *load, struct env_fs *fs)
 {
     static enum err (*const steps[])(struct load *, struct env_fs *) = {
-        repair_epoch_file, list_damage, truncate_tail, adopt_segments, remove_obsolete_files};
+        repair_epoch_file, list_damage,    settle_checkpoints,
+        truncate_tail,     adopt_segments, remove_obsolete_files};
     const struct log_facts *facts = &load->facts;
     load->from_manifest =
         facts->segment_count > 0 && facts->segments[0].reading == SEGMENT_FROM_MANIFEST;

@@ -100,6 +100,18 @@ static void mark_hidden_segments(struct load *load)
     }
 }
 
+/* Returns the newest segment checkpoint if it is still valid, and otherwise NULL. */
+static struct segment_checkpoint *newest_checkpoint(const struct load *load)
+{
+    size_t count = load->has_removed_snapshots ? 0 : load->facts.segment_checkpoints.count;
+    struct segment_checkpoint *newest =
+        count > 0 ? &load->facts.segment_checkpoints.items[count - 1] : NULL;
+    return newest != NULL && begins_segment(load, newest->summary.base_offset) &&
+                   newest->summary.end_offset <= load->opened.end_offset
+               ? newest
+               : NULL;
+}
+
 enum err load_derived_producers(struct load *load, struct env_fs *fs)
 {
     const struct log_files *files = &load->facts.files;
@@ -132,8 +144,8 @@ enum err load_derived_producers(struct load *load, struct env_fs *fs)
         for (size_t i = 0; i < count; i++) {
             bases[i] = load->segments[i].base_offset;
         }
-        e = producers_rebuild(&load->producers, fs, load->task.path, best, bases, count,
-                              files->txn_indexes.count + files->txn_sums.count > 0,
+        e = producers_rebuild(&load->producers, fs, load->task.path, best, newest_checkpoint(load),
+                              bases, count, files->txn_indexes.count + files->txn_sums.count > 0,
                               load->opened.start_offset, load->local_start_offset, end_offset,
                               &load->rebuilt, &load->task.text);
         mem_free(bases);

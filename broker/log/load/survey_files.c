@@ -17,6 +17,7 @@ static const struct listed_kind {
     {".txnindex", offsetof(struct log_files, txn_indexes)},
     {".txnsum", offsetof(struct log_files, txn_sums)},
     {GAP_INDEX_SUFFIX, offsetof(struct log_files, gap_indexes)},
+    {SEGMENT_CHECKPOINT_SUFFIX, offsetof(struct log_files, checkpoints)},
     {DAMAGE_MARKER_SUFFIX, offsetof(struct log_files, damage_markers)},
     {".log.swap", offsetof(struct log_files, swaps)},
 };
@@ -245,6 +246,11 @@ void survey_free(struct log_facts *facts)
         index_free(&segment->summary.index);
     }
     mem_free(facts->segments);
+    FOR_EACH_MUTABLE(checkpoint, facts->segment_checkpoints.items,
+                     facts->segment_checkpoints.count) {
+        segment_checkpoint_free(checkpoint);
+    }
+    mem_free(facts->segment_checkpoints.items);
     bytes_free(&facts->epoch_file.content);
     epochs_free(&facts->epoch_file.epochs);
     epochs_free(&facts->epochs);

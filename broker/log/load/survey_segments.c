@@ -4,7 +4,8 @@
  * indexes are read, and only the batches after their last entries.
  *
  * After a crash, segments that are not entirely below the recovery point have every CRC checked,
- * and their indexes and leader epochs rebuilt in memory.
+ * and their indexes and leader epochs rebuilt in memory. That scan begins at a segment's last
+ * checkpoint.
  *
  * Failure modes: invalid bytes are recorded, and the survey passes them unless the log ends there.
  */
@@ -161,6 +162,22 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     return true;
 }
 
+/* Returns the segment's checkpoint or NULL, and adds the leader epochs that it covers. */
+static struct segment_checkpoint *resume_at_checkpoint(struct segment_survey *s)
+{
+    struct log_facts *facts = s->facts;
+    FOR_EACH_MUTABLE(checkpoint, facts->segment_checkpoints.items,
+                     facts->segment_checkpoints.count) {
+        if (checkpoint->summary.base_offset == s->segment->summary.base_offset) {
+            FOR_EACH(entry, checkpoint->epochs.entries, checkpoint->epochs.count) {
+                (void)epochs_assign(&facts->epochs, entry->epoch, entry->start_offset);
+            }
+            return checkpoint;
+        }
+    }
+    return NULL;
+}
+
 static enum err scan_segment(struct segment_survey *s, struct env_file *file)
 {
     const struct survey *survey = s->survey;
@@ -170,6 +187,7 @@ static enum err scan_segment(struct segment_survey *s, struct env_file *file)
     struct segment_scan_options options = {.context = context_of(s),
                                            .index_interval_bytes =
                                                s->facts->traits.index_interval_bytes,
+                                           .checkpoint = resume_at_checkpoint(s),
                                            .on_batch = on_batch,
                                            .on_damage = on_damage,
                                            .ctx = s};
@@ -177,9 +195,9 @@ static enum err scan_segment(struct segment_survey *s, struct env_file *file)
         observer->begin(observer->ctx, summary->base_offset, options.context.end_offset);
     }
     enum err e = segment_scan(survey->fs, file, s->segment->file_size, &options, summary, &reason);
-    s->facts->scanned_bytes += summary->size;
+    s->facts->scanned_bytes += summary->size - summary->checkpointed_bytes;
     if (survey->scanned_bytes != NULL) {
-        *survey->scanned_bytes += summary->size;
+        *survey->scanned_bytes += summary->size - summary->checkpointed_bytes;
     }
     s->segment->is_cut |= e != ERR_NONE;
     if (observer != NULL) {
@@ -277,6 +295,36 @@ static enum err read_segments(struct segment_survey *s, size_t first_recovered)
     return ERR_NONE;
 }
 
+static int64_t next_base_offset(const struct log_facts *facts, int64_t base_offset)
+{
+    const struct offset_list *bases = &facts->files.segments;
+    size_t next = BISECT(i, bases->count, bases->items[i] <= base_offset);
+    return next < bases->count ? bases->items[next] : INT64_MAX;
+}
+
+/* The checkpoints are read before any segment, because each also vouches for the earlier ones. */
+static void read_checkpoints(const struct survey *survey, struct log_facts *facts,
+                             int64_t first_base)
+{
+    const struct offset_list *marked = &facts->files.damage_markers;
+    if (survey->owner == NULL || survey->scans_all || facts->checkpoints.is_clean) {
+        return;
+    }
+    FOR_EACH_ITEM(base, facts->files.checkpoints) {
+        const struct checkpoint_query query = {.log_path = survey->path,
+                                               .owner = survey->owner,
+                                               .base_offset = *base,
+                                               .log_start_offset = facts->checkpoints.start_offset,
+                                               .max_end_offset = next_base_offset(facts, *base)};
+        struct segment_checkpoint checkpoint = {0};
+        if (*base >= first_base && !ARRAY_CONTAINS(marked->items, marked->count, *base) &&
+            segment_checkpoint_read(&query, survey->fs, &checkpoint)) {
+            *MEM_PUSH(facts->segment_checkpoints.items, facts->segment_checkpoints.count,
+                      facts->segment_checkpoints.capacity) = checkpoint;
+        }
+    }
+}
+
 static void copy_epochs(struct epochs *to, const struct epochs *from)
 {
     FOR_EACH(entry, from->entries, from->count) {
@@ -306,6 +354,7 @@ enum err survey_segments(const struct survey *survey, struct log_facts *facts)
         !survey_indexes_use_manifest(survey, facts)) {
         if (first_recovered < bases->count) {
             (void)epochs_truncate_end(&facts->epochs, bases->items[first_recovered]);
+            read_checkpoints(survey, facts, bases->items[first_recovered]);
         }
         e = read_segments(&s, first_recovered);
     }

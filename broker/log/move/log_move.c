@@ -371,6 +371,7 @@ static void switch_directory(struct log_move *move)
         file_cache_evict(log->segments[i]);
         log->segments[i]->dirty = false;
         log->segments[i]->name_dirty = false;
+        log->segments[i]->checkpoints = (struct checkpoint_progress){0};
     }
     move->entry->first_dirty_offset = log->entry->first_dirty_offset;
     move->entry->moving_in = false;

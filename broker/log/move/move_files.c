@@ -140,7 +140,7 @@ static enum err copy_companions(struct move_files *files, struct env_fs *fs, int
     enum err e = ERR_NONE;
     for (size_t i = segment_file_kind_count; e == ERR_NONE && i > 0; i--) {
         const struct segment_file_kind *kind = &segment_file_kinds[i - 1];
-        if (kind->content != SEGMENT_RECORDS) {
+        if (kind->content != SEGMENT_RECORDS && kind->content != SEGMENT_CHECKPOINTS) {
             e = copy_file(files, fs, segment_path(files->source, offset, kind->suffix),
                           segment_path(files->future, offset, kind->suffix), text);
         }

@@ -160,7 +160,7 @@ static enum err read_producers(struct stray_inspection *self, struct env_fs *fs)
             producers_free(&self->producers);
         }
     }
-    return producers_rebuild(&self->producers, fs, self->path, snapshot, self->segments.items,
+    return producers_rebuild(&self->producers, fs, self->path, snapshot, NULL, self->segments.items,
                              self->segments.count, false, start_offset, start_offset, end_offset,
                              NULL, text);
 }

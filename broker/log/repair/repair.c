@@ -94,6 +94,10 @@ static enum err write_repair(struct repair_task *t, struct env_fs *fs)
         RETURN_IF_ERROR(
             producers_remove_snapshots_above(fs, task->path, range->first_offset, &task->text));
     }
+    if (t->access == ACCESS_REWRITE) {
+        RETURN_IF_ERROR(segment_checkpoint_truncate(fs, task->path, range->segment_base_offset,
+                                                    range->first_offset, &task->text));
+    }
     if (t->reindexes && t->placement.in_place) {
         RETURN_IF_ERROR(
             segment_remove_indexes(fs, task->path, range->segment_base_offset, &task->text));

@@ -22,6 +22,7 @@ struct log_config log_config_of(const struct topic_settings *topic)
                                .recompress = topic->compression_type != TOPIC_COMPRESSION_PRODUCER,
                                .codec = codecs[topic->compression_type].codec,
                                .compression_level = codecs[topic->compression_type].level,
+                               .checkpoint_bytes = 1 << 20,
                                .producer_id_expiration_ms = 86400000,
                                .set_aside_retention_ms = INT64_C(604800000)};
 }
@@ -324,6 +325,13 @@ struct log_view log_view_of(const struct log *log)
                              .now_ms = env_expiry_ms(log->env),
                              .latest_ms = env_latest_ms(log->env),
                              .monotonic_ms = env_now_ms(log->env)};
+}
+
+struct checkpoint_owner log_checkpoint_owner(const struct log *log)
+{
+    return (struct checkpoint_owner){.directory_id = log->dir->meta.directory_id,
+                                     .topic_id = log->topic_id,
+                                     .partition = log->entry->partition};
 }
 
 bool log_is_truncating(const struct log *log)

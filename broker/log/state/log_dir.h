@@ -106,6 +106,7 @@ struct file_cache {
 /* The state that the write queues of a directory share. */
 struct dir_appends {
     int64_t unwritten_bytes;
+    int64_t captured_bytes;   /* the memory of the segment checkpoints that are not written yet */
     int64_t last_unsynced_ms; /* when a log with flush.messages above 1 last had batches to write */
     struct token_bucket small_rolls;
     struct logger_limit small_roll_warning;

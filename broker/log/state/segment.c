@@ -25,12 +25,25 @@ struct segment *segment_from_summary(struct segment_summary *summary, int64_t no
     segment->max_timestamp_offset = summary->max_timestamp_offset;
     segment->first_timestamp = summary->first_timestamp;
     segment->unindexed_bytes = summary->unindexed_bytes;
+    segment->checkpoints.covered_bytes = summary->checkpointed_bytes;
     segment->flushed = summary->flushed;
     segment->sealed = summary->flushed;
     segment->index = summary->index;
     segment->exists = true;
     summary->index = (struct segment_index){0};
     return segment;
+}
+
+struct segment_summary segment_summarize(const struct segment *segment)
+{
+    return (struct segment_summary){.base_offset = segment->base_offset,
+                                    .end_offset = segment->end_offset,
+                                    .size = segment->size,
+                                    .max_timestamp = segment->max_timestamp,
+                                    .max_timestamp_offset = segment->max_timestamp_offset,
+                                    .first_timestamp = segment->first_timestamp,
+                                    .unindexed_bytes = segment->unindexed_bytes,
+                                    .index = segment->index};
 }
 
 int64_t segment_largest_timestamp(const struct segment *segment)
@@ -45,14 +58,7 @@ void segment_append(struct segment *segment, const struct batch *batch,
                     int32_t index_interval_bytes)
 {
     ASSERT(!segment->sealed);
-    struct segment_summary f = {.base_offset = segment->base_offset,
-                                .end_offset = segment->end_offset,
-                                .size = segment->size,
-                                .max_timestamp = segment->max_timestamp,
-                                .max_timestamp_offset = segment->max_timestamp_offset,
-                                .first_timestamp = segment->first_timestamp,
-                                .unindexed_bytes = segment->unindexed_bytes,
-                                .index = segment->index};
+    struct segment_summary f = segment_summarize(segment);
     segment_summary_append(&f, batch, index_interval_bytes);
     segment->end_offset = f.end_offset;
     segment->size = f.size;

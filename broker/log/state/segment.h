@@ -2,13 +2,23 @@
 #pragma once
 
 #include "broker/log/files/arbiter.h"
-#include "broker/log/format/segment_file.h"
+#include "broker/log/format/segment_checkpoint.h"
 
 /* The producer snapshot at the end offset of a rolled segment. */
 enum snapshot_state {
     SNAPSHOT_SETTLED, /* The snapshot is on disk, or the log can do without it. */
     SNAPSHOT_PENDING, /* segment.producers has yet to be written. */
     SNAPSHOT_SKIPPED  /* Recovery needs the segment's batches until a later snapshot is on disk. */
+};
+
+/* What the checkpoints of the active segment cover. */
+struct checkpoint_progress {
+    int64_t covered_bytes;
+    /* The remaining fields are zero if the next checkpoint replaces the file. */
+    int64_t end_offset;
+    size_t offset_count; /* entries of the offset index */
+    size_t time_count;   /* entries of the time index */
+    struct checkpoint_file_end file;
 };
 
 struct segment {
@@ -42,6 +52,10 @@ struct segment {
     enum snapshot_state snapshot;
     struct producer_table *producers; /* the content of a pending snapshot, or NULL */
     struct segment_index index;
+    struct checkpoint_progress checkpoints;
+    /* A commit has synced the file up to this offset. Unlike log_recoverable_end(), it can pass
+     * entries of the journal. */
+    int64_t synced_end_offset;
     struct env_file *file; /* NULL while the file is closed */
     struct list lru;       /* links the segment into the file cache's LRU list of evictable files */
     struct log_dir *dir;   /* the log directory whose open file cache holds `file` */
@@ -54,6 +68,8 @@ struct segment {
 struct segment *segment_new(int64_t base_offset, int64_t created_ms);
 /* Creates a segment for an existing file and takes ownership of the summary's index. */
 struct segment *segment_from_summary(struct segment_summary *summary, int64_t now_ms);
+/* The result borrows the segment's index. */
+struct segment_summary segment_summarize(const struct segment *segment);
 /* Returns the timestamp that retention uses: the largest record timestamp, or the modification time
  * if there is none (Kafka's LogSegment.largestTimestamp). While damage hides timestamps, it is the
  * later of the two. */

@@ -37,6 +37,8 @@ struct truncate_task {
     /* If the removed records are kept, an entry for each segment of the log, and otherwise NULL. */
     struct set_aside_file *set_aside;
     struct err_text set_aside_failure; /* empty unless some of them could not be kept */
+    struct checkpoint_owner owner;
+    bool trusts_checkpoints; /* The log has no damage that the scan must find again. */
     bool keeps_damage;
     bool rebuild_producers;
     bool saves_txns;
@@ -116,6 +118,19 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     return true;
 }
 
+/* Returns `out` if the last remaining segment has a usable checkpoint, and otherwise NULL. */
+static struct segment_checkpoint *read_checkpoint(const struct truncate_task *t, struct env_fs *fs,
+                                                  struct segment_checkpoint *out)
+{
+    const struct checkpoint_query query = {.log_path = t->task.path,
+                                           .owner = &t->owner,
+                                           .base_offset = t->summary.base_offset,
+                                           .log_start_offset = t->start_offset,
+                                           .max_end_offset = t->offset};
+    return t->keep && t->trusts_checkpoints && segment_checkpoint_read(&query, fs, out) ? out
+                                                                                        : NULL;
+}
+
 /* Finds the new end of the last remaining segment. */
 static enum err scan_segment(struct truncate_task *t, struct env_fs *fs)
 {
@@ -129,14 +144,17 @@ static enum err scan_segment(struct truncate_task *t, struct env_fs *fs)
     }
     if (e == ERR_NONE) {
         t->exists = true;
+        struct segment_checkpoint checkpoint = {0};
         struct segment_scan_options options = {.context = t->reader.context,
                                                .index_interval_bytes = t->index_interval_bytes,
+                                               .checkpoint = read_checkpoint(t, fs, &checkpoint),
                                                .stops = true,
                                                .stop_offset = t->offset,
                                                .on_damage = t->keeps_damage ? on_damage : NULL,
                                                .ctx = t};
         options.context.base_offset = t->summary.base_offset;
         e = segment_scan(fs, t->file, t->reader.size, &options, &t->summary, &t->task.text);
+        segment_checkpoint_free(&checkpoint);
     }
     return e;
 }
@@ -251,10 +269,13 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
         e = ERR_NONE;
     }
     RETURN_IF_ERROR(e);
-    RETURN_IF_ERROR(producers_rebuild(
-        &t->producers, fs, t->task.path, best, t->kept_count > 0 ? t->kept_bases : &first,
-        t->kept_count > 0 ? t->kept_count : 1, t->txns, t->log_start_offset, t->start_offset,
-        t->offset, NULL, &t->task.text));
+    struct segment_checkpoint checkpoint = {0};
+    e = producers_rebuild(
+        &t->producers, fs, t->task.path, best, read_checkpoint(t, fs, &checkpoint),
+        t->kept_count > 0 ? t->kept_bases : &first, t->kept_count > 0 ? t->kept_count : 1, t->txns,
+        t->log_start_offset, t->start_offset, t->offset, NULL, &t->task.text);
+    segment_checkpoint_free(&checkpoint);
+    RETURN_IF_ERROR(e);
     return t->saves_txns ? save_replayed_txns(t, fs, best) : ERR_NONE;
 }
 
@@ -583,6 +604,8 @@ static void truncate_submit(struct log *log)
     }
     task->keep = keep >= 0;
     task->set_aside = log->truncation->sets_aside ? describe_discarded(log) : NULL;
+    task->owner = log_checkpoint_owner(log);
+    task->trusts_checkpoints = log_damage_count(log) == 0 && !log->producers->damage.found;
     task->keeps_damage = log->owner.events->damaged != NULL;
     if (task->keep) {
         segment_reader_prepare(&task->reader, log, log->segments[task->kept_count - 1]);

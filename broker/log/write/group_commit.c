@@ -287,6 +287,9 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     } else if (item->end_offset > log->durable) {
         ASSERT(item->end_offset <= log->written);
         log->durable = item->end_offset;
+        if (item->round->group->ops == &group_commit_ops) {
+            log_active_segment(log)->synced_end_offset = item->end_offset;
+        }
         file_cache_on_sync(log);
         log_notify_owner(log, LOG_EVENT_DURABLE);
     }

@@ -9,7 +9,7 @@
 
 #include "broker/log/format/journal_file.h"
 #include "common/base/crc32c.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/faults/segment_checkpoints.h"
 
 enum { PATH_BYTES = 256, ON_EXIT_PERCENT = 60, FILES_PER_FAULT_MAX = 6, CLEANUP_PERCENT = 20 };
 
@@ -23,6 +23,7 @@ static const struct file_kind {
     {".index", NO_PARTNER, false},
     {".timeindex", NO_PARTNER, false},
     {".txnindex", HAS_CHECKSUM, false},
+    {".recovery.deleted", NO_PARTNER, false},
     {".snapshot", NO_PARTNER, false},
     {"/leader-epoch-checkpoint", HAS_COPY, false},
     {"/replication-offset-checkpoint", HAS_COPY, false},
@@ -207,6 +208,7 @@ static void remove_by_pattern(struct server *server)
 void faults_damage_derived_files(struct server *server)
 {
     struct simulation *run = server->simulation;
+    faults_replace_checkpoints(server);
     if (random_chance(run, CLEANUP_PERCENT)) {
         remove_by_pattern(server);
         return;

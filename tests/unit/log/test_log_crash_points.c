@@ -270,6 +270,7 @@ static void crash_compaction_everywhere(enum sim_crash how, uint64_t seed, bool 
     for (;; k++) {
         struct log_fixture *fx = fixture_new(seed);
         fx->journal_bytes = journal_bytes;
+        fx->config.checkpoint_bytes = 100;
         fixture_crash_at(fx, k, how);
         bool ended = run_compaction_scenario(fx);
         if (!ended) {
@@ -307,6 +308,7 @@ static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
     for (;; k += twice ? 3 : 1) {
         struct log_fixture *fx = fixture_new(seed);
         fx->journal_bytes = journal_bytes;
+        fx->config.checkpoint_bytes = 100;
         fixture_crash_at(fx, k, how);
         bool ended = run_scenario(fx);
         if (!ended) {

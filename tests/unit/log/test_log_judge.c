@@ -13,6 +13,7 @@
 /* Retention has deleted the offsets below START, and all others were acknowledged. Compaction
  * removes the last GAP offsets of each rolled segment. Each offset takes 100 bytes. */
 enum { START = 20, SEGMENTS = 4, SPAN = 10, END = START + SEGMENTS * SPAN, GAP = 2, BYTES = 100 };
+enum { CHECKPOINTED_END = END - SPAN + 3 };
 
 enum source {
     RECOVERY_POINT,
@@ -27,6 +28,7 @@ enum source {
     INDEXES,
     DAMAGE_MARKER,
     SNAPSHOTS,
+    SEGMENT_CHECKPOINT, /* The survey omits a damaged one. */
     SOURCES
 };
 
@@ -50,6 +52,7 @@ struct log_on_disk {
     struct segment_facts segments[SEGMENTS];
     struct manifest_entry manifest[SEGMENTS];
     struct invalid_bytes invalid;
+    struct segment_checkpoint segment_checkpoint;
     struct epochs epochs;
 };
 
@@ -106,6 +109,11 @@ static void add_sources(const struct scenario *s, struct log_on_disk *log)
     if (s->sources[LEADER_EPOCHS] == PRESENT) {
         log->epochs.entries[0].start_offset = start;
         facts->epoch_file.epochs = log->epochs;
+    }
+    if (s->sources[SEGMENT_CHECKPOINT] == PRESENT) {
+        log->segment_checkpoint.summary.end_offset = CHECKPOINTED_END;
+        facts->segment_checkpoints.items = &log->segment_checkpoint;
+        facts->segment_checkpoints.count = 1;
     }
     facts->files.local_start = s->sources[LOCAL_START] == PRESENT ? START : -1;
     facts->files.indexes = s->sources[INDEXES] == PRESENT ? all : (struct offset_list){0};
@@ -218,6 +226,11 @@ static void check_scenario(const struct scenario *s, const struct epochs *epochs
             fail_scenario(s, offset, "is intact, and is given up");
         }
     }
+    FOR_EACH(range, plan.ranges, s->sources[SEGMENT_CHECKPOINT] == PRESENT ? plan.count : 0) {
+        if (judge_ends_log(range) && range->first_offset < CHECKPOINTED_END) {
+            fail_scenario(s, range->first_offset, "ends the log before a segment checkpoint");
+        }
+    }
     /* A guard must not stop a healthy log. */
     bool is_start_known = s->sources[LOG_START] == PRESENT || s->sources[LEADER_EPOCHS] == PRESENT;
     /* Only these two tell a gap above the checkpoints from a write that the crash interrupted. */
@@ -237,6 +250,8 @@ static bool next_sources(struct scenario *s)
 {
     for (int i = 0; i < SOURCES; i++) {
         bool exists = s->policy == TIERED ? i != GAP_INDEXES : i != LOCAL_START && i != SNAPSHOTS;
+        /* Only recovery reads a segment checkpoint, and only if its last batch is there. */
+        exists &= i != SEGMENT_CHECKPOINT || (!s->is_clean && !is_lost(s, CHECKPOINTED_END - 1));
         int last = !exists ? ABSENT : i < INDEXES ? DAMAGED : PRESENT;
         if ((int)s->sources[i] < last) {
             s->sources[i]++;

@@ -152,6 +152,7 @@ static void configure(struct partition *p)
     struct scenario *s = p->scenario;
     struct log_config *c = &p->config;
     c->segment_bytes = (random_below(s, 4) == 0 ? 300 : 1700) + (int32_t)random_below(s, 6000);
+    c->checkpoint_bytes = c->segment_bytes % 2 == 0 ? 16 : INT32_MAX;
     c->segment_ms = random_below(s, 2) == 0 ? 1000 : log_config_default().segment_ms;
     c->index_interval_bytes = 100 + (int32_t)random_below(s, 1000);
     c->flush_messages = random_below(s, 2) == 0 ? 1 : random_below(s, 2) == 0 ? 20 : INT64_MAX;
