@@ -3,6 +3,7 @@
 Kafka must start as after any unclean shutdown, without the records that only the journal has. After Kafka has written
 other records, barnabasd must serve exactly what Kafka served, and log that it did not replay the journal. A partition
 that Kafka has neither changed nor closed gets its acknowledged records back (broker/log/load/journal_replay.c).
+Kafka must remove the segment checkpoints, because it does not keep them up to date.
 """
 import os
 import re
@@ -14,6 +15,7 @@ from tests.interop.mixed_cluster import kafka_in_place_of
 from tests.support import disk_image_fixture, resources
 from tests.support.admin_requests import create
 from tests.support.cluster import Cluster, wait_for
+from tests.support.damage_fixture import files_of
 from tests.support.kafka_client import Conn
 from tests.support.record_batch_builder import batch_of
 
@@ -25,6 +27,7 @@ NO_CHECKPOINTS = 'replica.high.watermark.checkpoint.interval.ms=3600000'
 SYNCED, JOURNALED = 5, 20
 # The number of records that Kafka writes to each partition: none, and fewer, as many and more than the journal has.
 KAFKA_WRITES = (0, 3, JOURNALED, 2 * JOURNALED)
+LARGE = (b'x' * 600000 + b'\n') * 2  # Enough for a segment checkpoint.
 PARTITIONS = range(len(KAFKA_WRITES))
 
 
@@ -47,6 +50,10 @@ def joined(first, second):
     return [values + more for values, more in zip(first, second)]
 
 
+def segment_checkpoints(broker):
+    return [path for path in files_of(broker, 'large-0', '*.recovery.deleted') if os.path.getsize(path) > 0]
+
+
 def cut_power(image, broker):
     image.cut_power()
     broker.kill9()
@@ -57,17 +64,22 @@ def cut_power(image, broker):
 
 def run(image, broker, kafka_is_killed):
     broker.start()
+    assert create(broker, 'large', partitions=1) == 0
+    broker.kcat('-P', '-t', 'large', data=LARGE)
+    wait_for('a segment checkpoint', lambda: segment_checkpoints(broker))
     assert create(broker, 't', partitions=len(PARTITIONS)) == 0
     synced = write(broker, 'synced', [SYNCED] * len(PARTITIONS))
     wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
     subprocess.run(['sync', '--file-system', image.path], check=True)
     acknowledged = joined(synced, write(broker, 'journaled', [JOURNALED] * len(PARTITIONS)))
     cut_power(image, broker)
+    assert segment_checkpoints(broker)
 
     kafka = kafka_in_place_of(broker)
     kafka.start()
     assert re.search(r'Recovering \d+ logs .* no clean shutdown file was found', kafka.log()), kafka.log()[-5000:]
     survived = read(broker)
+    assert not segment_checkpoints(broker)
     assert all(SYNCED <= len(values) and values == wanted[:len(values)] for values, wanted in zip(survived, acknowledged)), survived
     assert survived != acknowledged, 'the segments had every record, so replaying the journal could do no harm'
     expected = joined(survived, write(broker, 'kafka', KAFKA_WRITES))
@@ -81,6 +93,8 @@ def run(image, broker, kafka_is_killed):
     broker.start()
     assert read(broker) == expected, (read(broker), expected, broker.log())
     assert NOT_REPLAYED in broker.log(), broker.log()
+    assert broker.kcat('-C', '-t', 'large', '-e', '-q', '-X', 'check.crcs=true') == LARGE
+    wait_for('a new segment checkpoint', lambda: segment_checkpoints(broker))
     [set_aside] = [name for name in os.listdir(broker.data) if name.endswith('.unreplayed')]
     # The new journal must work, and the old entries must not return with it.
     expected = joined(expected, write(broker, 'later', [JOURNALED] * len(PARTITIONS)))

@@ -347,6 +347,16 @@ static enum err remove_stale_txn_indexes(const struct replay_log *log, int64_t s
     return e;
 }
 
+/* Replays the whole local log if `snapshot` is -1. */
+static enum err replay_after_snapshot(const struct replay_log *log, struct producers *p,
+                                      int64_t snapshot)
+{
+    if (snapshot < 0 && log->remote_end > 0) {
+        return advance_to_segment(log, p, &(int64_t){log->bases[0]}, 0, log->end_offset);
+    }
+    return replay_from(log, p, snapshot >= 0 ? snapshot : log->start_offset, log->end_offset);
+}
+
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, struct segment_checkpoint *checkpoint,
                            const int64_t *bases, size_t base_count, bool txns,
@@ -389,10 +399,8 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
          * trusted. Without the snapshots, the replay after the repair corrects them. */
         e = producers_remove_snapshots_above(fs, path, p->damage.first_offset, text);
     }
-    if (e == ERR_NONE && snapshot < 0 && has_remote) {
-        e = advance_to_segment(&log, p, &(int64_t){bases[0]}, 0, end_offset);
-    } else if (e == ERR_NONE) {
-        e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);
+    if (e == ERR_NONE) {
+        e = replay_after_snapshot(&log, p, snapshot);
     }
     if (e == ERR_NONE && txns && !p->damage.found) {
         e = remove_stale_txn_indexes(&log, indexed_end, &p->aborted);

@@ -2,7 +2,8 @@
  *
  * Happy path: the indexes and the producer state include queued batches, so a checkpoint is first
  * captured at the log's end. It is written once those batches are synced in the segment and
- * replicated, so that a follower's truncation rarely removes it.
+ * replicated, so that a follower's truncation rarely removes it. That can take a minute, so the
+ * indexes and aborted transactions, which only grow, are not copied before the write.
  *
  * Failure modes: a roll, a truncation or damage drops the captured checkpoint. A log that does not
  * sync its writes is synced for it. */
@@ -18,8 +19,11 @@ enum {
     POLL_MS = 1000,
     SYNC_AFTER_MS = 30000, /* Linux writes dirty pages back after this time in any case. */
     DROP_AFTER_MS = 120000,
-    /* A directory captures no further checkpoint while its captured ones hold this much memory. */
-    CAPTURED_MAX_BYTES = 8 << 20,
+    /* While a directory's checkpoints hold this much memory, it captures none that has many
+     * producers. A waiting checkpoint counts with at most this size. */
+    CAPTURE_LIMIT_BYTES = 8 << 20,
+    /* The same for starting a write. The waiting checkpoints alone never reach this limit. */
+    WRITE_LIMIT_BYTES = 2 * CAPTURE_LIMIT_BYTES,
     REWRITE_MIN_BYTES = 256 << 10
 };
 
@@ -39,10 +43,16 @@ struct write_task {
     int64_t obsolete_below; /* Recovery scans no segment with a lower base offset. */
 };
 
+static void set_charge(struct log_dir *dir, struct captured_checkpoint *captured, int64_t bytes)
+{
+    dir->appends.captured_bytes += bytes - captured->memory_bytes;
+    captured->memory_bytes = bytes;
+    ASSERT(dir->appends.captured_bytes >= 0);
+}
+
 static void free_captured(struct log_dir *dir, struct captured_checkpoint *captured)
 {
-    dir->appends.captured_bytes -= captured->memory_bytes;
-    ASSERT(dir->appends.captured_bytes >= 0);
+    set_charge(dir, captured, 0);
     segment_checkpoint_free(&captured->content);
     mem_free(captured);
 }
@@ -116,19 +126,6 @@ static void write_release(struct task *task)
     free_captured(task->dir, CONTAINER_OF(task, struct write_task, task)->captured);
 }
 
-static void submit_write(struct log *log, struct segment *segment)
-{
-    static const struct task_ops task_ops = {write_run, write_finished, write_release};
-    struct write_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
-    size_t first_scanned = log_segment_index(log, log->entry->checkpointed_recovery_point - 1);
-    t->captured = log->activity->checkpointer.captured;
-    log_activate(log)->checkpointer.captured = NULL;
-    t->segment = segment;
-    t->owner = log_checkpoint_owner(log);
-    t->obsolete_below = log->segments[MIN(first_scanned, log->segment_count - 1)]->base_offset;
-    arbiter_submit(&t->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
-}
-
 /* Returns the approximate size of a checkpoint that follows `from`. */
 static int64_t estimate_bytes(const struct log *log, const struct segment *segment,
                               const struct checkpoint_progress *from)
@@ -143,18 +140,60 @@ static int64_t estimate_bytes(const struct log *log, const struct segment *segme
     return (int64_t)bytes + producers_snapshot_max_bytes(log->producers);
 }
 
-static struct segment_checkpoint copy_state(const struct log *log, const struct segment *segment,
-                                            const struct checkpoint_progress *from)
+/* Adds the index entries and aborted transactions that the file lacks. */
+static void add_new_entries(struct captured_checkpoint *captured, const struct log *log,
+                            const struct segment *segment)
 {
+    static const struct checkpoint_progress nothing;
+    /* Each checkpoint repeats the producer state, and recovery has to read all of them. */
+    bool rewrites = segment->checkpoints.file.size >
+                    2 * estimate_bytes(log, segment, &nothing) + REWRITE_MIN_BYTES;
+    const struct checkpoint_progress *from = rewrites ? &nothing : &segment->checkpoints;
+    struct checkpoint_progress *to = &captured->progress;
+    struct segment_checkpoint *content = &captured->content;
+    struct segment_index covered = segment->index;
+    ASSERT(to->offset_count <= covered.offset_count && to->time_count <= covered.time_count);
+    covered.offset_count = to->offset_count;
+    covered.time_count = to->time_count;
+    content->summary.index = index_copy_from(&covered, from->offset_count, from->time_count);
     const struct txns *aborted = &log->producers->aborted;
-    struct segment_checkpoint content = {.summary = segment_summarize(segment),
-                                         .log_start_offset = log->local_start};
-    content.summary.index = index_copy_from(&segment->index, from->offset_count, from->time_count);
-    content.producers.table = producer_table_share(&log->producers->table);
-    for (size_t i = txns_count_below(aborted, MAX(from->end_offset, segment->base_offset));
-         i < aborted->count; i++) {
-        txns_add(&content.producers.aborted, &aborted->items[i]);
+    size_t first = txns_count_below(aborted, MAX(from->end_offset, segment->base_offset));
+    size_t end = txns_count_below(aborted, to->end_offset);
+    for (size_t i = first; i < end; i++) {
+        txns_add(&content->producers.aborted, &aborted->items[i]);
     }
+    content->log_start_offset = log->local_start;
+    to->file = from->file;
+    set_charge(log->dir, captured, estimate_bytes(log, segment, from));
+}
+
+static void submit_write(struct log *log, struct segment *segment)
+{
+    static const struct task_ops task_ops = {write_run, write_finished, write_release};
+    struct write_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
+    size_t first_scanned = log_segment_index(log, log->entry->checkpointed_recovery_point - 1);
+    t->captured = log->activity->checkpointer.captured;
+    log_activate(log)->checkpointer.captured = NULL;
+    add_new_entries(t->captured, log, segment);
+    t->segment = segment;
+    t->owner = log_checkpoint_owner(log);
+    t->obsolete_below = log->segments[MIN(first_scanned, log->segment_count - 1)]->base_offset;
+    arbiter_submit(&t->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
+}
+
+/* Returns the size of the producer state, or 0 if it is negligible. */
+static int64_t state_bytes(const struct log *log)
+{
+    return producers_count(log->producers) > FEW_PRODUCERS
+               ? producers_snapshot_max_bytes(log->producers)
+               : 0;
+}
+
+static struct segment_checkpoint copy_state(const struct log *log, const struct segment *segment)
+{
+    struct segment_checkpoint content = {.summary = segment_summarize(segment)};
+    content.summary.index = (struct segment_index){0};
+    content.producers.table = producer_table_share(&log->producers->table);
     FOR_EACH(entry, log->epochs.entries, log->epochs.count) {
         if (entry->start_offset < segment->end_offset) {
             (void)epochs_assign(&content.epochs, entry->epoch,
@@ -166,24 +205,17 @@ static struct segment_checkpoint copy_state(const struct log *log, const struct 
 
 static void capture(struct log *log, const struct segment *segment)
 {
-    static const struct checkpoint_progress nothing;
-    /* Each checkpoint repeats the producer state, and recovery has to read all of them. */
-    bool rewrites = segment->checkpoints.file.size >
-                    2 * estimate_bytes(log, segment, &nothing) + REWRITE_MIN_BYTES;
-    const struct checkpoint_progress *from = rewrites ? &nothing : &segment->checkpoints;
     struct captured_checkpoint *captured = mem_alloc(sizeof *captured);
     *captured = (struct captured_checkpoint){
-        .content = copy_state(log, segment, from),
+        .content = copy_state(log, segment),
         .progress = {.covered_bytes = segment->size,
                      .end_offset = segment->end_offset,
                      .offset_count = segment->index.offset_count,
-                     .time_count = segment->index.time_count,
-                     .file = from->file},
+                     .time_count = segment->index.time_count},
         .search_position = MAX(segment->checkpoints.covered_bytes,
                                index_floor(&segment->index, segment->base_offset, INT64_MAX)),
-        .memory_bytes = estimate_bytes(log, segment, from),
         .generation = log->generation};
-    log->dir->appends.captured_bytes += captured->memory_bytes;
+    set_charge(log->dir, captured, MIN(state_bytes(log), CAPTURE_LIMIT_BYTES));
     log_activate(log)->checkpointer.captured = captured;
     log_activate(log)->checkpointer.since_ms = env_now_ms(log->env);
 }
@@ -191,10 +223,7 @@ static void capture(struct log *log, const struct segment *segment)
 /* Returns the number of uncovered bytes from which the log needs a checkpoint. */
 static int64_t threshold_bytes(const struct log *log)
 {
-    int64_t state_bytes = producers_count(log->producers) > FEW_PRODUCERS
-                              ? producers_snapshot_max_bytes(log->producers)
-                              : 0;
-    return MAX(log->config->checkpoint_bytes, STATE_FACTOR * state_bytes);
+    return MAX(log->config->checkpoint_bytes, STATE_FACTOR * state_bytes(log));
 }
 
 /* Returns true if the state in memory is what a scan of the intact segment would compute. */
@@ -211,6 +240,7 @@ static bool is_ready_to_write(const struct log *log, const struct segment *segme
     return end_offset <= MAX(log_recoverable_end(log), segment->synced_end_offset) &&
            end_offset <= log->high_watermark &&
            log_first_unflushed(log) + 1 == log->segment_count && !log->dir->space.full &&
+           log->dir->appends.captured_bytes < WRITE_LIMIT_BYTES &&
            arbiter_admits(log, ACCESS_INDEX, segment);
 }
 
@@ -236,8 +266,10 @@ static bool may_capture(const struct log *log, const struct segment *segment)
     int64_t uncovered_bytes = segment->size - segment->checkpoints.covered_bytes;
     bool is_due = uncovered_bytes >= BURST_FACTOR * log->config->checkpoint_bytes ||
                   env_now_ms(log->env) - log->activity->checkpointer.since_ms >= INTERVAL_MS;
-    return is_due && log->dir->appends.captured_bytes < CAPTURED_MAX_BYTES &&
-           arbiter_admits(log, ACCESS_INDEX, segment) && is_state_complete(log, segment);
+    bool has_memory =
+        state_bytes(log) == 0 || log->dir->appends.captured_bytes < CAPTURE_LIMIT_BYTES;
+    return is_due && has_memory && arbiter_admits(log, ACCESS_INDEX, segment) &&
+           is_state_complete(log, segment);
 }
 
 static void on_timer(struct env_timer *timer)
@@ -248,7 +280,10 @@ static void on_timer(struct env_timer *timer)
 bool checkpointer_has_work(const struct log *log)
 {
     const struct segment *segment = log_active_segment(log);
-    return segment != NULL && log->state == LOG_OPEN && !log->failed &&
+    /* A log without records has forgotten the leader epoch that confirms its last batch. */
+    bool has_epoch =
+        log->local_start < log->assigned || log->activity->checkpointer.captured != NULL;
+    return segment != NULL && has_epoch && log->state == LOG_OPEN && !log->failed &&
            log->append_worker != ENV_WORKER_META &&
            segment->size - segment->checkpoints.covered_bytes >= threshold_bytes(log);
 }

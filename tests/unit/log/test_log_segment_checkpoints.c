@@ -249,7 +249,14 @@ static void on_read(struct log_read *read)
     ((struct log_fixture *)read->ctx)->completed = true;
 }
 
-static void damage_before_a_checkpoint_is_found_by_a_read(UNUSED void **state)
+static void on_repaired(void *ctx, enum err error, UNUSED const struct err_text *text)
+{
+    assert_int_equal(error, ERR_NONE);
+    ((struct log_fixture *)ctx)->completed = true;
+}
+
+/* Recovery does not see the damage in the first batch, and a read finds it. */
+static struct log_fixture *open_with_damage(void)
 {
     struct log_fixture *fx = open_with_checkpoints(2, 100);
     fixture_crash(fx, SIM_KILL);
@@ -262,6 +269,91 @@ static void damage_before_a_checkpoint_is_found_by_a_read(UNUSED void **state)
     assert_true(fixture_wait(fx));
     assert_int_equal(read.error, ERR_BUSY);
     assert_int_equal(log_damage_count(fx->log), 1);
+    fx->completed = false;
+    return fx;
+}
+
+static void a_repair_in_place_keeps_the_checkpoints(UNUSED void **state)
+{
+    struct log_fixture *fx = open_with_damage();
+    const struct buf *batch = fx->model.items[0].bytes;
+    log_repair(fx->log, 0, batch->data, batch->size, on_repaired, fx);
+    assert_true(fixture_wait(fx));
+    fixture_crash(fx, SIM_KILL);
+    assert_int_equal(recover(fx), 0);
+    assert_true(fixture_check(fx));
+    fixture_free(fx);
+}
+
+static void a_repair_that_moves_batches_removes_the_checkpoints(UNUSED void **state)
+{
+    struct log_fixture *fx = open_with_damage();
+    assert_true(sim_disk_exists(fx->node, CHECKPOINT_FILE));
+    log_skip_damage(fx->log, 0, 1, on_repaired, fx);
+    assert_true(fixture_wait(fx));
+    fixture_crash(fx, SIM_POWER);
+    assert_false(sim_disk_exists(fx->node, CHECKPOINT_FILE));
+    fixture_free(fx);
+}
+
+static void a_compaction_removes_the_checkpoints(UNUSED void **state)
+{
+    struct log_fixture *fx = new_fixture();
+    fx->keyed = fx->config.compacted = true;
+    fx->config.cleanup_delete = false;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < 8; i++) {
+        add_checkpoint(fx, 100);
+    }
+    assert_true(sim_disk_exists(fx->node, CHECKPOINT_FILE));
+    size_t size = size_of(fx, SEGMENT);
+    log_roll(fx->log);
+    replicate(fx, 2 * RECOVERY_CHECKPOINT_MS);
+    fixture_crash(fx, SIM_POWER);
+    assert_in_range(size_of(fx, SEGMENT), 1, size - 1);
+    assert_false(sim_disk_exists(fx->node, CHECKPOINT_FILE));
+    fixture_free(fx);
+}
+
+static void deleting_all_records_leaves_a_usable_checkpoint(UNUSED void **state)
+{
+    struct log_fixture *fx = open_with_checkpoints(1, 100);
+    append(fx, 10, 100);
+    assert_true(fixture_run(fx, SETTLE_MS)); /* The next checkpoint waits for replication. */
+    int64_t covered_bytes = log_bytes(fx->log);
+    append(fx, 10, 100);
+    int64_t tail_bytes = log_bytes(fx->log) - covered_bytes;
+    log_advance_start(fx->log, log_end(fx->log));
+    replicate(fx, 2 * SETTLE_MS);
+    fixture_crash(fx, SIM_KILL);
+    assert_int_equal(recover(fx), tail_bytes);
+    fixture_free(fx);
+}
+
+/* Its memory would keep the directory's other logs from their checkpoints. */
+static void a_waiting_checkpoint_holds_no_index(UNUSED void **state)
+{
+    struct log_fixture *fx = open_with_checkpoints(0, 0);
+    int64_t covered_bytes = 0;
+    int64_t covered_end = 0;
+    for (int round = 0; round < 2; round++) {
+        covered_bytes = log_bytes(fx->log);
+        covered_end = log_end(fx->log);
+        for (int i = 0; i < 200; i++) {
+            enum txn_kind kind = i % 2 == 0 ? TXN_DATA : TXN_ABORT;
+            assert_int_equal(txn_append(fx->log, 1000, kind, env_wall_ms(fx->env)), ERR_NONE);
+        }
+        assert_true(fixture_run(fx, SETTLE_MS));
+        assert_non_null(fx->log->activity->checkpointer.captured);
+        assert_int_equal(fx->dir->appends.captured_bytes, 0);
+    }
+    log_set_high_watermark(fx->log, covered_end);
+    assert_true(fixture_run(fx, SETTLE_MS));
+    uint32_t expected = checksum_state(fx->log);
+    int64_t tail_bytes = log_bytes(fx->log) - covered_bytes;
+    fixture_crash(fx, SIM_KILL);
+    assert_int_equal(recover(fx), tail_bytes);
+    assert_int_equal(checksum_state(fx->log), expected);
     fixture_free(fx);
 }
 
@@ -312,7 +404,11 @@ TEST_MAIN()
         cmocka_unit_test(a_checkpoint_of_truncated_batches_is_rejected),
         cmocka_unit_test(a_checkpoint_of_another_copy_is_rejected_and_replaced),
         cmocka_unit_test(a_write_error_or_known_damage_causes_a_full_scan),
-        cmocka_unit_test(damage_before_a_checkpoint_is_found_by_a_read),
+        cmocka_unit_test(a_repair_in_place_keeps_the_checkpoints),
+        cmocka_unit_test(a_repair_that_moves_batches_removes_the_checkpoints),
+        cmocka_unit_test(a_compaction_removes_the_checkpoints),
+        cmocka_unit_test(deleting_all_records_leaves_a_usable_checkpoint),
+        cmocka_unit_test(a_waiting_checkpoint_holds_no_index),
         cmocka_unit_test(a_checkpoint_waits_for_the_sync_and_for_replication),
         cmocka_unit_test(the_files_are_bounded_and_return_after_a_removal),
     };
