@@ -2,27 +2,7 @@
 # Runs the image under Podman, alone and from conf/container/compose.yaml, and checks what containers.md promises.
 # image.sh starts this script in new mount, process and network namespaces, and sets WORK and COMPOSE.
 set -u
-IMAGE=docker.io/library/barnabas
-export DOCKER_HOST=unix:///run/podman.sock DISABLE_HC_SYSTEMD=true
-
-fail() {
-    local name
-    for name in $(podman ps --all --format '{{.Names}}'); do
-        podman logs --tail 20 "$name" 2>&1 | sed "s/^/$name: /"
-        podman exec "$name" barnabas-healthcheck
-    done
-    printf 'image: %s\n' "$*"
-    exit 1
-}
-
-# await COMMAND...: repeats the command until it succeeds, for up to two minutes.
-await() {
-    local deadline=$((SECONDS + 120))
-    until "$@" >"$WORK/await.log" 2>&1; do
-        [ "$SECONDS" -lt "$deadline" ] || fail "still failing after two minutes: $*: $(cat "$WORK/await.log")"
-        sleep 1
-    done
-}
+. tests/service/podman_service.sh
 
 # Podman needs systemd to schedule the health checks, so the test runs them.
 is_healthy() { podman healthcheck run "$1"; }
@@ -141,12 +121,7 @@ check_invalid_setting() {
     check_exit_status invalid 2
 }
 
-mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm && ip link set lo up || exit 1
-# crun refuses to run on a host that mixes both versions of cgroups, even though it creates none here.
-[ ! -d /sys/fs/cgroup/unified ] || mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup || exit 1
-podman rm --all --force >/dev/null && podman volume rm --all >/dev/null || exit 1 # KEEP_TREE may hold some.
-podman system service --time 0 "$DOCKER_HOST" >"$WORK/podman.log" 2>&1 &
-await test -S /run/podman.sock
+start_podman
 for check in check_any_user_without_settings check_compose_file check_conventions_of_apache_kafka check_metrics_listener_with_tls check_invalid_setting; do
     "$check"
     echo "$check: passed (after $SECONDS s)"

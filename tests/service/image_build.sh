@@ -1,0 +1,63 @@
+# Functions that build the container image without a registry. Sourced, from the top of the repository, by the tests of the image.
+. tests/service/debian_tree.sh
+
+find_compose() {
+    COMPOSE='docker compose'
+    ! $COMPOSE version >/dev/null 2>&1 || return 0
+    COMPOSE=$CACHE/compose/bin/docker-compose
+    [ -x "$COMPOSE" ] || micromamba create -q -y -p "$CACHE/compose" -c conda-forge --override-channels docker-compose >/dev/null ||
+        skip 'Docker Compose is missing: install it or micromamba'
+}
+
+# Keeps the images, containers and networks apart from those of the host.
+configure_podman() {
+    export CONTAINERS_STORAGE_CONF=$WORK/storage.conf CONTAINERS_CONF=$WORK/containers.conf
+    cat >"$CONTAINERS_STORAGE_CONF" <<CONF
+[storage]
+driver = "overlay"
+graphroot = "${KEEP_TREE:-$WORK/storage}"
+runroot = "${KEEP_TREE:-$WORK/storage}/run"
+CONF
+    cat >"$CONTAINERS_CONF" <<CONF
+[containers]
+cgroups = "disabled"
+default_ulimits = []
+log_driver = "k8s-file"
+[engine]
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+runtime = "crun"
+[network]
+network_backend = "netavark"
+network_config_dir = "$WORK/networks"
+CONF
+}
+
+build_image() {
+    local base
+    if ! buildah inspect --type image localhost/base >/dev/null 2>&1; then
+        make_archive bookworm
+        base=$(buildah from scratch) && buildah add --quiet "$base" "$ARCHIVE" / >/dev/null &&
+            buildah config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$base" &&
+            buildah commit --quiet --rm "$base" localhost/base >/dev/null || return 1
+    fi
+    # The OCI format has no health checks.
+    buildah build --format docker --layers --isolation chroot --pull-never --build-arg BASE=localhost/base \
+        --file conf/container/Containerfile --tag docker.io/library/barnabas "$@" .
+}
+
+# prepare_image [BUILDAH_OPTION...]: begins the test, builds the image, and exports WORK, CACHE and COMPOSE.
+prepare_image() {
+    begin_test buildah podman crun netavark aardvark-dns iptables iproute2 kcat openssl
+    find_compose
+    configure_podman
+    # In their own namespaces, the build and the checks leave no mounts, processes or network devices behind.
+    export WORK CACHE COMPOSE
+    export -f build_image make_archive skip
+    unshare --mount --pid --fork --kill-child --mount-proc bash -c 'build_image "$@"' - "$@" || fail 'the image could not be built'
+}
+
+# run_checks SCRIPT [ARGUMENT...]: runs a script that uses podman_service.sh.
+run_checks() {
+    unshare --mount --pid --net --fork --kill-child --mount-proc "$@"
+}
