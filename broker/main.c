@@ -92,6 +92,10 @@ static void on_ready(void *ctx, struct broker *broker)
     if (dev_node == NULL && log_output_is_plain() && !stdout_is_blocked()) {
         print_banner(broker);
     }
+    if (program->options->ready_message != NULL && !stdout_is_blocked()) {
+        puts(program->options->ready_message);
+        fflush(stdout);
+    }
     service_notify_ready(program->service);
     mem_cache_trim();
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */

@@ -54,6 +54,8 @@ static const struct option_row server_options[] = {
      .help = "report every mistake in the settings, print the memory plan, and exit"},
     {"--print-config", NULL, STORE(print_config),
      .help = "print the effective settings and their sources, with secrets hidden, and exit"},
+    {"--ready-message", "TEXT", STORE(ready_message),
+     .help = "print TEXT on standard output once the node serves requests"},
     {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},
     {"--version", NULL, STORE(version), .help = "print the version and exit"},
     {"--help", "settings|man", OPT_HELP, .letter = 'h',

@@ -33,6 +33,7 @@ struct options {
     const char *cluster_id;          /* The argument of --cluster-id, or NULL. */
     const char *config;              /* The argument of --config, or NULL. */
     const char *data_dir;            /* The argument of --data-dir, or NULL. */
+    const char *ready_message;       /* The argument of --ready-message, or NULL. */
     const char *sets[DEV_SETTINGS_MAX + OPTIONS_SETS_MAX];
     int set_count;
     const char *scram[OPTIONS_SCRAM_MAX]; /* The arguments of --add-scram. */

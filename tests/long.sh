@@ -29,6 +29,7 @@
 #   memory       ten minutes of tiering, replay and 1,000 clients in a cgroup of 128 MiB (needs root)
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   image        the container image, built from source, alone and from its compose file (needs root)
+#   testcontainers  the recipes for Testcontainers and compose in broker/docs/testing-applications.md (needs root)
 #   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
 #   drills       every runbook of broker/docs/runbooks.md on such hosts, under traffic (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
@@ -87,7 +88,7 @@ for suite in "$@"; do
     fi
 done
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|soak)\  ]]; then
+if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|soak|testcontainers)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
 [[ " $* " != *" incidents "* ]] || packages_need nftables || exit 2

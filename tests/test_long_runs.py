@@ -132,6 +132,12 @@ def test_container_image():
     run('tests/service/image.sh')
 
 
+@pytest.mark.testcontainers
+@pytest.mark.root
+def test_testcontainers_recipes():
+    run('tests/service/testcontainers.sh', built('.'))
+
+
 @pytest.mark.arm64
 @pytest.mark.root
 def test_arm64():

@@ -10,6 +10,9 @@ while [[ ${1:-} =~ ^[A-Za-z_][A-Za-z0-9_]*= ]]; do
     shift
 done
 
+# Testcontainers for .NET ends this list with a comma.
+[[ ${KAFKA_ADVERTISED_LISTENERS:-} != *, ]] || KAFKA_ADVERTISED_LISTENERS=${KAFKA_ADVERTISED_LISTENERS%,}
+
 mounted=/mnt/shared/config/server.properties
 kafka_dir=/tmp/kafka-logs
 if [ -s "$mounted" ]; then
@@ -31,6 +34,12 @@ setting() { sed -n "s/^$1=\(.*\)  # .*/\1/p" <<<"$settings"; }
 
 # Nodes that are given no cluster id must agree on one, and volumes of apache/kafka have this one.
 [ -n "$(setting cluster.id)" ] || set -- "$@" --cluster-id "${CLUSTER_ID:-5L6g3nShT-eMCtK--X86sw}"
+
+# Each Kafka module of Testcontainers waits for one of these messages.
+ready="Barnabas is ready. For tools that wait for a message of Kafka: Kafka Server started;"
+ready+=" Transitioning from RECOVERY to RUNNING; [KafkaServer id=$(setting node.id)] started"
+[ "$(setting logger.format)" != json ] || ready="{\"level\":\"INFO\",\"message\":\"$ready\"}"
+set -- --ready-message "$ready" "$@"
 
 # The health check needs metrics.listener. The default is a random loopback address, because nodes may share a network.
 protocol=$(setting metrics.security.protocol)

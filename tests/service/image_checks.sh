@@ -52,6 +52,7 @@ check_compose_file() {
     compose up --detach --no-build node-1
     await awaits_quorum barnabas-node-1-1
     ! is_healthy barnabas-node-1-1 >/dev/null || fail 'a node without a quorum is healthy'
+    ! podman logs barnabas-node-1-1 2>&1 | grep 'Kafka Server started' || fail 'a node without a quorum says that it is ready'
     compose up --detach --no-build
     await_cluster
     [ "$(podman exec barnabas-node-1-1 stat -c %u /proc/1)" = 1000 ] || fail 'the broker does not run as user 1000'

@@ -1,0 +1,8 @@
+module recipe
+
+go 1.24.0
+
+require (
+	github.com/testcontainers/testcontainers-go v0.40.0
+	github.com/testcontainers/testcontainers-go/modules/kafka v0.40.0
+)
