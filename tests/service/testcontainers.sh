@@ -65,6 +65,7 @@ cd "$ROOT" || exit 1
 
 # This directory replaces the stage of the Containerfile that compiles the programs.
 stage=$PROJECTS/stage
-install -d "$stage/image/usr/"{bin,share} && install "$BUILD/broker/barnabasd" "$BUILD/console/barnabas" "$stage/image/usr/bin" || exit 1
+install -D -t "$stage/image/usr/bin" "$BUILD/broker/barnabasd" "$BUILD/console/barnabas" &&
+    install -D -m 644 -t "$stage/image/usr/share/doc/barnabasd" "$BUILD"/optional-libraries-*.txt || exit 1
 prepare_image --build-context "build=$stage"
 run_checks tests/service/testcontainers_checks.sh "$@"
