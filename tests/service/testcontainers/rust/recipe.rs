@@ -1,5 +1,5 @@
 use std::{env, error::Error, process::Command};
-use testcontainers::{ImageExt, runners::SyncRunner};
+use testcontainers::{ImageExt, bollard::models::PortBinding, runners::SyncRunner};
 use testcontainers_modules::kafka::apache;
 
 fn run_tests(servers: &str) {
