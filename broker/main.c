@@ -18,9 +18,11 @@
 #include "common/base/crash.h"
 #include "common/base/hash.h"
 #include "common/base/mem_cache.h"
+#include "common/base/portable_tree.h"
 #include "common/base/runbooks.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
+#include "common/net/tls_host.h"
 #include "common/secrets/secrets.h"
 
 struct program {
@@ -411,6 +413,8 @@ int main(int argc, char **argv)
     struct options options;
     struct err_text text = {""};
     crash_install("barnabasd");
+    portable_tree_init(argv[0]);
+    tls_host_init();
     if (!secrets_exclude_from_core_dumps()) {
         fprintf(stderr, "barnabasd: cannot keep secrets out of core dumps: %s\n", strerror(errno));
     }

@@ -2,28 +2,48 @@
 # Builds the Debian packages of the broker and the console, and of their debug symbols, into build/packages, replacing any older ones.
 # Missing build dependencies are installed with apt.
 #
-#   conf/build_packages.sh [CMAKE_OPTION...]
+#   conf/build_packages.sh [--portable [--arm64]] [--build-dir DIR] [CMAKE_OPTION...]
 #
-# The packages' maintainer is taken from DEBFULLNAME and DEBEMAIL, or else from Git's identity or your account.
+#   --portable       builds the tarball and the RPM for any Linux instead. GZIP_LEVEL sets their compression (9).
+#   --arm64          cross-builds them, after `dpkg --add-architecture arm64`. Use a container, because apt may replace native packages.
+#   --build-dir DIR  packages a build that you have configured, instead of the preset `release`.
+#
+# The Debian packages' maintainer is taken from DEBFULLNAME and DEBEMAIL, or else from Git's identity or your account.
 set -eu
+is_portable=false is_cross=false build= options=()
+while [ $# -gt 0 ]; do
+    case $1 in
+    -h | --help) exec sed -n '2,/^set/s/^# \?//p' "$0" ;;
+    --portable) is_portable=true ;;
+    --arm64) is_portable=true is_cross=true ;;
+    --build-dir) shift && build=$(realpath -e "${1:?--build-dir needs a directory}") ;;
+    *) options+=("$1") ;;
+    esac
+    shift
+done
 cd "$(dirname "$0")/.."
-case ${1:-} in
--h | --help) exec sed -n '2,/^set/s/^# \?//p' conf/build_packages.sh ;;
-esac
 . conf/debian_packages.sh
-packages_need $PACKAGES_BUILD $PACKAGES_DEB || exit 2
+packages="$PACKAGES_BUILD $PACKAGES_DEB"
+! $is_portable || packages="$PACKAGES_BUILD $PACKAGES_PORTABLE"
+! $is_cross || packages=$(packages_for_arm64 $packages)
+packages_need $packages || exit 2
 
 umask 022
-cmake --preset release --log-level=WARNING "$@"
-cmake --build --preset release --target installed_files
+if [ -z "$build" ]; then
+    build=build/release options+=(--preset release)
+    ! $is_cross || build=build/release-arm64 options+=(--toolchain "$PWD/conf/portable/arm64.cmake")
+fi
+cmake -S . -B "$build" --log-level=WARNING "${options[@]}"
+cmake --build "$build" --target installed_files
 
-# The commit time is part of the version, so that apt treats a package of a later commit as an upgrade.
-version=$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' build/release/CMakeCache.txt)
+# The commit time is part of the version, so that a package of a later commit is an upgrade.
+version=$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$build/CMakeCache.txt")
 if [ -e .git ] && commit=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h); then
     version+=+git$commit
 fi
+! $is_portable || exec conf/portable/package.py "$build" "$version" build/packages
 rm -f build/packages/*deb
 maintainer=$(conf/debian/maintainer.sh)
-cpack --config build/release/CPackConfig.cmake -D "CPACK_PACKAGE_CONTACT=$maintainer" -R "$version" -B "$PWD/build/packages"
+cpack --config "$build/CPackConfig.cmake" -D "CPACK_PACKAGE_CONTACT=$maintainer" -R "$version" -B "$PWD/build/packages"
 rm -r build/packages/_CPack_Packages
 echo "To install the packages, run: sudo apt install $PWD/build/packages/*deb"

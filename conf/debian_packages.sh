@@ -9,6 +9,8 @@ PACKAGES_RUN='libuv1 libncursesw6 libinih1 zlib1g libsnappy1v5 liblz4-1 libzstd1
 PACKAGES_DEMO='kcat iproute2'
 # Tools with which CPack strips the programs and finds their dependencies.
 PACKAGES_DEB='binutils dpkg-dev file'
+# Tools and data for the tarball and the RPM.
+PACKAGES_PORTABLE='binutils patchelf rpm ncurses-base'
 PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount
     curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1 python3-pytest python3-pytest-xdist python3-pytest-timeout'
 # Additional packages for tests/run.sh --ci and --all, and for tests/long.sh.
@@ -57,6 +59,19 @@ packages_need() {
         printf 'apt could not install: %s\n' "$missing" >&2
         return 2
     fi
+}
+
+# packages_for_arm64 NAME...: prints the packages of a cross build, in which libraries are for arm64 and tools for the host.
+packages_for_arm64() {
+    local name
+    for name in "$@"; do
+        case $name in
+        gcc) echo gcc-aarch64-linux-gnu qemu-user ;;
+        pkg-config) echo pkgconf:arm64 ;;
+        lib*-dev | zlib1g-dev) echo "$name:arm64" ;;
+        *) echo "$name" ;;
+        esac
+    done
 }
 
 # packages_unpack_kerberos: unpacks the KDC and its tools for tests/support/kdc_fixture.py. They are not installed,

@@ -1,15 +1,15 @@
 /* Entry point of barnabas, the operator console. */
 #include <errno.h>
-#include <locale.h>
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
 #include <uv.h>
 
 #include "common/base/crash.h"
-#include "common/base/platform.h"
+#include "common/base/portable_tree.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
+#include "common/net/tls_host.h"
 #include "common/secrets/secrets.h"
 #include "console/app/command_table.h"
 #include "console/app/interactive_main_loop.h"
@@ -22,6 +22,7 @@
 #include "console/cluster/identify_contexts.h"
 #include "console/model/text/connector_secrets.h"
 #include "console/base/text_format.h"
+#include "console/term/host_data.h"
 
 /* Prints an error and returns the exit status for invalid usage. That status is normally 2, but for
  * a check 2 means "critical", so "unknown" is returned instead. */
@@ -126,14 +127,15 @@ int main(int argc, char **argv)
     struct options o;
     struct err_text text;
     crash_install("barnabas");
+    portable_tree_init(argv[0]);
+    tls_host_init();
     if (!secrets_exclude_from_core_dumps()) {
         PRINT_ERROR("cannot keep secrets out of core dumps: %s", strerror(errno));
     }
     argv = secrets_hide_arguments(argc, argv, public_argument_size);
     configure_allocator();
     kerberos_apply_java_options();
-    platform_prepare_console();
-    setlocale(LC_NUMERIC, "C"); /* Number formats must not depend on the locale. */
+    host_data_init();
     text_init();
     if (argc == 3 && strcmp(argv[1], SHELL_COMPLETION_ARGUMENT) == 0) {
         return shell_completion_print_candidates(argv[2]);

@@ -33,7 +33,8 @@
 #   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
 #   drills       every runbook of broker/docs/runbooks.md on such hosts, under traffic (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
-#   arm64        the unit tests, cross-built for arm64, under qemu-user (needs root)
+#   portable     the tarball in an empty root and on Debian 11 and 13, and the service from it and from the RPM (needs root)
+#   arm64        the unit tests and three nodes of the tarball, cross-built for arm64, under qemu-user (needs root)
 #   soak         all features under random faults, checking for lost records and resource leaks
 #
 # Environment variables, with their defaults:
@@ -72,6 +73,7 @@ run_suite() (
     interop) build asan --target test_programs && markers=interop ;;
     clang | image | debian | arm64) ;; # These tests make their own builds.
     hosts) build release --target test_programs ;;
+    portable) build release --target test_programs && conf/build_packages.sh --portable || exit 1 ;;
     memory | overload) build release && export TMPDIR=${TMPDIR:-/var/tmp} ;; # /tmp is often in memory.
     drills) build release --target test_programs && export PYTEST_ADDOPTS="-n 4 ${PYTEST_ADDOPTS:-}" ;; # A drill mostly waits.
     *) build release ;;

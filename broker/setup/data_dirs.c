@@ -179,7 +179,7 @@ static enum err run_format(struct setup *setup)
 {
     struct arena *arena = &setup->arena;
     const char *arguments[16] = {
-        "/proc/self/exe",
+        setup->program,
         "format",
         "--ignore-formatted",
         "--config",

@@ -8,6 +8,7 @@
 #include "broker/config/remote_storage_config.h"
 #include "broker/setup/setup_internal.h"
 #include "common/base/node_files.h"
+#include "common/base/portable_tree.h"
 
 enum { OPEN_FILES_WANTED = 16384 };
 
@@ -32,6 +33,9 @@ static enum broker_exit choose_prefix(struct setup *setup)
 
 static enum broker_exit choose_paths(struct setup *setup)
 {
+    const char *root = portable_tree_root();
+    setup->program =
+        root != NULL ? arena_printf(&setup->arena, "%s/bin/barnabasd", root) : "/proc/self/exe";
     setup->is_service = setup->options->prefix == NULL;
     if (!setup->is_service) {
         return choose_prefix(setup);
@@ -45,10 +49,6 @@ static enum broker_exit choose_paths(struct setup *setup)
     }
     if (systemd_unit_read(&setup->unit, &setup->error) != ERR_NONE) {
         return BROKER_EXIT_REFUSED;
-    }
-    if (!host_find_user(SYSTEMD_UNIT_USER, &setup->user)) {
-        return SETUP_FAIL(setup, BROKER_EXIT_REFUSED,
-                          "the user " SYSTEMD_UNIT_USER " does not exist: run `systemd-sysusers`");
     }
     setup->is_running = setup->unit.state == SYSTEMD_UNIT_RUNNING;
     return BROKER_EXIT_OK;
@@ -115,6 +115,37 @@ static enum broker_exit check_store_dir(struct setup *setup)
                    dir, strerror(errno));
     }
     setup->store_dir = dir;
+    return BROKER_EXIT_OK;
+}
+
+/* Does for the tarball what a package manager has done for a package. */
+static enum broker_exit install_portable_tree(struct setup *setup)
+{
+    if (!setup->is_service || portable_tree_root() == NULL) {
+        return BROKER_EXIT_OK;
+    }
+    const char *arguments[] = {
+        arena_printf(&setup->arena, "%s/libexec/barnabasd/install", portable_tree_root()), NULL};
+    LOCAL_BYTES(output);
+    if (!host_run((struct host_command){.arguments = arguments}, &output)) {
+        return SETUP_FAIL(setup, BROKER_EXIT_REFUSED, "cannot install the programs: %s",
+                          (const char *)output.data);
+    }
+    if (output.size > 0) {
+        puts((const char *)output.data);
+        setup->is_changed = true;
+        setup->restart_reason = "its program has changed";
+    }
+    setup->program = "/opt/barnabas/bin/barnabasd";
+    return BROKER_EXIT_OK;
+}
+
+static enum broker_exit find_user(struct setup *setup)
+{
+    if (setup->is_service && !host_find_user(SYSTEMD_UNIT_USER, &setup->user)) {
+        return SETUP_FAIL(setup, BROKER_EXIT_REFUSED,
+                          "the user " SYSTEMD_UNIT_USER " does not exist: run `systemd-sysusers`");
+    }
     return BROKER_EXIT_OK;
 }
 
@@ -187,7 +218,9 @@ static enum broker_exit start_node(struct setup *setup)
         return start_unit(setup) == ERR_NONE ? BROKER_EXIT_OK : BROKER_EXIT_FAILED;
     }
     if (!setup->is_running) {
-        printf("start the node with: barnabasd --config %s\n", setup->files[SETUP_CONFIG].path);
+        printf("start the node with: %s --config %s\n",
+               portable_tree_root() != NULL ? setup->program : "barnabasd",
+               setup->files[SETUP_CONFIG].path);
     } else if (setup->needs_reload) {
         puts("send SIGHUP to the running node, so that it reads the new files at once");
     }
@@ -223,8 +256,9 @@ enum broker_exit setup_run(struct env_fs *fs, const struct setup_options *option
     static step_fn *const checks[] = {choose_paths,          node_config_load,      check_name,
                                       data_dirs_check,       node_config_check_age, check_store_dir,
                                       check_ports_and_limits};
-    static step_fn *const changes[] = {end_restarts, node_config_install, data_dirs_format,
-                                       start_node, report_result};
+    static step_fn *const changes[] = {install_portable_tree, find_user,        end_restarts,
+                                       node_config_install,   data_dirs_format, start_node,
+                                       report_result};
     struct setup setup = {.options = options, .fs = fs};
     enum broker_exit code = BROKER_EXIT_OK;
     for (size_t i = 0; code == BROKER_EXIT_OK && i < ARRAY_LENGTH(checks); i++) {

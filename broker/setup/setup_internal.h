@@ -39,6 +39,7 @@ struct setup {
     bool is_service;         /* Otherwise --prefix is given. */
     struct file_access user; /* of the node; its mode is unused */
     struct systemd_unit unit;
+    const char *program; /* a path of barnabasd that `user` can run */
     const char *config_dir;
     const char *default_data_dir;
     const char *state_path;

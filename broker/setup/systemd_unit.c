@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "broker/setup/host.h"
+#include "common/base/portable_tree.h"
 
 enum { START_POLL_MS = 100, START_POLLS = 100 };
 
@@ -31,7 +32,8 @@ enum err systemd_unit_read(struct systemd_unit *out, struct err_text *text)
                         output.size > 1 ? (const char *)output.data : "");
     }
     const char *load_state = find_property(&arena, &output, "LoadState");
-    if (strcmp(load_state, "loaded") != 0) {
+    bool can_install = portable_tree_root() != NULL && strcmp(load_state, "not-found") == 0;
+    if (strcmp(load_state, "loaded") != 0 && !can_install) {
         return ERR_FAIL(text, ERR_NOT_FOUND,
                         "the unit " SYSTEMD_UNIT " is %s: install the package barnabasd or unmask "
                         "the unit, or use --prefix PATH",

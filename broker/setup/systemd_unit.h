@@ -22,7 +22,8 @@ struct systemd_unit {
     char status[300]; /* the node's last STATUS= */
 };
 
-/* Returns ERR_NOT_FOUND if systemd does not run, or does not have the unit. */
+/* Returns ERR_NOT_FOUND if systemd does not run, or does not have the unit. A unit that the
+ * portable tree has yet to install is stopped. */
 enum err systemd_unit_read(struct systemd_unit *out, struct err_text *text);
 /* Runs `systemctl COMMAND` for the unit. "start" returns before the node is ready. */
 enum err systemd_unit_control(const char *command, struct err_text *text);

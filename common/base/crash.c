@@ -38,6 +38,7 @@ static struct {
     int frame_count;
     char summary[CRASH_SUMMARY_BYTES];
     char summary_path[PATH_MAX];
+    char program_file[32];
 } crash = {.build_id = "unknown"};
 
 static _Thread_local const char *abort_message;
@@ -112,7 +113,8 @@ static int describe_frame(void *state, uintptr_t pc)
 /* It is inlined, so that exactly one frame, that of the signal handler, is left out. */
 __attribute__((always_inline)) static inline void print_stack(void)
 {
-    struct backtrace_state *state = backtrace_create_state(NULL, 0, ignore_error, NULL);
+    struct backtrace_state *state = backtrace_create_state(
+        crash.program_file[0] != '\0' ? crash.program_file : NULL, 0, ignore_error, NULL);
     if (state != NULL) {
         backtrace_simple(state, 1, describe_frame, ignore_error, state);
     }
@@ -226,6 +228,12 @@ void crash_install(const char *program)
         sigaddset(&crash.fatal, *number);
     }
     crash_prepare_thread();
+}
+
+void crash_set_program_file(const char *path)
+{
+    snprintf(crash.program_file, sizeof crash.program_file, PLATFORM_FD_PATH,
+             open(path, O_RDONLY | O_CLOEXEC));
 }
 
 bool crash_set_message(const char *message)

@@ -13,6 +13,9 @@ void crash_install(const char *program);
 /* Lets the calling thread report its crashes, including a stack overflow. thread_start() calls it.
  * Does nothing without crash_install(). */
 void crash_prepare_thread(void);
+/* Reads the symbols from this file instead of /proc/self/exe. The file stays open, because an
+ * upgrade may replace it. If it cannot be opened, the stack may have only offsets. */
+void crash_set_program_file(const char *path);
 /* Leaves a message for the report of this thread's next abort(), and keeps the pointer. Returns
  * false if there will be no report. */
 bool crash_set_message(const char *message);

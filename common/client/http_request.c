@@ -5,6 +5,7 @@
 #include "common/client/http_truststore.h"
 #include "common/jvm/jvm_options.h"
 #include "common/libraries/libcurl.h"
+#include "common/net/tls_host.h"
 
 enum { MAX_RESPONSE_BYTES = 256 << 10 };
 
@@ -23,6 +24,10 @@ CURL *http_request_new(long timeout_ms)
     LIBCURL_SETOPT(request, CURLOPT_QUICK_EXIT, 1L);
 #endif
     LIBCURL_SETOPT(request, CURLOPT_TIMEOUT_MS, timeout_ms);
+    const char *ca_file = tls_host_ca_file();
+    if (ca_file != NULL) {
+        LIBCURL_SETOPT(request, CURLOPT_CAINFO, ca_file);
+    }
     return request;
 }
 

@@ -11,5 +11,5 @@ module(net
 
 # TLS and SOCKS are a separate module, so that net itself does not depend on OpenSSL.
 module(net_layers SOURCES socks.c tls.c tls_certificate.c tls_context.c tls_errors.c tls_keys.c tls_verify.c
-  tls_extract.c tls_revocation.c tls_store.c tls_jks.c tls_pem.c tls_pkcs12.c
+  tls_extract.c tls_host.c tls_revocation.c tls_store.c tls_jks.c tls_pem.c tls_pkcs12.c
   USES tls_config secrets base LINKS PkgConfig::OPENSSL)

@@ -1,4 +1,5 @@
 /* Builds the OpenSSL context that connections share: versions, cipher suites and stores. */
+#include "common/net/tls_host.h"
 #include "common/net/tls_internal.h"
 #include "common/secrets/read_file.h"
 
@@ -181,6 +182,17 @@ static SSL_CTX *create_context(void)
     return ctx;
 }
 
+static bool trust_system_certificates(SSL_CTX *ctx)
+{
+    const char *file = tls_host_ca_file();
+    if (file == NULL) {
+        return SSL_CTX_set_default_verify_paths(ctx) == 1;
+    }
+    /* As with OpenSSL's default, an empty file must not stop a listener that verifies no peer. */
+    (void)SSL_CTX_load_verify_file(ctx, file);
+    return SSL_CTX_set_default_verify_dir(ctx) == 1;
+}
+
 enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
                       struct net_tls **out, struct err_text *text)
 {
@@ -196,7 +208,7 @@ enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_fi
     enum err e = set_versions_and_ciphers(tls->ctx, config, text);
     if (e == ERR_NONE && tls->has_truststore) {
         e = load_store(tls, config, false, read_file, ctx, text);
-    } else if (e == ERR_NONE && SSL_CTX_set_default_verify_paths(tls->ctx) != 1) {
+    } else if (e == ERR_NONE && !trust_system_certificates(tls->ctx)) {
         err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
         e = ERR_IO;
     }

@@ -43,6 +43,9 @@ changelog() { "$ROOT/conf/debian/changelog.py" barnabasd "$1" 'A B <a@example.or
 expect "barnabasd ($1+git1) unstable; *  \* *"$'\n -- A B <a@example.org>  ???, ?? ??? 20?? 00:00:00 +0000' "$(changelog "$1+git1")"
 expect '*add a section for it' "$(changelog 99.0.0)"
 
+expect '*- *' "$("$ROOT/conf/release.sh" notes "v$1")"
+expect '*correct one of them' "$("$ROOT/conf/release.sh" notes v99.0.0 2>&1)"
+
 # restart RESULT: prints the seconds that the next start sleeps, in addition to RestartSec=1.
 restart() {
     SERVICE_RESULT=$1 "$ROOT/conf/systemd/restart-delay" record
