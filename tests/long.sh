@@ -32,7 +32,7 @@
 #   testcontainers  the recipes for Testcontainers and compose in broker/docs/testing-applications.md (needs root)
 #   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
 #   drills       every runbook of broker/docs/runbooks.md on such hosts, under traffic (needs root)
-#   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
+#   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root), and the oldest libraries
 #   portable     the tarball in an empty root and on Debian 11 and 13, and the service from it and from the RPM (needs root)
 #   arm64        the unit tests and three nodes of the tarball, cross-built for arm64, under qemu-user (needs root)
 #   soak         all features under random faults, checking for lost records and resource leaks

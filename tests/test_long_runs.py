@@ -149,3 +149,9 @@ def test_arm64():
 @pytest.mark.parametrize('release', ['bookworm', 'trixie'])
 def test_fresh_debian(release):
     run('tests/service/fresh_debian.sh', release)
+
+
+@pytest.mark.debian
+@pytest.mark.needs('micromamba')
+def test_oldest_libraries():
+    run('tests/service/oldest_libraries.sh')

@@ -58,6 +58,41 @@ jobs:
         run: echo 28 >/proc/sys/vm/mmap_rnd_bits
       - run: ${{ matrix.command }}
 
+  ubuntu:
+    name: The README on ${{ matrix.system }}
+    strategy:
+      fail-fast: false
+      matrix:
+        system: ['ubuntu:22.04', 'ubuntu:24.04']
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: ${{ matrix.system }}
+      options: --privileged --init --shm-size=1g
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: conf/demo.sh
+      - run: tests/run.sh
+
+  rocky-9:
+    name: The installation guide on Rocky Linux 9
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: rockylinux/rockylinux:9
+      options: --init
+    steps:
+      - run: dnf install -y git python3.11-pip
+      - uses: actions/checkout@v4
+      - name: Run the guide's dnf commands
+        run: sed -n '/^sudo dnf install -y epel-release/,/^```/{/^```/d; s/^sudo //; p}' broker/docs/libraries.md | bash -ex
+      - run: cmake --preset release && cmake --build --preset release
+      - run: python3.11 -m pip install pytest==7.2.1 pytest-xdist==3.1.0 pytest-timeout==2.1.0
+      - run: BARNABAS_BUILD=build/release python3.11 -m pytest tests/integration/test_optional_libraries.py tests/console/test_bundle.py::test_no_file_is_replaced_or_left_partial
+
   platforms:
     name: ${{ matrix.name }}
     strategy:

@@ -128,7 +128,7 @@ static ssize_t read_exposition(void *ctx, UNUSED uint64_t position, char *to, si
     struct bytes *unsent = &client->unsent;
     samples_render(&client->snapshot->samples, &client->cursor, unsent, capacity);
     if (unsent->size == 0) {
-        return MHD_CONTENT_READER_END_OF_STREAM;
+        return (ssize_t)MHD_CONTENT_READER_END_OF_STREAM;
     }
     size_t size = unsent->size < capacity ? unsent->size : capacity;
     memcpy(to, unsent->data, size);

@@ -191,7 +191,8 @@ static int add_string(yaml_document_t *document, const char *text, size_t size)
                                         "off", "true", "false", "null"};
     bool is_plain = isalpha((unsigned char)text[0]) &&
                     ARRAY_ALL(item, typed, ARRAY_LENGTH(typed), strcasecmp(text, *item) != 0);
-    return yaml_document_add_scalar(document, NULL, (const yaml_char_t *)text, (int)size,
+    /* libyaml copies the text, but version 0.2.2 does not declare it const. */
+    return yaml_document_add_scalar(document, NULL, (yaml_char_t *)(uintptr_t)text, (int)size,
                                     is_plain ? YAML_ANY_SCALAR_STYLE
                                              : YAML_DOUBLE_QUOTED_SCALAR_STYLE);
 }
