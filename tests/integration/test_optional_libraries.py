@@ -9,8 +9,8 @@ import pytest
 from tests.support.cluster import Broker
 from tests.support.programs import BARNABAS, BARNABASD, BUILD
 
-# What /proc/PID/maps lists for release 0.11.0 on Debian 12.
-LIBRARIES_OF_0_11 = 52
+# What /proc/PID/maps lists for release 0.11.0 on Debian 12, including the loader.
+LIBRARIES_OF_0_11 = 53
 CURL, GSSAPI, JOSE, MICROHTTPD, ARCHIVE = 'libcurl.so.4', 'libgssapi_krb5.so.2', 'libjose.so.0', 'libmicrohttpd.so.12', 'libarchive.so.13'
 PACKAGES = {CURL: ('libcurl4', 'libcurl'), GSSAPI: ('libgssapi-krb5-2', 'krb5-libs'), JOSE: ('libjose0', 'libjose'),
             MICROHTTPD: ('libmicrohttpd12', 'libmicrohttpd'), ARCHIVE: ('libarchive13', 'libarchive')}
