@@ -160,11 +160,13 @@ static void verify_journal(struct verify *v)
                       "Kafka would not.",
                       "the segments may lack %zu append(s) that the journal holds", content.count);
     }
-    /* A log with entries is certain to reach its high watermark only after the replay. */
+    /* Until the replay, a high watermark proves only the records before the first entry. */
     FOR_EACH(entry, content.entries, content.count) {
         struct checkpoint_line *line = find_line(&v->high_watermarks, entry->partition);
         if (line != NULL) {
-            line->offset = 0;
+            struct batch first;
+            bool is_valid = batch_parse(entry->data, entry->size, &first, NULL) == ERR_NONE;
+            line->offset = MIN(line->offset, is_valid ? first.base_offset : entry->base_offset);
         }
     }
     mem_free(content.entries);

@@ -167,6 +167,7 @@ class Inspect(unittest.TestCase):
             segments = self.files('*.log')
             os.remove(segments[1])
             if source == self.crashed:
+                os.remove(os.path.join(self.dir, '.barnabas-journal'))  # Its replay could restore the last batch.
                 for name in glob.glob(os.path.join(self.dir, 'replication-offset-checkpoint*')):
                     os.remove(name)
                 with open(os.path.join(self.dir, 'replication-offset-checkpoint'), 'w') as file:
@@ -200,12 +201,21 @@ class Inspect(unittest.TestCase):
         flip(last, os.path.getsize(last) - 1000)
         self.verify(DAMAGED, 'offsets 120 to 121')
 
-    def test_a_high_watermark_may_rely_on_the_journal(self):
+    def copy_with_high_watermark_in_journal(self):
         self.copy(self.crashed)
         for name in glob.glob(os.path.join(self.dir, 'replication-offset-checkpoint*')):
             os.remove(name)
         with open(os.path.join(self.dir, 'replication-offset-checkpoint'), 'w') as file:
             file.write('0\n1\n__consumer_offsets 0 100000\n')
+
+    def test_a_high_watermark_proves_the_records_before_the_journal(self):
+        self.copy_with_high_watermark_in_journal()
+        os.remove(*glob.glob(os.path.join(self.dir, '.barnabas-commit*')))
+        os.truncate(*self.files('*.log', '__consumer_offsets-0'), 0)
+        self.verify(DAMAGED, r'__consumer_offsets-0.*offsets? 0 ')
+
+    def test_a_high_watermark_may_rely_on_the_journal(self):
+        self.copy_with_high_watermark_in_journal()
         self.verify(INCOMPLETE_WRITE)
         os.remove(os.path.join(self.dir, '.barnabas-journal'))
         self.verify(DAMAGED)
