@@ -16,6 +16,9 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/metadata.h"
 
+/* Listing more partitions rarely fits in one turn. With three replicas, these take 420 kB. */
+enum { ONE_TURN_PARTITIONS_MAX = 10000 };
+
 struct fill {
     struct request *request;
     struct metadata_response *response;
@@ -23,6 +26,7 @@ struct fill {
     const struct image_topic *topic;
     struct wire_encoded_array *blocks; /* The partitions of that entry. */
     uint64_t cache_generation;         /* The generation that has the brokers of request_image(). */
+    bool borrows_blocks;               /* The response is encoded or discarded in this turn. */
     struct topic_cursor all_topics;
     int32_t next_requested;
     int32_t creations_left;
@@ -135,7 +139,7 @@ static const struct wire_encoded_items *encode_block(const struct fill *fill, in
                              &request->arena);
 }
 
-/* The request gets a copy, so that a slow client keeps no memory of the cache alive. */
+/* A request that may wait gets a copy, so that a slow client keeps no memory of the cache alive. */
 static const struct wire_encoded_items *get_cached_block(const struct fill *fill, int32_t first,
                                                          int32_t count)
 {
@@ -147,7 +151,8 @@ static const struct wire_encoded_items *get_cached_block(const struct fill *fill
     int64_t now_ms = env_now_ms(request->api->env);
     const struct wire_encoded_items *block = metadata_cache_get(cache, &key, now_ms);
     if (block != NULL) {
-        return arena_dup(&request->arena, block, block->object_bytes);
+        return fill->borrows_blocks ? block
+                                    : arena_dup(&request->arena, block, block->object_bytes);
     }
     block = encode_block(fill, first, count);
     metadata_cache_put(cache, &key, block, now_ms);
@@ -315,12 +320,16 @@ static void free_state(struct request *request)
     api_seen_free(&fill->unknown_names);
 }
 
+static bool lists_all_topics(const struct request *request)
+{
+    const struct metadata_request *body = request->body;
+    return body->topics.count < 0 || (request->header.api_version == 0 && body->topics.count == 0);
+}
+
 static bool step(struct request *request)
 {
     struct fill *fill = request->state;
-    const struct metadata_request *body = request->body;
-    bool all =
-        body->topics.count < 0 || (request->header.api_version == 0 && body->topics.count == 0);
+    bool all = lists_all_topics(request);
     if (fill->topic == NULL && !(all ? add_next_topic(fill) : add_next_requested_topic(fill))) {
         free_state(request);
         request_respond(request, fill->response);
@@ -328,6 +337,29 @@ static bool step(struct request *request)
     }
     if (fill->topic != NULL) {
         add_partitions(fill);
+    }
+    return true;
+}
+
+/* Responds without copies of the cached blocks, and so without a memory slot or a worker. Returns
+ * false if the turn does not suffice. A listing has no side effects, so it can then begin again. */
+static bool list_in_one_turn(struct request *request)
+{
+    if (!lists_all_topics(request) || request->image != NULL ||
+        image_partition_count(request->api->image) > ONE_TURN_PARTITIONS_MAX) {
+        return false;
+    }
+    struct fill *fill = request->state;
+    const struct fill initial_fill = *fill;
+    const struct metadata_response initial_response = *fill->response;
+    fill->borrows_blocks = true;
+    while (step(request)) {
+        if (scheduler_turn_is_over(request->api->env) ||
+            scheduler_needs_memory_slot(&request->turn, request->arena.used_bytes)) {
+            *fill = initial_fill;
+            *fill->response = initial_response;
+            return false;
+        }
     }
     return true;
 }
@@ -368,5 +400,7 @@ void api_metadata(struct request *request)
     }
     request->state = fill;
     request->cancel = free_state;
-    request_run_in_slices(request, step);
+    if (!list_in_one_turn(request)) {
+        request_run_in_slices(request, step);
+    }
 }

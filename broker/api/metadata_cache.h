@@ -33,7 +33,8 @@ void metadata_cache_apply(struct metadata_cache *cache, const struct image_delta
 /* Returns a number that changes whenever a broker's registration does. */
 uint64_t metadata_cache_generation(const struct metadata_cache *cache);
 
-/* Returns NULL, or partitions that are valid until the next call. `now_ms` is monotonic time. */
+/* Returns NULL, or partitions that are valid until metadata_cache_apply(), for at most
+ * METADATA_CACHE_IDLE_MS. `now_ms` is monotonic time. */
 const struct wire_encoded_items *metadata_cache_get(struct metadata_cache *cache,
                                                     const struct metadata_cache_key *key,
                                                     int64_t now_ms);
