@@ -311,13 +311,22 @@ static void after_flush(struct net_conn *c)
     }
 }
 
+static bool fits_one_record(const struct net_conn *c)
+{
+    bool fits = c->queued <= TLS_RECORD_BYTES;
+    for (uint32_t i = 0; fits && c->out_count > 1 && i < c->out_count; i++) {
+        fits = is_small_buffer(piece_at(c, i));
+    }
+    return fits;
+}
+
 void net_output_flush(struct net_conn *c)
 {
     ASSERT(c->state == NET_OPEN && c->socket != NULL);
     size_t budget = NET_ROUND_OUT_BYTES;
     size_t before = c->queued;
     /* TLS may take several writes, and a partial TCP segment for each would be expensive. */
-    bool cork = c->stream != NULL && (c->out_count > 1 || c->queued > TLS_RECORD_BYTES);
+    bool cork = c->stream != NULL && !fits_one_record(c);
     if (cork) {
         net_sys_cork(c->socket->fd, true);
     }
