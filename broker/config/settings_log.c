@@ -89,7 +89,8 @@ const struct setting_def table_log[] = {
     NUMBER("log.flush.offset.checkpoint.interval.ms", INT, "60000", 0, INT32_MAX, "ms", IMPLEMENTED,
            0,
            "Specifies how often the broker checkpoints the recovery point of each log, which is "
-           "the offset up to which the log has been flushed."),
+           "the offset up to which the log has been flushed. A value below a minute also makes the "
+           "journal sync its segments that often."),
     NUMBER("log.flush.scheduler.interval.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms",
            IMPLEMENTED, 0,
            "The interval at which logs are flushed to disk if log.flush.interval.ms is not set."),

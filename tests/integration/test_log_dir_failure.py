@@ -77,7 +77,8 @@ class ThreeBrokers(unittest.TestCase):
     PER_SECOND = 2000
 
     def setUp(self):
-        self.cluster = TwoDirCluster(3, 'min.insync.replicas=1', 'broker.session.timeout.ms=4000').start()
+        self.cluster = TwoDirCluster(3, 'min.insync.replicas=1', 'broker.session.timeout.ms=4000',
+                                     'log.flush.offset.checkpoint.interval.ms=2000').start()
 
     def tearDown(self):
         self.cluster.close()
@@ -142,8 +143,9 @@ class ThreeBrokers(unittest.TestCase):
 
     def check_corruption_recovery(self, victim):
         """Corrupts a flushed segment and checks that the broker repairs it without discarding the replica."""
-        checkpoint = os.path.join(victim.dirs[victim.dir_index('n-0')], 'replication-offset-checkpoint')
-        wait_for('a high watermark checkpoint beyond the damage',
+        # Above the recovery point, the journal's replay could undo the damage.
+        checkpoint = os.path.join(victim.dirs[victim.dir_index('n-0')], 'recovery-point-offset-checkpoint')
+        wait_for('a recovery point beyond the damage',
                  lambda: os.path.exists(checkpoint) and re.search(r'(?m)^n 0 \d{4,}$', read(checkpoint)))
         victim.kill9()
         directory = os.path.join(victim.dirs[victim.dir_index('n-0')], 'n-0')

@@ -8,6 +8,7 @@ Kafka must remove the segment checkpoints, because it does not keep them up to d
 import os
 import re
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -23,7 +24,7 @@ pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800), 
 
 JOURNAL = '.barnabas-journal'
 NOT_REPLAYED = 'did not replay the write-ahead journal'
-NO_CHECKPOINTS = 'replica.high.watermark.checkpoint.interval.ms=3600000'
+RECENT_HIGH_WATERMARKS = 'replica.high.watermark.checkpoint.interval.ms=100'
 SYNCED, JOURNALED = 5, 20
 # The number of records that Kafka writes to each partition: none, and fewer, as many and more than the journal has.
 KAFKA_WRITES = (0, 3, JOURNALED, 2 * JOURNALED)
@@ -72,6 +73,10 @@ def run(image, broker, kafka_is_killed):
     wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
     subprocess.run(['sync', '--file-system', image.path], check=True)
     acknowledged = joined(synced, write(broker, 'journaled', [JOURNALED] * len(PARTITIONS)))
+    saved = Path(broker.data, 'replication-offset-checkpoint')
+    wait_for('high watermarks that rely on the journal',
+             lambda: saved.exists() and all('\nt %d %d\n' % (number, SYNCED + JOURNALED) in saved.read_text() for number in PARTITIONS))
+    subprocess.run(['sync', broker.data], check=True)
     cut_power(image, broker)
     assert segment_checkpoints(broker)
 
@@ -114,4 +119,4 @@ def test_kafka_opens_the_directory_first(file_system, kafka_is_killed):
     if reason := disk_image_fixture.why_unavailable(file_system):
         pytest.skip(reason)
     with disk_image_fixture.DiskImage(file_system) as image, resources.scope():
-        run(image, Cluster(1, NO_CHECKPOINTS, data_dir=image.path + '/data').broker(1), kafka_is_killed)
+        run(image, Cluster(1, RECENT_HIGH_WATERMARKS, data_dir=image.path + '/data').broker(1), kafka_is_killed)
