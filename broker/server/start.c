@@ -489,53 +489,52 @@ static void on_misplaced(void *ctx)
 static void init_api(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
-    struct api_statistics statistics = {.started_ms = broker->api.statistics.started_ms};
-    memcpy(&statistics.incarnation, &broker->registration.incarnation_id,
-           sizeof statistics.incarnation);
-    broker->api = (struct api_context){
-        .statistics = statistics,
-        .env = broker->env,
-        .settings = broker->settings,
-        .counters = broker->env->counters,
-        .broker_id = broker->node_id,
-        .cluster_id = broker->cluster_id,
-        .auto_create_topics = settings_bool(values, "auto.create.topics.enable"),
-        .fetch_max_bytes = settings_int(values, "fetch.max.bytes"),
-        .max_request_entries = settings_int(values, "max.request.entries"),
-        .image = broker->image,
-        .authorizer = authorizer_new(broker->settings),
-        .dirs = broker->dirs,
-        .dir_count = broker->dir_count,
-        .controller_submit = controller_client_submit,
-        .controller_cancel = controller_client_cancel,
-        .controller_client = &broker->controller_client,
-        .features = broker->supported,
-        .feature_count = (int32_t)broker->feature_count,
-        .describe_metrics = metrics_request_handle,
-        .render_numbers = scrape_render_numbers,
-        .relay = relay_handle,
-        .ping = failure_detector_handle_ping,
-        .describe_links = link_probes_describe,
-        .ctx = broker,
-    };
+    /* An assignment of the whole struct would make its large, still unused tables resident. */
+    struct api_context *api = &broker->api;
+    ASSERT(api->env == NULL);
+    memcpy(&api->statistics.incarnation, &broker->registration.incarnation_id,
+           sizeof api->statistics.incarnation);
+    api->env = broker->env;
+    api->settings = broker->settings;
+    api->counters = broker->env->counters;
+    api->broker_id = broker->node_id;
+    api->cluster_id = broker->cluster_id;
+    api->auto_create_topics = settings_bool(values, "auto.create.topics.enable");
+    api->fetch_max_bytes = settings_int(values, "fetch.max.bytes");
+    api->max_request_entries = settings_int(values, "max.request.entries");
+    api->image = broker->image;
+    api->authorizer = authorizer_new(broker->settings);
+    api->dirs = broker->dirs;
+    api->dir_count = broker->dir_count;
+    api->controller_submit = controller_client_submit;
+    api->controller_cancel = controller_client_cancel;
+    api->controller_client = &broker->controller_client;
+    api->features = broker->supported;
+    api->feature_count = (int32_t)broker->feature_count;
+    api->describe_metrics = metrics_request_handle;
+    api->render_numbers = scrape_render_numbers;
+    api->relay = relay_handle;
+    api->ping = failure_detector_handle_ping;
+    api->describe_links = link_probes_describe;
+    api->ctx = broker;
     for (size_t i = 0; i < broker->feature_count; i++) {
         const struct controller_feature *known = &broker->features[i];
         broker->supported[i] = (struct image_feature_range){known->name, known->min, known->max};
     }
-    list_init(&broker->api.orphans);
-    list_init(&broker->api.skips);
-    list_init(&broker->api.validations);
+    list_init(&api->orphans);
+    list_init(&api->skips);
+    list_init(&api->validations);
     const char *selector = settings_string(values, "replica.selector.class");
-    broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
-    broker->api.quotas = client_quotas_new(
+    api->rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
+    api->quotas = client_quotas_new(
         broker->settings->values, (size_t)memory_plan_value(broker->settings, PLANNED_QUOTA_STATE));
-    broker->api.metadata_cache =
+    api->metadata_cache =
         metadata_cache_new((size_t)memory_plan_value(broker->settings, PLANNED_METADATA_CACHE));
-    broker->api.clients = client_table_new();
-    broker->api.telemetry = telemetry_new(broker->env);
-    scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);
+    api->clients = client_table_new();
+    api->telemetry = telemetry_new(broker->env);
+    scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, api);
     socket_server_set_callbacks(&broker->sockets);
-    broker->api.fetch_sessions = fetch_sessions_new(
+    api->fetch_sessions = fetch_sessions_new(
         broker->env, settings_int(values, "max.incremental.fetch.session.cache.slots"));
 }
 
