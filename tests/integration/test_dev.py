@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.support import guide_steps, resources
+from tests.support.cluster import wait_for
 from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS, BARNABASD
 from tests.support.record_batch_builder import batch_of
@@ -133,12 +134,36 @@ def test_a_signal_leaves_nothing(data, kill, number):
 
 
 @pytest.mark.slow
-def test_a_killed_node_ends_the_cluster(data):
+@pytest.mark.parametrize('node, number', [(1, signal.SIGKILL), (2, signal.SIGALRM)])
+def test_a_killed_controller_or_a_failed_node_ends_the_cluster(data, node, number):
     process = start('--nodes', '2')
     read_addresses(process)
-    os.kill(children(process)[2], signal.SIGKILL)
+    os.kill(children(process)[node], number)
     status, errors = finish(process, data)
-    assert status == 1 and 'signal 9 (Killed) ended node 2' in errors
+    assert status == 1 and 'signal %d (%s) ended node %d' % (number, signal.strsignal(number), node) in errors
+
+
+@pytest.mark.slow
+def test_the_cluster_continues_without_killed_brokers(data):
+    process = start('--nodes', '3', '--topic', 'orders:3')
+    conn = Conn(read_addresses(process)[0])
+    for node, number in (2, signal.SIGKILL), (3, signal.SIGTERM):
+        line = next(line for line in process.stderr if 'node %d is process' % node in line)
+        os.kill(int(line.split()[-1]), number)
+    wait_for('node 1 leads all partitions', lambda: set(conn.leaders('orders', '__transaction_state').values()) == {1})
+    wait_for('a transaction can begin',
+             lambda: conn.call('InitProducerId', 1, TransactionalId='k', TransactionTimeoutMs=600000)['ErrorCode'] == 0)
+    process.terminate()
+    assert finish(process, data)[0] == 0
+
+
+@pytest.mark.slow
+def test_a_relative_directory_that_begins_with_a_space(data):
+    (data / ' a').mkdir()
+    process = start(cwd=data, env={**os.environ, 'TMPDIR': ' a'})
+    read_addresses(process)
+    process.terminate()
+    assert finish(process, data / ' a')[0] == 0 and os.listdir(data) == [' a']
 
 
 @pytest.mark.slow

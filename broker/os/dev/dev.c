@@ -75,8 +75,7 @@ static void block_signals(struct cluster *cluster)
     sigprocmask(SIG_BLOCK, &cluster->signals, NULL);
     signal(SIGCHLD, SIG_DFL);
     signal(SIGPIPE, SIG_IGN);
-    /* The kernel also sends this when only the parent's thread ends, so it merely wakes the loop.
-     */
+    /* The end of the parent's thread also sends this signal, so it only wakes the loop. */
     prctl(PR_SET_PDEATHSIG, SIGCHLD);
 }
 
@@ -142,8 +141,17 @@ static enum err start_cluster(struct cluster *cluster, int *signal_fd, struct er
     return start_nodes(cluster, 1, text);
 }
 
+static bool is_ready(const struct cluster *cluster)
+{
+    return cluster->serving_count == cluster->plan.node_count;
+}
+
 static enum err print_servers(const struct cluster *cluster, struct err_text *text)
 {
+    for (int i = 0; cluster->plan.node_count > 1 && i < cluster->plan.node_count; i++) {
+        fprintf(stderr, "barnabasd: node %d is process %d%s\n", i + 1, cluster->pids[i],
+                i == 0 ? " (the controller)" : "");
+    }
     for (int i = 0; i < cluster->plan.node_count; i++) {
         printf("%s" DEV_HOST ":%d", i == 0 ? "bootstrap.servers=" : ",", cluster->plan.ports[i]);
     }
@@ -165,21 +173,26 @@ static enum err read_progress(struct cluster *cluster, struct err_text *text)
     return ERR_NONE;
 }
 
-/* Returns BROKER_EXIT_OK while all nodes run. A node that exits has printed the cause. */
+/* Returns BROKER_EXIT_OK while the cluster can go on. A node that exits has printed the cause. */
 static enum broker_exit check_nodes(struct cluster *cluster, struct err_text *text)
 {
     for (int i = 0; i < cluster->started_count; i++) {
         int status;
-        if (waitpid(cluster->pids[i], &status, WNOHANG) <= 0) {
+        if (cluster->pids[i] == 0 || waitpid(cluster->pids[i], &status, WNOHANG) <= 0) {
             continue;
         }
         cluster->pids[i] = 0;
         if (WIFEXITED(status)) {
             return (enum broker_exit)MAX(WEXITSTATUS(status), BROKER_EXIT_FAILED);
         }
-        return ERR_FAIL(text, BROKER_EXIT_FAILED,
-                        "the cluster has stopped, because signal %d (%s) ended node %d",
-                        WTERMSIG(status), strsignal(WTERMSIG(status)), i + 1);
+        /* A test may kill a broker on purpose, but a crash must not go unnoticed. */
+        int number = WTERMSIG(status);
+        if (i == 0 || !is_ready(cluster) || (number != SIGKILL && number != SIGTERM)) {
+            return ERR_FAIL(text, BROKER_EXIT_FAILED,
+                            "the cluster has stopped, because signal %d (%s) ended node %d", number,
+                            strsignal(number), i + 1);
+        }
+        fprintf(stderr, "barnabasd: node %d was killed; the cluster continues without it\n", i + 1);
     }
     return BROKER_EXIT_OK;
 }
@@ -190,8 +203,7 @@ static enum broker_exit supervise(struct cluster *cluster, struct err_text *text
     enum err error = start_cluster(cluster, &signal_fd, text);
     while (error == ERR_NONE && (cluster->parent_pid < 0 || cluster->parent_pid == getppid())) {
         struct pollfd fds[] = {{signal_fd, POLLIN, 0}, {cluster->progress_pipe[0], POLLIN, 0}};
-        bool is_starting = cluster->serving_count < cluster->plan.node_count;
-        if (poll(fds, ARRAY_LENGTH(fds), is_starting ? START_TIMEOUT_S * 1000 : -1) == 0) {
+        if (poll(fds, ARRAY_LENGTH(fds), is_ready(cluster) ? -1 : START_TIMEOUT_S * 1000) == 0) {
             return ERR_FAIL(text, BROKER_EXIT_FAILED,
                             "the cluster is not ready after %d s; run with --verbose to see why",
                             START_TIMEOUT_S);

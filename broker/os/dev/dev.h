@@ -5,8 +5,9 @@
  * needs no election -> start the other brokers -> all nodes serve the initial topics -> print
  * bootstrap.servers -> a signal arrives -> kill the nodes -> remove the directory.
  *
- * Failure modes: the cluster also ends if a node ends, or if the line cannot be written. If the
- * command is killed, the kernel kills the nodes; see directory.h for the data. */
+ * Failure modes: the cluster also ends if node 1 ends, if a node fails, or if the line cannot be
+ * written. Other nodes may be killed once the cluster is ready. If the command is killed, the
+ * kernel kills the nodes; see directory.h for the data. */
 #pragma once
 
 #include "broker/server/exit_code.h"

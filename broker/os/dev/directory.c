@@ -67,6 +67,9 @@ enum err dev_directory_create(struct dev_directory *directory, struct err_text *
     LOCAL_ARENA(arena);
     const char *parent = getenv("TMPDIR");
     parent = parent != NULL && parent[0] != '\0' ? parent : "/tmp";
+    if (parent[0] != '/') { /* log.dirs would drop leading spaces. */
+        parent = arena_printf(&arena, "./%s", parent);
+    }
     bool has_comma = strchr(parent, ',') != NULL;
     snprintf(directory->path, sizeof directory->path, "%s/" NAME_PREFIX "XXXXXX", parent);
     if (has_comma || mkdtemp(directory->path) == NULL) {

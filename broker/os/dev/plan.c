@@ -13,6 +13,9 @@ static const char *const default_settings[] = {
     "self.healing.disk.threshold.percent=99",
     "group.initial.rebalance.delay.ms=0",
     "group.streams.initial.rebalance.delay.ms=0",
+    "transaction.state.log.min.isr=1", /* A test may kill all nodes but the first. */
+    "share.coordinator.state.topic.min.isr=1",
+    "rlmm.config.remote.log.metadata.topic.min.isr=1",
 };
 
 /* An override of these would break the cluster, open it to other hosts, or leave data behind. */
