@@ -108,6 +108,10 @@ find_library(JQ_LIBRARY jq REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_path(UTHASH_INCLUDE_DIR uthash.h REQUIRED)
 find_program(PROTOC protoc REQUIRED)
+pkg_check_modules(SNAPPY QUIET snappy)
+if(SNAPPY_FOUND AND SNAPPY_VERSION VERSION_LESS 1.1.8)
+  message(FATAL_ERROR "snappy ${SNAPPY_VERSION} is too old. Install snappy 1.1.8 or newer.")
+endif()
 
 loaded_library(CURL libcurl.so.4 MODULES libcurl>=7.76 DEBIAN libcurl4 RPM libcurl BREW curl PROGRAMS barnabasd barnabas
   FEATURE "S3, AWS IAM, schema registries and Kafka Connect")
