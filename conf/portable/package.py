@@ -99,7 +99,10 @@ def make_tree(build, staging, architecture, version):
     tree.add_licences()
     copy(HERE / 'install', tree.root / 'libexec/barnabasd/install')
     for name in 'README.md', 'CHANGELOG.md', 'LICENSE':
-        copy(HERE.parents[1] / name, tree.root / name)
+        text = (HERE.parents[1] / name).read_bytes()
+        for source, installed in (b'](broker/docs/', b'](share/doc/barnabasd/'), (b'](console/docs/', b'](share/doc/barnabas/'):
+            text = text.replace(source, installed)
+        (tree.root / name).write_bytes(text)
     (tree.root / 'VERSION').write_text(version + '\n')
     run('chmod', '-R', 'u+w,go=rX', tree.root)
     return tree.root

@@ -78,7 +78,9 @@ static void print_nodes(const struct cluster_dir *dir)
 static void print_setup_commands(const struct cluster_dir *dir, const char *given_path)
 {
     const struct cluster_layout *layout = &dir->after;
-    const char *heading = "\nInstall the package barnabasd on each of these hosts, and run:\n";
+    const char *heading =
+        "\nInstall barnabasd on each of these hosts, from a package or with the tarball's\n"
+        "libexec/barnabasd/install, and run:\n";
     int path_size = (int)strlen(given_path) - (int)ends_with(given_path, "/");
     FOR_EACH(node, layout->nodes, layout->node_count) {
         if (has_changed_file(dir, node, "")) {

@@ -116,6 +116,11 @@ def test_each_component_has_a_licence(tmp_path):
     assert all((tmp_path / 'share/licenses' / name).stat().st_size > 0 for name in names)
 
 
+def test_the_readme_links_to_the_guides_in_the_tarball(tmp_path):
+    links = re.findall(r'\]\((\w+/docs?/[^)#]+\.md)', (unpack(tmp_path) / 'README.md').read_text())
+    assert links and not [link for link in links if not (tmp_path / link).exists()]
+
+
 def test_the_readme_shows_a_record_after_four_commands():
     root, commands = Root('bullseye'), readme_commands('Try it')
     assert len(commands) <= 4
