@@ -40,7 +40,7 @@ image)
     docker compose up --no-build --wait --wait-timeout 120
     docker compose exec -T node-1 barnabas cluster check --wait --timeout 60
     mkdir -p build/packages
-    docker save "barnabas:$version" | gzip >"build/packages/image-barnabas-$version-$(uname -m).tar.gz"
+    docker save barnabas:latest "barnabas:$version" | gzip >"build/packages/image-barnabas-$version-$(uname -m).tar.gz"
     ;;
 checksums) cd build/packages && sha256sum -- *barnabas* >SHA256SUMS ;;
 *) fail "name a step: notes, packages, test, image or checksums" ;;
