@@ -2,6 +2,7 @@
  * full scan, and make that scan whenever the checkpoint is in doubt. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 
