@@ -239,6 +239,12 @@ static void test_cold_start_counts_no_wait_without_a_majority(void **state UNUSE
         brokers_kill(t, second);
         brokers_run(t, 30000);
         brokers_start_async(t, second);
+        /* The first node may be waiting for the old leader, until its fetch timeout. */
+        const struct quorum *quorum = brokers_get(t, first)->broker->quorum;
+        for (int waited_ms = 0; !quorum_has_live_leader(quorum); waited_ms += 100) {
+            assert_true(waited_ms < 3000);
+            brokers_run(t, 100);
+        }
         brokers_run(t, 9500);
         assert_int_equal(brokers_produce_at(t, brokers_leader(t, "t"), "t"),
                          KAFKA_NOT_LEADER_OR_FOLLOWER);
