@@ -34,7 +34,7 @@ struct cluster {
 static void report_progress(const struct dev_node *node, enum progress progress)
 {
     /* The pipe has room for all reports, and this process holds its other end too. */
-    ssize_t size = write(node->progress_fd, &(uint8_t){progress}, 1);
+    ssize_t size = write(node->progress_fd, &(uint8_t){(uint8_t)progress}, 1);
     ASSERT(size == 1);
 }
 
