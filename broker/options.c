@@ -55,7 +55,7 @@ static const struct option_row server_options[] = {
     {"--print-config", NULL, STORE(print_config),
      .help = "print the effective settings and their sources, with secrets hidden, and exit"},
     {"--ready-message", "TEXT", STORE(ready_message),
-     .help = "print TEXT on standard output once the node serves requests"},
+     .help = "print TEXT once the node serves requests"},
     {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},
     {"--version", NULL, STORE(version), .help = "print the version and exit"},
     {"--help", "settings|man", OPT_HELP, .letter = 'h',
@@ -164,9 +164,7 @@ static const struct command_row {
 } commands[] = {
     {"", "barnabasd [--config FILE] [OPTION]...",
      "a message broker that speaks the Apache Kafka protocol", server_options, "0123", 0, NULL},
-    {"dev", "barnabasd dev [OPTION]...",
-     "run a temporary cluster for tests, print bootstrap.servers when it is ready, and remove its "
-     "data when it ends",
+    {"dev", "barnabasd dev [OPTION]...", "run a temporary cluster for tests, and print its address",
      dev_options, "0123", offsetof(struct options, is_dev), NULL},
     {"setup", "barnabasd setup [OPTION]... DIR/HOST",
      "install, format and start the node that `barnabas cluster init` has prepared for this host",
