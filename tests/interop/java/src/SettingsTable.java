@@ -91,6 +91,7 @@ public class SettingsTable {
         intend("extra", "remote.log.scrubber.read.max.bytes.per.day");
         // Kafka has no write-ahead journal.
         intend("extra", "log.journal.bytes");
+        intend("extra", "internal.log.checkpoint.bytes");
         // Kafka never formats a log directory at startup.
         intend("extra", "log.dirs.auto.format.enable", "log.dirs.state.file", "service.await.in.sync.enable");
         // Kafka does not detect hung disks.
