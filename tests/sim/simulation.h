@@ -287,9 +287,8 @@ struct simulation {
     bool is_unsynced;           /* flush.messages is above 1. */
     bool may_have_lost_records; /* A broker has lost its disks or unsynced writes. */
     uint64_t destroyed_logs;    /* A bit for each tracked log that all its candidates have lost. */
-    int64_t committed_before_format; /* The metadata offset, for faults/missing_disks.c. */
-    struct server *wiped_voter;      /* A controller that lacks metadata after a wipe, or NULL. */
-    int64_t wiped_voter_goal;        /* The metadata offset that it must reach. */
+    struct server *wiped_voter; /* A controller that lacks metadata after a wipe, or NULL. */
+    int64_t wiped_voter_goal;   /* The metadata offset that it must reach. */
     char bootstrap[160];
     struct actor *actors[ACTORS_MAX];
     int actor_count;

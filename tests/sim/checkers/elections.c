@@ -17,7 +17,7 @@
 
 #include "broker/history/node_history.h"
 #include "broker/history/summary.h"
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/partition/leader_recovery.h"
@@ -256,23 +256,13 @@ static bool lacks_remote_epoch(const struct log *log, int64_t offset)
                   offset < log_local_start(log) && log_epoch_at(log, offset) < 0);
 }
 
-/* A compacted log that rebuilds its leader epochs begins the first one at the first remaining
- * batch. A log with that batch had all earlier records of its epoch (KIP-101). */
-static int32_t epoch_of(const struct log *log, int64_t offset)
-{
-    bool precedes_batches = log->config->compacted && log->epochs.count > 0 &&
-                            offset < log->epochs.entries[0].start_offset &&
-                            log->epochs.entries[0].start_offset < log_end(log);
-    return precedes_batches ? log->epochs.entries[0].epoch : log_epoch_at(log, offset);
-}
-
 /* Returns the length of the prefix that `log` shares with the committed log. */
 static int64_t held_end(const struct committed_log *committed, const struct log *log)
 {
     int64_t end = log_assigned_end(log);
     end = end < (int64_t)committed->count ? end : (int64_t)committed->count;
     while (end > log_start(log) && committed->epochs[end - 1] >= 0 &&
-           epoch_of(log, end - 1) != committed->epochs[end - 1] &&
+           log_epoch_at(log, end - 1) != committed->epochs[end - 1] &&
            !lacks_remote_epoch(log, end - 1)) {
         end--;
     }

@@ -7,7 +7,6 @@
 #include "tests/support/broker_settings.h"
 
 enum { GAP_MAX_MS = 4000, ABSENCE_MIN_MS = 500, ABSENCE_MAX_MS = 8000, RESTART_MAX_MS = 3000 };
-enum { POLL_US = 50000 };
 
 #define EMPTY_DIR          "/empty"
 #define METADATA_LOG       SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0"
@@ -62,39 +61,10 @@ bool missing_disks_is_unmounted(const struct server *server, const char *path)
     return false;
 }
 
-/* Once a majority of the real voters is back, an empty controller can join them and acknowledge
- * records. Its own disks are then an old copy. As in restore.c, they return only when the other
- * voters have the committed records, because no quorum survives the loss of a majority's copies. */
-static bool may_hold_needed_records(const struct server *server)
-{
-    const struct simulation *run = server->simulation;
-    int real_voters = 0;
-    int substitutes = 0;
-    bool is_any_behind = false;
-    FOR_EACH(other, run->servers, run->server_count) {
-        const struct broker *broker = other->broker;
-        if (other->is_controller && other->substitute_settings != NULL) {
-            substitutes++;
-        } else if (other->is_controller) {
-            real_voters++;
-            is_any_behind |= !other->ready || log_durable_end(quorum_log(broker->quorum)) <
-                                                  checker_committed(run->checker);
-        }
-    }
-    return server->substitute_settings != NULL && real_voters > substitutes && is_any_behind &&
-           checker_committed(run->checker) > run->committed_before_format;
-}
-
 static void mount_disks(void *ctx)
 {
     struct server *server = ctx;
     struct simulation *run = server->simulation;
-    if (may_hold_needed_records(server)) {
-        int64_t until_us = sim_now_us(run->sim) + POLL_US;
-        sim_at(run->sim, until_us, mount_disks, server);
-        server_keep_down(server, until_us + 1);
-        return;
-    }
     server_crash(server, SIM_POWER);
     missing_disks_stop_substitute(server);
     sim_disk_remove(server->node, EMPTY_DIR);
@@ -248,7 +218,6 @@ static void format_all_controllers(struct simulation *run)
     memcpy(cluster_id, run->servers[0].broker->cluster_id, sizeof cluster_id);
     bool is_trimmed = random_chance(run, 50);
     sim_note(run->sim, "all controllers are formatted again");
-    run->committed_before_format = checker_committed(run->checker);
     run->stats->false_quorums++;
     FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
         if (server->is_controller) {
