@@ -31,7 +31,7 @@ struct segment_checkpoint {
     struct producers producers;
 };
 
-/* Where a file's last checkpoint ends. Zeroed if the file has to be written anew. */
+/* Where a file's last checkpoint ends. Zeroed if the file has to be replaced. */
 struct checkpoint_file_end {
     int64_t size; /* in bytes */
     uint32_t crc; /* of that checkpoint */
