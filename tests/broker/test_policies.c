@@ -232,7 +232,7 @@ static void test_every_config_has_an_effective_value(void **state)
             fail_msg("rules do not apply to the default of %s", def->name);
         }
     }
-    /* The defaults of a new cluster, from deleted-topics.md and backup.md. */
+    /* The defaults of a new cluster, from backup.md. */
     assert_int_equal(preview("p", "deleted.topic.retention.ms", "86400000")->violator_count, 0);
     assert_int_equal(preview("p", "remote.backup.history.ms", "604800000")->violator_count, 0);
     PASSES(rule("a", "deleted.topic.retention.ms", "0"));

@@ -1,4 +1,4 @@
-/* Purging topic "t" on simulated brokers. The expected results are those of deleted-topics.md. */
+/* Purging topic "t" on simulated brokers. The expected results are those of backup.md. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"

@@ -1,4 +1,4 @@
-"""After a confirmed `topic purge`, a search of every file and object finds no record (broker/docs/deleted-topics.md)."""
+"""After a confirmed `topic purge`, a search of every file and object finds no record (broker/docs/backup.md)."""
 import subprocess
 import tempfile
 import unittest

@@ -420,7 +420,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "A leader has lost acknowledged records, probably because it was restored "
                 "from an old copy. This broker keeps them, and its log names each partition "
                 "after \"lacks the committed offsets\". [Choose which records to "
-                "keep](operations.md#a-follower-has-records-that-its-leader-lacks)."}},
+                "keep](repair.md#a-follower-has-records-that-its-leader-lacks)."}},
     [MODEL_REASON_UNREPAIRABLE] = {
         .key = "damage_unrepairable", .severity = MODEL_HEALTH_CRITICAL,
         .what = "ranges damaged beyond repair",
@@ -436,8 +436,9 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "Consumers cannot read past these offsets on this broker; writes and "
                 "other reads continue. With `source_unavailable`, bring the partition's other "
                 "replicas online, and the repair follows. With `no_copy`, [restore the segment "
-                "or skip the range](damage.md). For a range in remote storage, see [damaged "
-                "objects](tiered-storage.md#damaged-objects). `barnabas partition list-damage` "
+                "or skip the range](repair.md#damaged-records). For a range in remote storage, "
+                "see [damaged objects](tiered-storage.md#damaged-objects). "
+                "`barnabas partition list-damage` "
                 "shows all ranges."}},
     [MODEL_REASON_LEADER_RECOVERY] = {
         .key = "leader_recovery_stalled", .severity = MODEL_HEALTH_CRITICAL,
@@ -449,7 +450,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .summary = "{{ $labels.instance }} does not serve {{ $value }} partition(s) until it "
                 "has the other replicas' records.",
             .runbook = "The restarted broker [waits for another replica or copies from "
-                "it](operations.md#backup-and-restore), and its log names that broker. Start it. "
+                "it](repair.md#copies-of-disks), and its log names that broker. Start it. "
                 "If it is gone for good, set the topic's `unclean.leader.election.enable=true` "
                 "to accept the loss of its records."}},
     [MODEL_REASON_DIR_FAILED] = {
@@ -828,7 +829,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "be lost, and that their [share groups](share-groups.md) may need a reset. If no "
                 "operator requested the election, check `unclean.leader.election.enable` with "
                 "`barnabas topic describe-config TOPIC`. `barnabas set-aside list TOPIC` shows "
-                "the [discarded records](damage.md#records-that-are-set-aside) that the replicas "
+                "the [discarded records](repair.md#set-aside-data) that the replicas "
                 "have kept."}},
     [MODEL_REASON_ADDRESS_SHARED] = {
         .key = "address_shared", .severity = MODEL_HEALTH_WARNING,
@@ -885,7 +886,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .expr = "barnabas_log_dir_waiting_bytes > 0",
             .summary = "A move or a restore waits for space in {{ $labels.path }} on "
                 "{{ $labels.instance }}.",
-            .runbook = "A move or a restore [does not fit](disk-space.md#what-fits), and waits "
+            .runbook = "A move or a restore [does not fit](disks.md#disk-space), and waits "
                 "so that producers keep their space. `barnabas broker list-dirs` shows what uses "
                 "the disk. Free some space or cancel the work. For a restore, `barnabas topic "
                 "purge` also helps."}},
@@ -978,7 +979,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .expr = "barnabas_set_aside_unexplained_items > 0",
             .summary = "{{ $labels.instance }} has data in {{ $labels.path }} that the metadata "
                 "cannot explain.",
-            .runbook = "The broker has [set aside](set-aside.md) data that may be the last copy, "
+            .runbook = "The broker has [set aside](repair.md#set-aside-data) data "
+                "that may be the last copy, "
                 "and does not erase it by itself. `barnabas set-aside list` gives the reasons. "
                 "If the cluster runs with empty or old metadata, put the current metadata back. "
                 "If that is lost, [adopt the topics](runbooks.md#lost-metadata). Otherwise read "
@@ -1139,7 +1141,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .expr = "barnabas_self_healing_goals{state=\"blocked\"} > 0",
             .summary = "Self-healing cannot continue ({{ $labels.trigger }}).",
             .runbook = "`barnabas healing describe` gives the cause and the remedy. "
-                "[Self-healing](self-healing.md) may be paused, may have stopped because several "
+                "[Self-healing](repair.md#self-healing) may be paused, "
+                "may have stopped because several "
                 "brokers are down, or may lack a broker with space. It continues when the cause "
                 "is gone."},
         .alerts[1] = {.name = "BarnabasRebuildProposed", .duration = "1m",

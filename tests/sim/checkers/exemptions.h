@@ -20,7 +20,7 @@
     X(ACKS_ONE_LOSS, EXCUSED, "A cluster may lose a record that was acknowledged with acks=1.")    \
     X(RETRY_OF_LOST_BATCH, SKIPPED,                                                                \
       "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
-    LIMIT(SKIPPED_BATCH_RETURNS, EXCUSED, "damage.md#limit-skipped-batch-returns",                 \
+    LIMIT(SKIPPED_BATCH_RETURNS, EXCUSED, "limits.md#limit-skipped-batch-returns",                 \
           "A replica that was offline during a skip keeps a batch whose retry was stored since.")  \
     X(STALE_GROUP_COORDINATOR, EXCUSED,                                                            \
       "A replaced coordinator returns superseded offsets until it learns of its successor.")       \
@@ -41,7 +41,7 @@
       "A successor may lose its disk, a segment or unsynced writes after it has caught up.")       \
     X(REELECTED_TO_RECOVER, EXCUSED,                                                               \
       "A leader that must first recover its log in the new epoch fails its waiting writes.")       \
-    LIMIT(CANCELLED_LEADER, EXCUSED, "self-healing.md#limit-cancelled-leader",                     \
+    LIMIT(CANCELLED_LEADER, EXCUSED, "limits.md#limit-cancelled-leader",                           \
           "A cancellation removes a new replica that leads at once if an original one is not in "  \
           "sync.")                                                                                 \
     /* Responses to clients */                                                                     \
@@ -108,7 +108,7 @@
     X(SEGMENT_SWAP, SKIPPED,                                                                       \
       "The files of a log are inconsistent while the cleaner swaps segments.")                     \
     LIMIT(                                                                                         \
-        COMPACTION_PAST_REPLICA, EXCUSED, "operations.md#limit-compaction-past-replica",           \
+        COMPACTION_PAST_REPLICA, EXCUSED, "limits.md#limit-compaction-past-replica",               \
         "The cleaner waits neither for a new replica nor beyond log.cleaner.replica.timeout.ms.")  \
     X(DEFERRED_STATISTICS, SKIPPED,                                                                \
       "A deferred callback may still have to mark a replica or group as changed.")                 \
@@ -132,9 +132,9 @@
     /* Unavoidable losses */                                                                       \
     X(UNCLEAN_ELECTION_LOSS, EXCUSED,                                                              \
       "A reported unclean election after a loss of data may lose records.")                        \
-    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "operations.md#limit-unconsulted-replica",                 \
+    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "limits.md#limit-unconsulted-replica",                     \
           "A leader cannot recover records from a replica that did not answer.")                   \
-    LIMIT(UNCONSULTED_STORE, EXCUSED, "backup.md#limit-unconsulted-store",                         \
+    LIMIT(UNCONSULTED_STORE, EXCUSED, "limits.md#limit-unconsulted-store",                         \
           "A leader that a fault keeps from its backup waits for "                                 \
           "remote.backup.election.timeout.ms.")                                                    \
     X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
@@ -142,16 +142,16 @@
     X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \
       "A follower that reports a conflict keeps its records and stays out of the ISR.")            \
     X(DAMAGED_LEADER, EXCUSED, "A follower cannot fetch past damage in the log of its leader.")    \
-    LIMIT(BLOCKED_RESTORE, EXCUSED, "tiered-storage.md#limit-blocked-restore",                     \
+    LIMIT(BLOCKED_RESTORE, EXCUSED, "limits.md#limit-blocked-restore",                             \
           "A restore waits while remote log metadata is reported as lost.")                        \
     LIMIT(                                                                                         \
-        LOST_REMOTE_STATE, EXCUSED, "tiered-storage.md#limit-lost-remote-state",                   \
+        LOST_REMOTE_STATE, EXCUSED, "limits.md#limit-lost-remote-state",                           \
         "A follower cannot start after a remote segment that is lost, or whose metadata is lost.") \
     X(IRREPARABLE_DAMAGE, EXCUSED,                                                                 \
       "Reported damage remains if no replica has usable records, until the operator skips it.")    \
-    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "damage.md#limit-different-compaction",                   \
+    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "limits.md#limit-different-compaction",                   \
           "Intact batches cannot repair a replica that was compacted to a different offset.")      \
-    LIMIT(LATE_REPLICAS, EXCUSED, "operations.md#limit-late-replicas",                             \
+    LIMIT(LATE_REPLICAS, EXCUSED, "limits.md#limit-late-replicas",                                 \
           "A restored leader waits only for leader.recovery.timeout.ms.")                          \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
     X(RESTORED_SEGMENT, EXCUSED,                                                                   \
@@ -202,7 +202,7 @@
       "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
     X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
       "A delayed record could finish an upload, so it stays until another one replaces it.")       \
-    LIMIT(LATE_OBJECT, EXCUSED, "tiered-storage.md#limit-late-object",                             \
+    LIMIT(LATE_OBJECT, EXCUSED, "limits.md#limit-late-object",                                     \
           "No broker can know of an object that arrives after its request has failed.")            \
     X(SILENT_OBJECT_DAMAGE, EXCUSED,                                                               \
       "A broker cannot report a flipped bit in an object that it has not read.")                   \
@@ -219,13 +219,13 @@
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up recovery points before they expire.")               \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
-    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "backup.md#limit-empty-description",                         \
+    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "limits.md#limit-empty-description",                         \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
-    LIMIT(EXPIRED_BEFORE_COMPARISON, EXCUSED, "backup.md#limit-expired-before-comparison",         \
+    LIMIT(EXPIRED_BEFORE_COMPARISON, EXCUSED, "limits.md#limit-expired-before-comparison",         \
           "After a revert, a leader cannot tell whether it had records that have since expired.")  \
-    LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "disks.md#limit-no-space-to-rejoin",                        \
+    LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "limits.md#limit-no-space-to-rejoin",                       \
           "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
-    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "disk-space.md#limit-full-without-backlog",               \
+    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "limits.md#limit-full-without-backlog",                   \
           "Other data may keep a disk full that has freed all but its active segments.")           \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier recovery point may have reported records.")      \

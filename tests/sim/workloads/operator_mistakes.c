@@ -325,7 +325,7 @@ static bool has_reported_loss(const struct mistaken_operator *self, const struct
 }
 
 /* An old copy of a disk can bring back records that the operator had removed from every replica.
- * The follower keeps them until the operator accepts their loss, as operations.md describes. */
+ * The follower keeps them until the operator accepts their loss, as repair.md describes. */
 static bool has_conflict_over_removed_records(const struct mistaken_operator *self)
 {
     const struct simulation *run = self->actor.simulation;

@@ -220,7 +220,7 @@ static void test_rack_repair(void **state)
     EXPECT(RACKS, "", "1:rack>125");
 }
 
-/* Source: broker/docs/disk-space.md. */
+/* Source: broker/docs/disks.md. */
 static void test_moves_use_the_account(void **state)
 {
     (void)state;
