@@ -4,7 +4,7 @@
  * would then be refused or stalled. One principal may use at most its share. The last part of the
  * limit is a reserve, which admits a principal only up to a small allowance.
  *
- * The table yields the one in broker/docs/security.md, and tests/integration/test_tenants.py
+ * The table yields the one in broker/memory/README.md, and tests/integration/test_tenants.py
  * requires a scenario for each row. budget.h applies the rule to accounts. */
 #pragma once
 

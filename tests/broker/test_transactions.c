@@ -93,7 +93,7 @@ static void test_new_instance_fences(void **state)
 }
 
 /* A fenced instance stays fenced (KIP-98) if its successor uses the original protocol. This is an
- * intended difference from Kafka; see broker/docs/compatibility.md. */
+ * intended difference from Kafka; see tests/interop/differential/corner-cases.md. */
 static void test_successor_with_original_protocol(void **state)
 {
     (void)state;

@@ -27,7 +27,7 @@ class Case:
     since: int = 0
     until: int = 99
     listener: str = None
-    label: str = None  # Identifies the case in compatibility.md.
+    label: str = None  # Identifies the case in corner-cases.md.
     deletes: bool = False  # The topics and groups must be restored after each request.
     verdict_only: bool = False  # If both brokers allow the request, their responses are not compared.
     prepare: object = None  # Is called with each broker before the request.

@@ -109,7 +109,7 @@ class Aliases:
             return ERROR_NAMES.get(value, value)
         if api == 'AlterShareGroupOffsets' and name == 'TopicId' and any(
                 ERROR_NAMES[partition['ErrorCode']] == 'TOPIC_AUTHORIZATION_FAILED' for partition in struct['Partitions']):
-            return ZERO_UUID  # Only Kafka reveals the id (broker/docs/compatibility.md).
+            return ZERO_UUID  # Only Kafka reveals the id (corner-cases.md).
         if isinstance(value, uuid.UUID) and value not in (ZERO_UUID, UNKNOWN_UUID):
             return self._alias('id', value, struct.get('Name'))
         if name in ('MemberId', 'Leader') and (match := MEMBER_ID.fullmatch(value)):

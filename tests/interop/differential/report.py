@@ -7,7 +7,7 @@ import re
 
 from .compare_responses import outcomes
 
-COMPATIBILITY_PAGE = os.path.join(os.path.dirname(__file__), '../../../broker/docs/compatibility.md')
+PAGES = ['../../../broker/docs/compatibility.md', 'corner-cases.md']
 EXAMPLE_CHARS = 700
 
 
@@ -18,11 +18,14 @@ def compile_pattern(pattern):
 
 
 def read_patterns():
-    """Reads the patterns that describe intended differences from the HTML comments in
-    broker/docs/compatibility.md. Returns {pattern: regular expression}.
+    """Reads the patterns that describe intended differences from the HTML comments in PAGES.
+    Returns {pattern: regular expression}.
     """
-    with open(COMPATIBILITY_PAGE) as page:
-        return {pattern: compile_pattern(pattern) for line in page if line.startswith('|') for pattern in re.findall('<!-- (.*?) -->', line)}
+    rows = []
+    for name in PAGES:
+        with open(os.path.join(os.path.dirname(__file__), name)) as page:
+            rows += [line for line in page if line.startswith('|')]
+    return {pattern: compile_pattern(pattern) for row in rows for pattern in re.findall('<!-- (.*?) -->', row)}
 
 
 def show(value, limit=None):
@@ -44,7 +47,7 @@ class Report:
         self.unexplained = collections.defaultdict(list)
 
     def add(self, exchange, differences):
-        """Records one request and both brokers' responses. Returns the differences that compatibility.md does not
+        """Records one request and both brokers' responses. Returns the differences that PAGES do not
         list.
         """
         if not exchange.is_probe:

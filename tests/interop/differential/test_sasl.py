@@ -20,7 +20,7 @@ pytestmark = pytest.mark.interop
 SESSION_MS = 6000
 SCRAM = 'SCRAM-SHA-256'
 METADATA = ('Metadata', 1, dict(Topics=[]))
-# The outcomes (Kafka, Barnabas) of the first step that differs. broker/docs/compatibility.md gives the reasons.
+# The outcomes (Kafka, Barnabas) of the first step that differs. compatibility.md and corner-cases.md give the reasons.
 INTENDED = {'repeated nonce': ('SASL_AUTHENTICATION_FAILED', 'NONE'), 'request during the exchange': ('served', 'disconnected'),
             'renewal with another mechanism': ('NONE', 'UNSUPPORTED_SASL_MECHANISM')}
 

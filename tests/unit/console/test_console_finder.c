@@ -1,4 +1,4 @@
-/* Tests finding by a part of a name at the `:` prompt. The rules are in console/docs/guide.md. */
+/* Tests finding by a part of a name at the `:` prompt. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -232,9 +232,9 @@ static void test_commands_of_0_10_0_keep_working(UNUSED void **state)
     free(text);
 }
 
-static void test_guide_defines_each_verb_once(UNUSED void **state)
+static void test_each_verb_is_defined_once(UNUSED void **state)
 {
-    char *guide = read_source("console/docs/guide.md");
+    char *guide = read_source("console/ARCHITECTURE.md");
     char *verbs = strstr(guide, "| Verbs | Meanings |");
     char *former = strstr(guide, "| Former | Current |");
     ASSERT(verbs != NULL && former != NULL && former > verbs);
@@ -251,7 +251,7 @@ static void test_guide_defines_each_verb_once(UNUSED void **state)
         }
         const char *found = strstr(verbs, word);
         if (found == NULL || strstr(found + 1, word) != NULL) {
-            fail_msg("the guide must define the verb of %s once", c->name);
+            fail_msg("ARCHITECTURE.md must define the verb of %s once", c->name);
         }
     }
     for (const struct command_alias *a = command_table.former_names; a->name != NULL; a++) {
@@ -358,7 +358,7 @@ TEST_MAIN()
         cmocka_unit_test(test_help_fits_the_screen),
         cmocka_unit_test(test_every_row_is_well_formed),
         cmocka_unit_test(test_commands_of_0_10_0_keep_working),
-        cmocka_unit_test(test_guide_defines_each_verb_once),
+        cmocka_unit_test(test_each_verb_is_defined_once),
         cmocka_unit_test(test_a_partition_is_one_argument),
         cmocka_unit_test(test_every_alias_runs_its_command),
         cmocka_unit_test(test_the_manual_gives_short_forms),

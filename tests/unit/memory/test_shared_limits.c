@@ -54,13 +54,13 @@ static void the_manual_has_the_table(void **state)
                      row->allowance_divisor);
     }
     bytes_printf(&table, "\n");
-    FILE *file = fopen(SECURITY_PAGE, "r");
+    FILE *file = fopen(LIMITS_PAGE, "r");
     assert_non_null(file);
     assert_true(fread(page, 1, sizeof page - 1, file) > 0);
     fclose(file);
     if (strstr(page, (const char *)table.data) == NULL) {
         fputs((const char *)table.data, stdout);
-        fail_msg("copy the table above into %s", SECURITY_PAGE);
+        fail_msg("copy the table above into %s", LIMITS_PAGE);
     }
     bytes_free(&table);
 }

@@ -37,7 +37,7 @@ def refresh(s):
 
 
 def pick_subscription(s, member):
-    # No member joins without topics, because Kafka may then put partitions in its target (broker/docs/compatibility.md).
+    # No member joins without topics, because Kafka may then put partitions in its target (corner-cases.md).
     return [s.prefix + name for name in s.usually(s.pick('a', 'a', 'ab', 'b'), '' if member.epoch else 'z', 'aa', 'az')]
 
 
