@@ -76,7 +76,7 @@ struct api_context {
     void (*drop_connection)(void *ctx, struct request *request, const char *why);
     /* Pauses (if `held` is true) or resumes the reading of further requests from this request's
      * connection. An API_PIPELINED handler holds the connection until its changes are applied. */
-    void (*hold_connection)(void *ctx, struct request *request, bool held);
+    void (*mute_connection)(void *ctx, struct request *request, bool muted);
     /* Sets whether a network thread may validate the connection's later batches before they are
      * authorized. */
     void (*validate_ahead)(void *ctx, struct request *request, bool enabled);

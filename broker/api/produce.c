@@ -453,7 +453,7 @@ static void on_validated(struct request *request, const struct validation_result
         }
         complete_next_part(produce, &results[i]);
     }
-    request->api->hold_connection(request->api->ctx, request, false);
+    request->api->mute_connection(request->api->ctx, request, false);
     process_parts(produce, 0);
 }
 
@@ -462,7 +462,7 @@ static void on_pause_end(struct replica_watch *watch)
     struct produce *produce = CONTAINER_OF(watch, struct produce, pause_end);
     struct request *request = produce->request;
     env_timer_cancel(request->api->env, &produce->timeout);
-    request->api->hold_connection(request->api->ctx, request, false);
+    request->api->mute_connection(request->api->ctx, request, false);
     process_parts(produce, 0);
 }
 
@@ -488,7 +488,7 @@ static bool await_takeover(struct produce_part *part)
     part->append.error = KAFKA_NONE;
     replica_watch(replica, &produce->pause_end);
     env_timer_set(api->env, &produce->timeout, produce->takeover_deadline_ms);
-    api->hold_connection(api->ctx, produce->request, true);
+    api->mute_connection(api->ctx, produce->request, true);
     return true;
 }
 
@@ -509,7 +509,7 @@ static void start_validation_job(struct produce *produce)
         }
     }
     validation_job_submit(produce->job);
-    request->api->hold_connection(request->api->ctx, request, true);
+    request->api->mute_connection(request->api->ctx, request, true);
 }
 
 /* Like validate_batch(), but uses the work of a network thread if possible. */
@@ -552,8 +552,8 @@ static void process_parts(struct produce *produce, size_t budget)
         if (replica == NULL) {
             complete_next_part(produce, NULL);
         } else if (replica_is_paused(replica)) {
-            replica_hold(replica, &produce->pause_end, false);
-            request->api->hold_connection(request->api->ctx, request, true);
+            replica_defer_write(replica, &produce->pause_end, false);
+            request->api->mute_connection(request->api->ctx, request, true);
             return;
         } else if (validate_part(part, log_configuration(replica_log(replica)), budget, &result)) {
             budget -= result.cost;
@@ -715,7 +715,7 @@ static void on_verified(struct txn_verification *verification)
         }
         part->append.error = error;
     }
-    request->api->hold_connection(request->api->ctx, request, false);
+    request->api->mute_connection(request->api->ctx, request, false);
     process_parts(produce, EVENT_LOOP_BUDGET);
 }
 
@@ -740,7 +740,7 @@ static void verify_and_process(struct produce *produce)
     } else if (txn_verify(request->api->transactions, &produce->verification)) {
         on_verified(&produce->verification);
     } else {
-        request->api->hold_connection(request->api->ctx, request, true);
+        request->api->mute_connection(request->api->ctx, request, true);
     }
 }
 

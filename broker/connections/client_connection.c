@@ -185,7 +185,7 @@ void conn_update_pause(struct conn *conn)
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
      * because startup depends on their Raft traffic. */
     bool early = !conn->server->serving && conn->listener->kind == API_BROKER;
-    bool pause = early || conn->held || first_request_must_finish(conn) ||
+    bool pause = early || conn->muted || first_request_must_finish(conn) ||
                  env_timer_armed(&conn->throttle) || conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
                  env_conn_queued(conn->server->env, conn->id) > CONN_OUTPUT_MAX;
@@ -277,11 +277,11 @@ static void send_response(void *ctx UNUSED, struct request *request)
     }
 }
 
-static void hold_connection(void *ctx UNUSED, struct request *request, bool held)
+static void mute_connection(void *ctx UNUSED, struct request *request, bool muted)
 {
     struct conn *conn = request->conn;
     if (conn != NULL && !conn->closed) {
-        conn->held = held;
+        conn->muted = muted;
         conn_update_pause(conn);
     }
 }
@@ -729,7 +729,7 @@ void socket_server_set_callbacks(const struct socket_server *server)
 {
     server->api->send_response = send_response;
     server->api->drop_connection = drop_connection;
-    server->api->hold_connection = hold_connection;
+    server->api->mute_connection = mute_connection;
     server->api->validate_ahead = validate_ahead;
     server->api->throttle_connection = throttle_connection;
     server->api->authenticate = authentication_handle;

@@ -47,7 +47,7 @@ struct conn {
     int64_t throttled_until_ms;
     struct memory_account *slot_owner; /* Counts it in LIMIT_CONNECTION_SLOTS. May be NULL. */
     int inspections; /* What a network thread does with its requests: a mask of enum inspection. */
-    bool held;       /* A handler has paused reading until it finishes its request. */
+    bool muted;      /* A handler has paused reading until it finishes its request. */
     bool in_tls_handshake;
     bool has_node_certificate; /* The client certificate maps to sasl.node.user. */
     bool thread_is_chosen;     /* num.network.threads has been applied to the connection. */

@@ -41,7 +41,7 @@ struct sender {
     UT_hash_handle hh;
 };
 
-struct held_frame {
+struct charged_frame {
     struct list node; /* Entry in the connection's `frames`, and later in `retained`. */
     struct buf *frame;
     struct memory_charge charge;
@@ -112,9 +112,9 @@ static void sweep_within(struct request_memory *memory, int64_t delay_ms)
     }
 }
 
-static void schedule_sweep_for(struct request_memory *memory, const struct held_frame *held)
+static void schedule_sweep_for(struct request_memory *memory, const struct charged_frame *charged)
 {
-    bool needed = held->blocked != NULL || memory->waiter_count > 0;
+    bool needed = charged->blocked != NULL || memory->waiter_count > 0;
     sweep_within(memory, needed ? SWEEP_BUSY_MS : SWEEP_IDLE_MS);
 }
 
@@ -131,21 +131,21 @@ static void on_memory_freed(struct request_memory *memory, struct request_queue 
     }
 }
 
-static bool is_frame_in_use(const struct held_frame *held)
+static bool is_frame_in_use(const struct charged_frame *charged)
 {
-    return atomic_load(&held->frame->refs) > 1;
+    return atomic_load(&charged->frame->refs) > 1;
 }
 
-static void free_frame(struct request_memory *memory, struct held_frame *held)
+static void free_frame(struct request_memory *memory, struct charged_frame *charged)
 {
-    if (held->blocked != NULL) {
-        held->blocked->memory.unblocker = NULL;
+    if (charged->blocked != NULL) {
+        charged->blocked->memory.unblocker = NULL;
     }
-    list_remove(&held->node);
-    memory_charge_release(&held->charge);
-    on_memory_freed(memory, held->overdrawn);
-    buf_unref(held->frame);
-    mem_free(held);
+    list_remove(&charged->node);
+    memory_charge_release(&charged->charge);
+    on_memory_freed(memory, charged->overdrawn);
+    buf_unref(charged->frame);
+    mem_free(charged);
 }
 
 static void schedule_check(struct conn *conn)
@@ -220,12 +220,12 @@ static void admit_waiters(struct request_memory *memory, struct use_state *use)
 static void sweep(struct env_timer *timer)
 {
     struct request_memory *memory = CONTAINER_OF(timer, struct request_memory, sweep_timer);
-    LIST_FOREACH_ENTRY(held, &memory->retained, struct held_frame, node) {
-        struct conn *blocked = held->blocked;
-        if (is_frame_in_use(held)) {
-            schedule_sweep_for(memory, held);
+    LIST_FOREACH_ENTRY(charged, &memory->retained, struct charged_frame, node) {
+        struct conn *blocked = charged->blocked;
+        if (is_frame_in_use(charged)) {
+            schedule_sweep_for(memory, charged);
         } else {
-            free_frame(memory, held);
+            free_frame(memory, charged);
             if (blocked != NULL) {
                 conn_update_pause(blocked);
             }
@@ -243,11 +243,11 @@ static void sweep(struct env_timer *timer)
  * requests reuses the same memory. */
 static void free_oldest_retained(struct request_memory *memory)
 {
-    LIST_FOREACH_ENTRY(held, &memory->retained, struct held_frame, node) {
-        if (is_frame_in_use(held) || held->blocked != NULL) {
+    LIST_FOREACH_ENTRY(charged, &memory->retained, struct charged_frame, node) {
+        if (is_frame_in_use(charged) || charged->blocked != NULL) {
             break;
         }
-        free_frame(memory, held);
+        free_frame(memory, charged);
     }
 }
 
@@ -405,23 +405,24 @@ void request_memory_on_frame(struct conn *conn, struct buf *frame)
     struct conn_memory *state = &conn->memory;
     ASSERT(!request_memory_is_waiting(conn));
     free_oldest_retained(conn->server->request_memory);
-    struct held_frame *held = MEM_NEW(struct held_frame, .frame = buf_ref(frame),
-                                      .charge = state->charge, .overdrawn = end_receiving(conn));
+    struct charged_frame *charged =
+        MEM_NEW(struct charged_frame, .frame = buf_ref(frame), .charge = state->charge,
+                .overdrawn = end_receiving(conn));
     state->charge = (struct memory_charge){0};
-    list_push(&state->frames, &held->node);
+    list_push(&state->frames, &charged->node);
     state->frame_count++;
     int64_t bytes = (int64_t)frame->size + REQUEST_OVERHEAD_BYTES;
-    if (held->charge.bytes > 0) {
-        memory_charge_add(&held->charge, bytes - held->charge.bytes);
+    if (charged->charge.bytes > 0) {
+        memory_charge_add(&charged->charge, bytes - charged->charge.bytes);
         return;
     }
     enum memory_use use = use_of(conn, frame->data, frame->size);
     if (!memory_has_room(conn->account, use, bytes)) {
         use = MEMORY_DELAYED_REQUESTS;
-        held->blocked = conn;
-        state->unblocker = held;
+        charged->blocked = conn;
+        state->unblocker = charged;
     }
-    memory_charge_set(&held->charge, conn->account, use, bytes);
+    memory_charge_set(&charged->charge, conn->account, use, bytes);
 }
 
 /* Returns true if the connection's latest request waits only for the broker: for a turn, or for
@@ -446,16 +447,16 @@ static int64_t decoded_bytes(const struct request *request)
 }
 
 /* Returns the growth of the backlog, in bytes. */
-static int64_t charge_decoded(struct held_frame *held, const struct request *request)
+static int64_t charge_decoded(struct charged_frame *charged, const struct request *request)
 {
-    struct memory_account *account = held->charge.account;
-    enum memory_use use = held->decoded.bytes > 0 ? held->decoded.use : held->charge.use;
+    struct memory_account *account = charged->charge.account;
+    enum memory_use use = charged->decoded.bytes > 0 ? charged->decoded.use : charged->charge.use;
     int64_t bytes = decoded_bytes(request);
-    int64_t growth = bytes - held->decoded.bytes;
-    if (held->is_delayed || !memory_has_room(account, use, growth)) {
+    int64_t growth = bytes - charged->decoded.bytes;
+    if (charged->is_delayed || !memory_has_room(account, use, growth)) {
         use = MEMORY_DELAYED_REQUESTS;
     }
-    memory_charge_set(&held->decoded, account, use, bytes);
+    memory_charge_set(&charged->decoded, account, use, bytes);
     return use == MEMORY_DELAYED_REQUESTS ? growth : 0;
 }
 
@@ -463,26 +464,29 @@ void request_memory_on_delay(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
     ASSERT(state->frame_count > 0);
-    struct held_frame *held = CONTAINER_OF(state->frames.prev, struct held_frame, node);
+    struct charged_frame *charged = CONTAINER_OF(state->frames.prev, struct charged_frame, node);
     const struct request *request = CONTAINER_OF(conn->requests.prev, struct request, node);
     /* A client chooses how long it is throttled, and other accounts may need this overdraft. */
     bool is_throttled_overdraft =
-        held->overdrawn != NULL && conn->deferred == request && env_timer_armed(&conn->throttle) &&
-        held->charge.bytes > memory_budget_usage(conn->server->env, MEMORY_OVERDRAFTS).share_bytes;
-    if (!held->is_delayed && !authentication_is_incomplete(conn) &&
+        charged->overdrawn != NULL && conn->deferred == request &&
+        env_timer_armed(&conn->throttle) &&
+        charged->charge.bytes >
+            memory_budget_usage(conn->server->env, MEMORY_OVERDRAFTS).share_bytes;
+    if (!charged->is_delayed && !authentication_is_incomplete(conn) &&
         (is_throttled_overdraft || !waits_only_for_broker(conn, request))) {
-        held->is_delayed = true;
-        held->blocked = NULL;
+        charged->is_delayed = true;
+        charged->blocked = NULL;
         state->unblocker = NULL;
         state->delayed_count++;
-        memory_charge_set(&held->charge, held->charge.account, MEMORY_DELAYED_REQUESTS,
-                          held->charge.bytes);
-        on_memory_freed(conn->server->request_memory, held->overdrawn);
-        held->overdrawn = NULL;
+        memory_charge_set(&charged->charge, charged->charge.account, MEMORY_DELAYED_REQUESTS,
+                          charged->charge.bytes);
+        on_memory_freed(conn->server->request_memory, charged->overdrawn);
+        charged->overdrawn = NULL;
     }
-    int64_t growth = charge_decoded(held, request);
+    int64_t growth = charge_decoded(charged, request);
     client_backlog_on_growth(
-        conn, growth + (held->charge.use == MEMORY_DELAYED_REQUESTS ? held->charge.bytes : 0));
+        conn,
+        growth + (charged->charge.use == MEMORY_DELAYED_REQUESTS ? charged->charge.bytes : 0));
 }
 
 int64_t request_memory_measure_backlog(struct conn *conn)
@@ -491,10 +495,10 @@ int64_t request_memory_measure_backlog(struct conn *conn)
     struct list *frame_node = conn->memory.frames.next;
     ASSERT(conn->memory.frame_count == conn->request_count);
     LIST_FOREACH(node, &conn->requests) {
-        struct held_frame *held = CONTAINER_OF(frame_node, struct held_frame, node);
-        (void)charge_decoded(held, CONTAINER_OF(node, struct request, node));
-        bytes += held->charge.use == MEMORY_DELAYED_REQUESTS ? held->charge.bytes : 0;
-        bytes += held->decoded.use == MEMORY_DELAYED_REQUESTS ? held->decoded.bytes : 0;
+        struct charged_frame *charged = CONTAINER_OF(frame_node, struct charged_frame, node);
+        (void)charge_decoded(charged, CONTAINER_OF(node, struct request, node));
+        bytes += charged->charge.use == MEMORY_DELAYED_REQUESTS ? charged->charge.bytes : 0;
+        bytes += charged->decoded.use == MEMORY_DELAYED_REQUESTS ? charged->decoded.bytes : 0;
         frame_node = frame_node->next;
     }
     return bytes;
@@ -504,21 +508,22 @@ void request_memory_release_finished(struct conn *conn)
 {
     struct request_memory *memory = conn->server->request_memory;
     for (; conn->memory.frame_count > conn->request_count; conn->memory.frame_count--) {
-        struct held_frame *held = CONTAINER_OF(conn->memory.frames.next, struct held_frame, node);
-        conn->memory.delayed_count -= held->is_delayed;
-        memory_charge_release(&held->decoded);
-        if (!is_frame_in_use(held)) {
-            free_frame(memory, held);
+        struct charged_frame *charged =
+            CONTAINER_OF(conn->memory.frames.next, struct charged_frame, node);
+        conn->memory.delayed_count -= charged->is_delayed;
+        memory_charge_release(&charged->decoded);
+        if (!is_frame_in_use(charged)) {
+            free_frame(memory, charged);
             continue;
         }
         /* Only the disk can release the frame now, so later batches must wait for it. */
-        if (held->charge.use == MEMORY_DELAYED_REQUESTS) {
-            memory_charge_set(&held->charge, held->charge.account, MEMORY_PRODUCE_REQUESTS,
-                              held->charge.bytes);
+        if (charged->charge.use == MEMORY_DELAYED_REQUESTS) {
+            memory_charge_set(&charged->charge, charged->charge.account, MEMORY_PRODUCE_REQUESTS,
+                              charged->charge.bytes);
         }
-        list_remove(&held->node);
-        list_push(&memory->retained, &held->node);
-        schedule_sweep_for(memory, held);
+        list_remove(&charged->node);
+        list_push(&memory->retained, &charged->node);
+        schedule_sweep_for(memory, charged);
     }
 }
 
@@ -573,7 +578,7 @@ struct request_memory *request_memory_new(struct socket_server *server)
 void request_memory_free(struct request_memory *memory)
 {
     LIST_FOREACH(node, &memory->retained) {
-        free_frame(memory, CONTAINER_OF(node, struct held_frame, node));
+        free_frame(memory, CONTAINER_OF(node, struct charged_frame, node));
     }
     ASSERT(memory->senders == NULL && memory->waiter_count == 0);
     env_timer_cancel(memory->server->env, &memory->sweep_timer);

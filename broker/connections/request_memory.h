@@ -29,8 +29,8 @@ struct conn_memory {
     struct sender *sender; /* The queues of the connection's account, once it has needed them. */
     struct list frames;    /* One for each pending request, in order of arrival. */
     int frame_count;
-    int delayed_count;            /* How many of them wait for a time of the client's choosing. */
-    struct held_frame *unblocker; /* The small request that must be freed before the next. */
+    int delayed_count; /* How many of them wait for a time of the client's choosing. */
+    struct charged_frame *unblocker; /* The small request that must be freed before the next. */
 
     /* The remaining fields describe the request that is being received. */
     struct request_queue *queue; /* NULL unless the request is large. */

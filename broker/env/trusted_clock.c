@@ -192,15 +192,15 @@ static struct proven_clock prove(const struct trusted_clock *before, int64_t tru
                        !clock_times_agree(trusted_ms, before->trusted_offset_ms);
     if (proven.pending_ms == 0 || (proven.pending_ms > 0) != (leap_ms > 0)) {
         proven.pending_ms = leap_ms;
-        proven.held_ms = 0;
+        proven.lasted_ms = 0;
     } else {
         proven.pending_ms =
             leap_ms > 0 ? MIN(proven.pending_ms, leap_ms) : MAX(proven.pending_ms, leap_ms);
-        proven.held_ms += facts->elapsed_ms;
+        proven.lasted_ms += facts->elapsed_ms;
     }
-    if (proven.held_ms >= facts->delay_ms) {
+    if (proven.lasted_ms >= facts->delay_ms) {
         proven.offset_ms += proven.pending_ms;
-        proven.pending_ms = proven.held_ms = 0;
+        proven.pending_ms = proven.lasted_ms = 0;
     }
     return proven;
 }

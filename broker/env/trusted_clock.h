@@ -5,7 +5,7 @@
  * time plus the time for which the machine has slept. An offset changes only when a clock jumps.
  *
  * Nodes share a time server, so their agreement does not make a time true. The trusted time says
- * what time it is. Expiry follows a leap of it only after that has held for a while. */
+ * what time it is. Expiry follows a leap of it only after that has lasted for a while. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -39,7 +39,7 @@ struct proven_clock {
         has_jump; /* A running node has seen one of these leaps. The others were gaps at a start. */
     int64_t offset_ms;
     int64_t pending_ms; /* The leap that is accepted next, which may be negative, or 0 for none. */
-    int64_t held_ms;    /* The running time for which that leap has held. */
+    int64_t lasted_ms;  /* The running time for which that leap has lasted. */
 };
 
 struct trusted_clock {

@@ -77,7 +77,7 @@ struct offloaded_conn {
         struct env_post deliver;
         struct list node; /* Entry in network_threads.conns. */
         bool is_being_recalled;
-        struct bytes held_commands;
+        struct bytes pending_commands;
     } on_loop;
 
     struct {

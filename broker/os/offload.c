@@ -28,9 +28,9 @@ static struct network_command *add_command(struct network_thread *thread,
                                            enum network_command_kind kind,
                                            struct offloaded_conn *conn)
 {
-    bool is_held = conn != NULL && conn->on_loop.is_being_recalled;
+    bool is_pending = conn != NULL && conn->on_loop.is_being_recalled;
     struct network_command *command = (void *)bytes_extend(
-        is_held ? &conn->on_loop.held_commands : &thread->unsent_commands, sizeof *command);
+        is_pending ? &conn->on_loop.pending_commands : &thread->unsent_commands, sizeof *command);
     command->kind = kind;
     command->conn = conn;
     return command;
@@ -151,9 +151,9 @@ static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
     struct os_conn *owner = conn->on_loop.conn;
     remove_conn(conn);
     bool is_open = os_conn_attach(owner, net);
-    struct bytes *held = &conn->on_loop.held_commands;
-    for (size_t at = 0; at < held->size; at += sizeof(struct network_command)) {
-        struct network_command *command = (void *)(held->data + at);
+    struct bytes *pending = &conn->on_loop.pending_commands;
+    for (size_t at = 0; at < pending->size; at += sizeof(struct network_command)) {
+        struct network_command *command = (void *)(pending->data + at);
         if (command->kind != COMMAND_SEND) {
             ASSERT(command->kind == COMMAND_SET_INSPECTOR);
         } else if (is_open) {
@@ -162,7 +162,7 @@ static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
             net_piece_free(&command->piece);
         }
     }
-    bytes_free(held);
+    bytes_free(pending);
     mem_free(conn);
 }
 
@@ -176,12 +176,12 @@ static void on_recalled(struct offloaded_conn *conn, struct net_conn *net)
         return;
     }
     if (net != NULL) {
-        /* The owner has closed the connection meanwhile. The held commands complete that. */
+        /* The owner has closed the connection meanwhile. The pending commands complete that. */
         add_conn_command(conn, COMMAND_ATTACH)->net = net;
     }
-    struct bytes *held = &conn->on_loop.held_commands;
-    bytes_append(&conn->thread->unsent_commands, held->data, held->size);
-    bytes_free(held);
+    struct bytes *pending = &conn->on_loop.pending_commands;
+    bytes_append(&conn->thread->unsent_commands, pending->data, pending->size);
+    bytes_free(pending);
 }
 
 static void handle_event(struct network_threads *all, struct network_event *event)
@@ -366,7 +366,7 @@ static void recall_conns(struct network_threads *all)
         list_remove(node);
         list_push(&all->conns, node);
         struct offloaded_conn *conn = CONTAINER_OF(node, struct offloaded_conn, on_loop.node);
-        /* Held output would keep the thread from reporting that earlier output has drained. */
+        /* Pending output would keep the thread from reporting that earlier output has drained. */
         if (!conn->on_loop.is_being_recalled && conn->queued_bytes == 0 &&
             should_leave_thread(all, conn)) {
             add_conn_command(conn, COMMAND_RECALL);

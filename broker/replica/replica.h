@@ -454,7 +454,7 @@ void replica_watch_cancel(struct replica_watch *watch);
 bool replica_is_paused(const struct replica *replica);
 /* Fires `watch` when the pause ends, whether or not this broker still leads. The watches fire in
  * the order of the calls, except for one that `goes_first`, before anything else can append. */
-void replica_hold(struct replica *replica, struct replica_watch *watch, bool goes_first);
+void replica_defer_write(struct replica *replica, struct replica_watch *watch, bool goes_first);
 /* Returns true for an in-sync follower whose leader has been asked to hand over. */
 bool replica_may_take_over(const struct replica *replica);
 /* Returns true if a handover may still hold writes. */

@@ -1,7 +1,7 @@
 /* Happy path: each ping carries its sender's wall clock -> the quorum leader compares the recent
  * ones with its own, and returns the result -> each node judges its clock by that result and by its
  * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the proven time, and
- * LEAP_FILE the time for which a leap has held.
+ * LEAP_FILE the time for which a leap has lasted.
  *
  * Failure modes: a ping or a response that was delayed, as by a paused process, is ignored. Apache
  * Kafka sends no clock, and while it leads the quorum, a node notices only its own jumps. If the
@@ -197,7 +197,7 @@ static void store(struct clock_check *self, int64_t interval_ms)
             .state = self->clock.state,
             .proven_ms = MAX(clock_trusted_ms(env) - clock_unproven_ms(env), 0),
             .confirmed_ms = self->confirmed_ms,
-            .leap = {proven->has_jump, {proven->held_ms, proven->pending_ms}}};
+            .leap = {proven->has_jump, {proven->lasted_ms, proven->pending_ms}}};
         self->stored_at_ms = clock_steady_ms(env);
         submit_job(self, (struct env_job){.run = write_files, .done = on_written});
     }
@@ -494,7 +494,7 @@ static void on_read(struct env_job *job)
     self->clock = trusted_clock_start(self->stored_at_ms, env_wall_ms(env), self->stored.state,
                                       self->stored.proven_ms);
     self->clock.proven.has_jump = self->stored.leap.flags != 0;
-    self->clock.proven.held_ms = self->stored.leap.values[0];
+    self->clock.proven.lasted_ms = self->stored.leap.values[0];
     self->clock.proven.pending_ms = self->stored.leap.values[1];
     self->confirmed_ms = self->stored.confirmed_ms;
     env->trusted_clock = &self->clock;

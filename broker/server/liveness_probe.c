@@ -22,7 +22,7 @@ enum {
     PROBE_RETRY_MS = 20,
     /* Brokers that are killed together close their connections some time apart. After the first is
      * fenced, the others wait this long, so that no ISR shrinks to a broker that is exiting. */
-    PROBE_HOLD_MS = 250,
+    PROBE_DELAY_MS = 250,
     PROBE_ATTEMPTS_MAX = 3
 };
 
@@ -37,7 +37,7 @@ struct liveness_probe {
     int attempts;
     bool conn_open; /* `conn` is open or connecting. */
     bool connected;
-    bool was_held;
+    bool was_delayed;
     struct env_timer timer;
     char host[NODE_HOST_MAX];
     uint16_t port;
@@ -97,11 +97,11 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
         return;
     }
     int64_t now_ms = env_now_ms(broker->env);
-    if (reason == ERR_REFUSED && !probe->was_held && now_ms < broker->probes_held_until_ms) {
-        probe->was_held = true;
+    if (reason == ERR_REFUSED && !probe->was_delayed && now_ms < broker->probes_delayed_until_ms) {
+        probe->was_delayed = true;
         probe->conn_open = false;
         probe->attempts = 0;
-        env_timer_set(broker->env, &probe->timer, broker->probes_held_until_ms);
+        env_timer_set(broker->env, &probe->timer, broker->probes_delayed_until_ms);
         return;
     }
     if (reason == ERR_REFUSED) {
@@ -109,7 +109,7 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
         err_set(&text, "the broker process has exited (connection refused at %s)", probe->address);
         if (controller_broker_died(broker->controller, probe->broker_id, probe->broker_epoch,
                                    probe->since_ms, text.text)) {
-            broker->probes_held_until_ms = now_ms + PROBE_HOLD_MS;
+            broker->probes_delayed_until_ms = now_ms + PROBE_DELAY_MS;
         }
     } else {
         env_info(broker->env,

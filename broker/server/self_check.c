@@ -311,7 +311,7 @@ static void check_clock(struct self_check *self)
     const struct proven_clock *proven = &broker->env->trusted_clock->proven;
     int64_t size_ms = MAX(leap_ms, -leap_ms);
     int64_t left_ms =
-        settings_long(broker->settings->values, "clock.trust.delay.ms") - proven->held_ms;
+        settings_long(broker->settings->values, "clock.trust.delay.ms") - proven->lasted_ms;
     /* A day is enough to expire a held topic. */
     bool is_suspect = proven->has_jump || leap_ms < 0
                           ? size_ms >= DAY_MS || (leap_ms > 0 && leap_would_delete_records(broker))

@@ -171,8 +171,8 @@ struct broker {
     int64_t leaderless_s;
     int32_t recorded_epoch; /* The last epoch whose leader this process has recorded. */
     struct own_principals own_principals;
-    struct list probes;           /* Liveness probes in progress. */
-    int64_t probes_held_until_ms; /* No probe fences a broker before this time. */
+    struct list probes;              /* Liveness probes in progress. */
+    int64_t probes_delayed_until_ms; /* No probe fences a broker before this time. */
     /* The state of verifying each broker's advertised endpoints, in a hash table keyed by broker
      * id. */
     struct endpoint_check *endpoint_checks;

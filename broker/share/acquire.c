@@ -14,7 +14,7 @@ enum {
     READ_AHEAD_EXPIRY_MS = 2000
 };
 
-static int64_t held_bytes(const struct read_ahead *ahead)
+static int64_t charged_bytes(const struct read_ahead *ahead)
 {
     return ahead->bytes != NULL ? (int64_t)ahead->bytes->size : 0;
 }
@@ -34,7 +34,7 @@ static void drop(struct share_partition *p, bool was_wasted)
     } else if (!was_wasted && is_partial(ahead) && ahead->read_bytes < READ_MAX_BYTES) {
         ahead->read_bytes *= 2;
     }
-    p->group->shares->read_ahead_bytes -= held_bytes(ahead);
+    p->group->shares->read_ahead_bytes -= charged_bytes(ahead);
     list_remove(&ahead->node);
     RELEASE_AND_NULL(buf_unref, ahead->bytes);
     MEM_FREE_AND_NULL(ahead->batches);
@@ -132,7 +132,7 @@ static void index_batches(struct read_ahead *ahead, const struct replica_read *r
         replica_read_each_aborted(read, log, ahead->first_offset, add_aborted, &txns) > 0) {
         qsort(txns.items, txns.count, sizeof *txns.items, compare_txns);
     }
-    for (uint32_t at = 0; at < held_bytes(ahead);) {
+    for (uint32_t at = 0; at < charged_bytes(ahead);) {
         struct batch batch;
         enum err error =
             batch_parse(ahead->bytes->data + at, ahead->bytes->size - at, &batch, NULL);
@@ -161,7 +161,7 @@ static void end_read(struct share_partition *p)
         ahead->end_offset = read->next_offset;
         ahead->is_new = true;
         index_batches(ahead, result, replica_log(replica));
-        shares->read_ahead_bytes += held_bytes(ahead);
+        shares->read_ahead_bytes += charged_bytes(ahead);
         shares->read_ahead_expiry.fire = on_expiry;
         mark_used(p);
         trim(shares);
@@ -226,7 +226,7 @@ static size_t batch_index(const struct read_ahead *ahead, int64_t offset)
 static int64_t bytes_from(const struct read_ahead *ahead, int64_t offset)
 {
     size_t i = batch_index(ahead, offset);
-    return i < ahead->batch_count ? held_bytes(ahead) - ahead->batches[i].position : 0;
+    return i < ahead->batch_count ? charged_bytes(ahead) - ahead->batches[i].position : 0;
 }
 
 /* Returns true if another read would not give the fetch more records. */

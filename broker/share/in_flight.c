@@ -268,15 +268,15 @@ static bool acquire_batch(struct acquisition *a, const struct in_flight_batch *b
         if (is_new) {
             add_to_unit(a, &piece);
         }
-        struct in_flight_range held = piece;
-        held.end_offset = piece.first_offset += count;
-        held.state = SHARE_ACQUIRED;
-        held.owner = a->actor->owner;
-        held.lock_until_ms = a->actor->lock_until_ms;
-        held.delivery_count = (int16_t)smaller(held.delivery_count + 1, INT16_MAX);
-        append(&a->changes, held);
+        struct in_flight_range acquired = piece;
+        acquired.end_offset = piece.first_offset += count;
+        acquired.state = SHARE_ACQUIRED;
+        acquired.owner = a->actor->owner;
+        acquired.lock_until_ms = a->actor->lock_until_ms;
+        acquired.delivery_count = (int16_t)smaller(acquired.delivery_count + 1, INT16_MAX);
+        append(&a->changes, acquired);
         a->count += count;
-        a->unit_offset = held.unit_offset;
+        a->unit_offset = acquired.unit_offset;
         if (count < size) {
             append(&a->changes, piece);
             return false;

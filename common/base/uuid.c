@@ -38,17 +38,17 @@ struct uuid uuid_from_number(uint64_t low)
 const char *uuid_format(const struct uuid *u, char text[UUID_TEXT_BYTES])
 {
     uint32_t bits = 0;
-    int held = 0;
+    int bit_count = 0;
     int out = 0;
     for (int i = 0; i < 16; i++) {
         bits = (bits << 8) | u->bytes[i];
-        held += 8;
-        while (held >= 6) {
-            held -= 6;
-            text[out++] = ALPHABET[(bits >> held) & 63];
+        bit_count += 8;
+        while (bit_count >= 6) {
+            bit_count -= 6;
+            text[out++] = ALPHABET[(bits >> bit_count) & 63];
         }
     }
-    text[out++] = ALPHABET[(bits << (6 - held)) & 63];
+    text[out++] = ALPHABET[(bits << (6 - bit_count)) & 63];
     text[out] = '\0';
     return text;
 }
@@ -59,7 +59,7 @@ bool uuid_parse(const char *text, struct uuid *out)
         return false;
     }
     uint32_t bits = 0;
-    int held = 0;
+    int bit_count = 0;
     int n = 0;
     for (int i = 0; i < 22; i++) {
         const char *at = strchr(ALPHABET, text[i]);
@@ -67,10 +67,10 @@ bool uuid_parse(const char *text, struct uuid *out)
             return false;
         }
         bits = (bits << 6) | (uint32_t)(at - ALPHABET);
-        held += 6;
-        if (held >= 8) {
-            held -= 8;
-            out->bytes[n++] = (uint8_t)(bits >> held);
+        bit_count += 6;
+        if (bit_count >= 8) {
+            bit_count -= 8;
+            out->bytes[n++] = (uint8_t)(bits >> bit_count);
         }
     }
     return n == 16;

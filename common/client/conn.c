@@ -47,7 +47,7 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
                                     .events = events, .ctx = ctx);
     list_init(&c->calls);
     list_init(&c->acks_zero_calls);
-    list_init(&c->held_calls);
+    list_init(&c->pending_calls);
     c->last_receive_ms = INT64_MIN;
     c->session_end_ms = INT64_MAX;
     c->sasl_poll_ms = INT64_MAX;
@@ -78,7 +78,7 @@ void client_conn_free(struct client_conn *c)
     if (c == NULL) {
         return;
     }
-    list_splice(&c->calls, &c->held_calls);
+    list_splice(&c->calls, &c->pending_calls);
     list_splice(&c->calls, &c->acks_zero_calls);
     LIST_DRAIN(call, &c->calls, struct call, node) {
         if (heap_node_linked(&call->due)) {
@@ -153,7 +153,7 @@ static void fail_all(struct client_conn *c, enum err error, const char *why)
     ASSERT(error != ERR_NONE);
     c->state = CLIENT_BROKEN;
     complete_acks_zero(c);
-    list_splice(&c->calls, &c->held_calls);
+    list_splice(&c->calls, &c->pending_calls);
     LIST_DRAIN(call, &c->calls, struct call, node) {
         c->outstanding--;
         if (heap_node_linked(&call->due)) {
@@ -227,9 +227,9 @@ static void transmit(struct client_conn *c, struct call *call)
     c->events->send(c->ctx, frame);
 }
 
-void client_conn_send_held(struct client_conn *c)
+void client_conn_send_pending(struct client_conn *c)
 {
-    LIST_DRAIN(call, &c->held_calls, struct call, node) {
+    LIST_DRAIN(call, &c->pending_calls, struct call, node) {
         if (heap_node_linked(&call->due)) {
             transmit(c, call);
         } else { /* The request has timed out, and was reported as not sent. */
@@ -265,7 +265,7 @@ enum err client_call_send(struct client_conn *c, struct call *call, const void *
     heap_push(&c->due, &call->due, deadline_ms);
     c->outstanding++;
     if (c->sasl != NULL && !call->is_handshake) {
-        list_push(&c->held_calls, &call->node);
+        list_push(&c->pending_calls, &call->node);
     } else {
         transmit(c, call);
     }

@@ -30,7 +30,7 @@ struct client_conn {
     enum client_state state;
     struct list calls;           /* in-flight requests, oldest first */
     struct list acks_zero_calls; /* Produce requests with acks=0, which get no response */
-    struct list held_calls;      /* requests that wait for re-authentication */
+    struct list pending_calls;   /* requests that wait for re-authentication */
     struct heap due;
     uint32_t outstanding;
     int32_t correlation_id; /* correlation ID of the next request */
@@ -59,4 +59,4 @@ enum err client_conn_fail(struct client_conn *c, enum err error, const char *why
                           struct err_text *text);
 
 /* Sends the requests that were held back during re-authentication. */
-void client_conn_send_held(struct client_conn *c);
+void client_conn_send_pending(struct client_conn *c);

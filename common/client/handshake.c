@@ -33,7 +33,7 @@ static void send_request(struct client_conn *c, int16_t api_key, int16_t version
 static enum err finish_handshake(struct client_conn *c)
 {
     if (c->state == CLIENT_READY) { /* This was a re-authentication. */
-        client_conn_send_held(c);
+        client_conn_send_pending(c);
         return ERR_NONE;
     }
     c->state = CLIENT_READY;

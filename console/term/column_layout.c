@@ -254,10 +254,10 @@ void layout_columns(struct table *t, int columns)
     }
 }
 
-void layout_hold_width(struct held_width *w, int cells, int64_t now_ms)
+void layout_retain_width(struct retained_width *w, int cells, int64_t now_ms)
 {
     w->recent_cells = MAX(w->recent_cells, cells);
-    if (cells >= w->cells || now_ms - w->since_ms >= LAYOUT_HOLD_MS || now_ms < w->since_ms) {
-        *w = (struct held_width){.cells = w->recent_cells, .since_ms = now_ms};
+    if (cells >= w->cells || now_ms - w->since_ms >= LAYOUT_RETAIN_MS || now_ms < w->since_ms) {
+        *w = (struct retained_width){.cells = w->recent_cells, .since_ms = now_ms};
     }
 }

@@ -3,13 +3,13 @@
 
 #include "common/base/prelude.h"
 
-struct held_width;
+struct retained_width;
 struct table;
 
 enum {
     LAYOUT_GAP_CELLS = 2,
     LAYOUT_LEGIBLE_CELLS = 20, /* Shorter names are shortened only as a last resort. */
-    LAYOUT_HOLD_MS = 10000
+    LAYOUT_RETAIN_MS = 10000
 };
 
 /* Chooses each column's display width (t->widths) from the width of its content (t->content), so
@@ -17,8 +17,9 @@ enum {
 void layout_columns(struct table *t, int columns);
 /* Hides columns of at least `min_rank`, highest rank first, until the table fits. */
 void layout_hide_columns(struct table *t, int columns, int min_rank);
-/* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
- * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
-void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);
+/* Records that the content is `cells` wide. The retained width grows at once, but shrinks only
+ * after the content has been narrower for LAYOUT_RETAIN_MS, so that a changing value moves no
+ * columns. */
+void layout_retain_width(struct retained_width *w, int cells, int64_t now_ms);
 /* Returns true if column `c` is shown whenever there is room; see enum column_use. */
 bool layout_is_default_column(const struct table *t, int c);

@@ -1,12 +1,13 @@
 /* The default order of a list: by severity, then by traffic, then in the order of loading.
  *
- * Rates fluctuate, so each row is ordered by a held value. That value is replaced when the traffic
- * has doubled, or has been below half of it for ROW_ORDER_HOLD_MS. A severity applies at once. */
+ * Rates fluctuate, so each row is ordered by a retained value. That value is replaced when the
+ * traffic has doubled, or has been below half of it for ROW_ORDER_RETAIN_MS. A severity applies at
+ * once. */
 #pragma once
 
 #include "console/term/column.h"
 
-enum { ROW_ORDER_HOLD_MS = 60000 };
+enum { ROW_ORDER_RETAIN_MS = 60000 };
 
 /* A traffic of 0 that, with the severity, also holds for the next rows with the same id.name. It
  * saves reading each partition of an idle topic from memory. */
@@ -23,7 +24,7 @@ typedef struct row_rank row_rank_function(const struct row *row);
 
 /* A zeroed struct holds no values. */
 struct row_order {
-    struct held_rank *held; /* The rows with traffic or a severity, by id. */
+    struct retained_rank *retained; /* The rows with traffic or a severity, by id. */
     size_t count;
     size_t problem_count;
     size_t busy_count;
@@ -32,5 +33,5 @@ struct row_order {
 /* Stores the indexes of all `count` rows in `out`, in order. `now_ms` is the time of their data. */
 void row_order_sort(struct row_order *o, const struct row *rows, size_t count,
                     row_rank_function *rank, int64_t now_ms, size_t *out);
-/* Frees the held values, so that the next sort uses the current traffic. */
+/* Frees the retained values, so that the next sort uses the current traffic. */
 void row_order_clear(struct row_order *o);

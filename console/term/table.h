@@ -17,8 +17,8 @@ struct filter_error {
     char text[TEXT_MAX]; /* Sanitized; "" if the expression is valid. */
 };
 
-/* A width that shrinks only after a delay; see layout_hold_width. */
-struct held_width {
+/* A width that shrinks only after a delay; see layout_retain_width. */
+struct retained_width {
     int cells;
     int recent_cells; /* The widest content since `since_ms`. */
     int64_t since_ms;
@@ -26,9 +26,9 @@ struct held_width {
 
 /* The space that the visible cells of a column need. */
 struct column_content {
-    struct held_width full;
+    struct retained_width full;
     /* Without padding to min_cells, the common prefix of names, and text after brief_bytes. */
-    struct held_width compact;
+    struct retained_width compact;
     bool is_meter;
     bool has_brief_form;
 };

@@ -87,8 +87,8 @@ static void measure(struct frame *f, int c)
         full = MAX(full, cells);
         compact = MAX(compact, least);
     }
-    layout_hold_width(&content->full, full, t->now_ms);
-    layout_hold_width(&content->compact, compact, t->now_ms);
+    layout_retain_width(&content->full, full, t->now_ms);
+    layout_retain_width(&content->compact, compact, t->now_ms);
 }
 
 /* Draws the column titles. The arrow on the sorted column may extend into the gap after it, so that

@@ -312,7 +312,7 @@ static void test_refusals_without_a_pause(void **state)
     }
 }
 
-static void test_held_writes_are_appended_after_an_abort(void **state)
+static void test_pending_writes_are_appended_after_an_abort(void **state)
 {
     (void)state;
     struct move m = start("t", "2");
@@ -428,7 +428,7 @@ static void test_failover_does_not_wait(void **state)
     finish(&m);
 }
 
-static void test_markers_and_offsets_are_held(void **state)
+static void test_markers_and_offsets_are_deferred(void **state)
 {
     (void)state;
     for (int commits = 0; commits < 2; commits++) {
@@ -481,13 +481,13 @@ TEST_MAIN()
         cmocka_unit_test(test_shutdown_without_a_successor_is_no_election),
         cmocka_unit_test(test_slow_third_replica_leaves_the_isr),
         cmocka_unit_test(test_refusals_without_a_pause),
-        cmocka_unit_test(test_held_writes_are_appended_after_an_abort),
+        cmocka_unit_test(test_pending_writes_are_appended_after_an_abort),
         cmocka_unit_test(test_successor_waits_briefly_for_its_election),
         cmocka_unit_test(test_late_commit_is_an_ordinary_election),
         cmocka_unit_test(test_silent_leader_fails_the_election),
         cmocka_unit_test(test_a_waiting_election_does_not_delay_other_forwarded_requests),
         cmocka_unit_test(test_failover_does_not_wait),
-        cmocka_unit_test(test_markers_and_offsets_are_held),
+        cmocka_unit_test(test_markers_and_offsets_are_deferred),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@ static bool is_paused(void *replica)
     return replica_is_paused(replica);
 }
 
-static void test_held_write_is_appended_in_the_new_epoch(void **state)
+static void test_pending_write_is_appended_in_the_new_epoch(void **state)
 {
     (void)state;
     LOCAL_ARENA(arena);
@@ -74,7 +74,7 @@ static void test_removed_leader_does_not_count_towards_min_isr(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_held_write_is_appended_in_the_new_epoch),
+        cmocka_unit_test(test_pending_write_is_appended_in_the_new_epoch),
         cmocka_unit_test(test_removed_leader_does_not_count_towards_min_isr),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

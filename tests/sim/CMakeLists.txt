@@ -32,7 +32,7 @@ target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond
   -Wl,--wrap=api_produce,--wrap=elect_leaders_handle,--wrap=followers_rebuild,--wrap=handover_advance,--wrap=handover_report
   -Wl,--wrap=isr_propose_removal,--wrap=isr_propose_unchanged,--wrap=partition_change_add,--wrap=replica_append
-  -Wl,--wrap=replica_fail_appends,--wrap=replica_hold,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten
+  -Wl,--wrap=replica_fail_appends,--wrap=replica_defer_write,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten
   -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start)
 
 unit_tests(sim_tests SOURCES checkers/remote_loss.c USES base)

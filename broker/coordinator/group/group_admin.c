@@ -210,11 +210,11 @@ void group_describe(struct groups *service, struct coordinator_call *call)
 }
 
 /* A result that depends on the commit of a shard's records. */
-struct held_result {
+struct pending_result {
     enum kafka_error *error;
     struct coordinator_shard *shard;
-    struct held_result *same_shard;
-    struct held_result *next_shard; /* Used only in the first result of each shard. */
+    struct pending_result *same_shard;
+    struct pending_result *next_shard; /* Used only in the first result of each shard. */
 };
 
 struct shard_audit {
@@ -229,28 +229,28 @@ struct group_deletion {
     bool in_progress;  /* A part of the current group's offsets has been deleted. */
     bool is_preparing; /* The current group's type has delayed the request with `wait`. */
     struct group_wait wait;
-    struct held_result *held;   /* The results of the current slice. */
-    struct shard_audit *audits; /* The audit lines of the current slice. */
+    struct pending_result *pending; /* The results of the current slice. */
+    struct shard_audit *audits;     /* The audit lines of the current slice. */
     const char *requester;
 };
 
-static void hold_result(struct coordinator_call *call, struct coordinator_shard *shard,
-                        enum kafka_error *error)
+static void defer_result(struct coordinator_call *call, struct coordinator_shard *shard,
+                         enum kafka_error *error)
 {
     struct group_deletion *deletion = call->state;
-    struct held_result **first = &deletion->held;
+    struct pending_result **first = &deletion->pending;
     while (*first != NULL && (*first)->shard != shard) {
         first = &(*first)->next_shard;
     }
-    struct held_result *result = arena_alloc(call->arena, sizeof *result);
+    struct pending_result *result = arena_alloc(call->arena, sizeof *result);
     *result =
-        (struct held_result){error, shard, *first, *first != NULL ? (*first)->next_shard : NULL};
+        (struct pending_result){error, shard, *first, *first != NULL ? (*first)->next_shard : NULL};
     *first = result;
 }
 
 static void fail_results(void *first, enum kafka_error error)
 {
-    for (const struct held_result *result = first; result != NULL; result = result->same_shard) {
+    for (const struct pending_result *result = first; result != NULL; result = result->same_shard) {
         *result->error = error;
     }
 }
@@ -263,8 +263,9 @@ static void await_results(struct coordinator_call *call)
         struct shard_audit *audit = deletion->audits;
         coordinator_audit(audit->shard, &audit->batch, audit->start_offset, KAFKA_NONE);
     }
-    for (; deletion->held != NULL; deletion->held = deletion->held->next_shard) {
-        coordinator_call_await_part(call, deletion->held->shard, fail_results, deletion->held);
+    for (; deletion->pending != NULL; deletion->pending = deletion->pending->next_shard) {
+        coordinator_call_await_part(call, deletion->pending->shard, fail_results,
+                                    deletion->pending);
     }
 }
 
@@ -339,7 +340,7 @@ static bool delete_entry(struct coordinator_call *call)
     }
     /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
     if (finished && shard != NULL && out->error_code != KAFKA_NON_EMPTY_GROUP) {
-        hold_result(call, &shard->base, &out->error_code);
+        defer_result(call, &shard->base, &out->error_code);
     }
     deletion->in_progress = !finished;
     response->results.count += finished;

@@ -155,7 +155,7 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
         coordinator->machine->unloading(shard);
     }
     shard_load_free(shard);
-    shard_drop_held(shard);
+    shard_drop_pending(shard);
     shard_fail_waits(shard, error);
     shard_interrupt_scans(shard);
     scheduler_cancel_turn(&shard->timer_turn);

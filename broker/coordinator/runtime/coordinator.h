@@ -104,9 +104,9 @@ struct coordinator_shard {
     struct turn timer_turn;
     struct list scans;
     struct shard_load *load;
-    struct held_batches *held;   /* NULL unless a handover holds records. */
-    struct shared_batch *shared; /* NULL unless records linger. */
-    struct list rejected_waits;  /* Their shared batch was rejected, and they are about to fail. */
+    struct pending_batches *pending; /* NULL unless a handover defers records. */
+    struct shared_batch *shared;     /* NULL unless records linger. */
+    struct list rejected_waits; /* Their shared batch was rejected, and they are about to fail. */
     void (*reload)(struct coordinator *coordinator, struct replica *replica);
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
     int32_t replay_epoch; /* That batch's leader epoch while loading, and then INT32_MAX. */

@@ -18,4 +18,4 @@ void shard_interrupt_scans(struct coordinator_shard *shard);
 /* Fails all waits, and discards the shared batch. */
 void shard_fail_waits(struct coordinator_shard *shard, enum kafka_error error);
 /* Discards the records that a handover holds. */
-void shard_drop_held(struct coordinator_shard *shard);
+void shard_drop_pending(struct coordinator_shard *shard);

@@ -1,8 +1,8 @@
 /* Appends a state machine's records with acks=all, and waits for their commit.
  *
  * While the leader is paused for a handover, records are replayed at the offsets that they will
- * get, and held. If the leader resumes, they are appended before anything else. Otherwise the shard
- * is unloaded, and they are discarded with its state.
+ * get, and deferred. If the leader resumes, they are appended before anything else. Otherwise the
+ * shard is unloaded, and they are discarded with its state.
  *
  * A round of syncs and fetches costs far more than the records in it. A busy coordinator therefore
  * collects records in one shared batch for each shard, and appends those batches together. */
@@ -17,9 +17,9 @@ enum {
 };
 /* An adaptive linger begins if this many requests wait, and lasts for at most this long. */
 enum { ADAPTIVE_MIN_WAITS = 8, ADAPTIVE_MAX_MS = 25 };
-enum { HELD_BYTES_MAX = 1 << 20 /* For each shard; one more batch may exceed it. */ };
+enum { PENDING_BYTES_MAX = 1 << 20 /* For each shard; one more batch may exceed it. */ };
 
-struct held_batches {
+struct pending_batches {
     struct coordinator_shard *shard;
     struct replica_watch pause_end;
     struct buf **items;
@@ -158,8 +158,8 @@ static void on_committed(struct replica_append *append)
 
 int64_t coordinator_end_offset(const struct coordinator_shard *shard)
 {
-    if (shard->held != NULL) {
-        return shard->held->end_offset;
+    if (shard->pending != NULL) {
+        return shard->pending->end_offset;
     }
     const struct log *log = replica_log(shard->replica);
     return log != NULL ? log_assigned_end(log) : -1;
@@ -173,15 +173,15 @@ static enum kafka_error append_batch(struct coordinator_shard *shard, struct buf
     return append.error;
 }
 
-void shard_drop_held(struct coordinator_shard *shard)
+void shard_drop_pending(struct coordinator_shard *shard)
 {
-    if (shard->held != NULL) {
-        replica_watch_cancel(&shard->held->pause_end);
-        FOR_EACH_ITEM(buf, *shard->held) {
+    if (shard->pending != NULL) {
+        replica_watch_cancel(&shard->pending->pause_end);
+        FOR_EACH_ITEM(buf, *shard->pending) {
             buf_unref(*buf);
         }
-        mem_free((void *)shard->held->items);
-        MEM_FREE_AND_NULL(shard->held);
+        mem_free((void *)shard->pending->items);
+        MEM_FREE_AND_NULL(shard->pending);
     }
 }
 
@@ -194,18 +194,18 @@ static void await_new_records(struct coordinator_shard *shard, struct list *wait
     }
 }
 
-static void append_held(struct replica_watch *watch)
+static void append_pending(struct replica_watch *watch)
 {
-    struct held_batches *held = CONTAINER_OF(watch, struct held_batches, pause_end);
-    struct coordinator_shard *shard = held->shard;
-    ASSERT(log_assigned_end(replica_log(shard->replica)) == held->start_offset);
+    struct pending_batches *pending = CONTAINER_OF(watch, struct pending_batches, pause_end);
+    struct coordinator_shard *shard = pending->shard;
+    ASSERT(log_assigned_end(replica_log(shard->replica)) == pending->start_offset);
     enum kafka_error error = KAFKA_NONE;
-    for (size_t i = 0; i < held->count && error == KAFKA_NONE; i++) {
-        error = append_batch(shard, held->items[i]);
+    for (size_t i = 0; i < pending->count && error == KAFKA_NONE; i++) {
+        error = append_batch(shard, pending->items[i]);
     }
     ASSERT(error != KAFKA_NONE ||
-           log_assigned_end(replica_log(shard->replica)) == held->end_offset);
-    shard_drop_held(shard);
+           log_assigned_end(replica_log(shard->replica)) == pending->end_offset);
+    shard_drop_pending(shard);
     if (error != KAFKA_NONE) {
         env_info(shard->coordinator->env,
                  "loading %s-%d again: the records that a handover held were rejected with %s",
@@ -217,8 +217,8 @@ static void append_held(struct replica_watch *watch)
 }
 
 /* The errors that a client can cause are found now, because a later one reloads the shard. */
-static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct buf *buf,
-                                   int32_t record_count)
+static enum kafka_error defer_batch(const struct coordinator_batch *batch, struct buf *buf,
+                                    int32_t record_count)
 {
     struct coordinator_shard *shard = batch->shard;
     const struct log *log = replica_log(shard->replica);
@@ -229,20 +229,20 @@ static enum kafka_error hold_batch(const struct coordinator_batch *batch, struct
         batch->builder.producer_epoch < log_find_producer(log, batch->builder.producer_id).epoch) {
         return KAFKA_INVALID_PRODUCER_EPOCH;
     }
-    if (shard->held == NULL) {
-        shard->held =
-            MEM_NEW(struct held_batches, .shard = shard, .pause_end.fire = append_held,
+    if (shard->pending == NULL) {
+        shard->pending =
+            MEM_NEW(struct pending_batches, .shard = shard, .pause_end.fire = append_pending,
                     .start_offset = log_assigned_end(log), .end_offset = log_assigned_end(log));
-        replica_hold(shard->replica, &shard->held->pause_end, true);
+        replica_defer_write(shard->replica, &shard->pending->pause_end, true);
     }
-    struct held_batches *held = shard->held;
-    if (held->bytes >= HELD_BYTES_MAX) {
+    struct pending_batches *pending = shard->pending;
+    if (pending->bytes >= PENDING_BYTES_MAX) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
-    batch_set_base_offset(buf->data, held->end_offset);
-    held->end_offset += record_count;
-    held->bytes += buf->size;
-    *MEM_PUSH(held->items, held->count, held->capacity) = buf_ref(buf);
+    batch_set_base_offset(buf->data, pending->end_offset);
+    pending->end_offset += record_count;
+    pending->bytes += buf->size;
+    *MEM_PUSH(pending->items, pending->count, pending->capacity) = buf_ref(buf);
     return KAFKA_NONE;
 }
 
@@ -278,7 +278,7 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
     struct buf *buf = buf_from_bytes(&bytes);
     size = buf->size;
     enum kafka_error error = replica_is_paused(shard->replica)
-                                 ? hold_batch(batch, buf, record_count)
+                                 ? defer_batch(batch, buf, record_count)
                                  : append_batch(shard, buf);
     if (error == KAFKA_NONE && !batch->already_applied) {
         /* The records may delete the state that holds the caller's reference. */
@@ -315,7 +315,7 @@ static bool append_shared(struct coordinator_shard *shard)
         LIST_FOREACH_ENTRY(wait, &shared->waits, struct coordinator_wait, node) {
             env_timer_after(shard->coordinator->env, &wait->timeout, 0);
         }
-    } else if (shard->held == NULL) {
+    } else if (shard->pending == NULL) {
         await_new_records(shard, &shared->waits);
     }
     free_shared(shard, is_accepted ? &shard->waits : &shard->rejected_waits);
@@ -395,7 +395,7 @@ void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait 
     ASSERT(wait->shard == NULL);
     wait->append.done = on_committed;
     wait->timeout.fire = on_timeout;
-    bool is_in_log = shard->held == NULL && shard->shared == NULL;
+    bool is_in_log = shard->pending == NULL && shard->shared == NULL;
     if (shard->state != SHARD_ACTIVE) {
         wait->done(wait, KAFKA_NOT_COORDINATOR);
     } else if (is_in_log && replica_await_replication(shard->replica, &wait->append)) {

@@ -115,7 +115,7 @@ static enum kafka_error append_marker(struct marker_write *write)
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     RETURN_IF_ERROR(error);
     if (replica_is_paused(replica)) {
-        replica_hold(replica, &write->pause_end, false);
+        replica_defer_write(replica, &write->pause_end, false);
         list_push(&writes->pending, &write->node);
         return KAFKA_NONE;
     }

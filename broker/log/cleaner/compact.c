@@ -401,8 +401,8 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
     c->has_dropped_keyless |= filter.drops_keyless;
     c->removed_batches += filter.removes_expired;
     if (filter.expired && filter.needs_horizon) {
-        c->held_batches++;
-        c->held_end = batch_next_offset(batch);
+        c->retained_batches++;
+        c->retained_end = batch_next_offset(batch);
     }
     int64_t horizon = next_horizon(c, &filter);
     bool same_horizon =

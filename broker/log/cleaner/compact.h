@@ -65,9 +65,9 @@ struct compaction {
     /* Replacing the old segments with the compacted one ran out of disk space and is being
      * retried. */
     bool swap_retried;
-    int64_t removed_batches; /* batches that have lost an expired tombstone or marker */
-    int64_t held_batches;    /* batches that have kept one for another replica */
-    int64_t held_end;        /* the offset after the last of those, or 0 */
+    int64_t removed_batches;  /* batches that have lost an expired tombstone or marker */
+    int64_t retained_batches; /* batches that have kept one for another replica */
+    int64_t retained_end;     /* the offset after the last of those, or 0 */
     /* Counters for I/O throttling and for the log message at the end of the compaction. */
     int64_t step_bytes; /* bytes read and written by the last step */
     int64_t read_bytes;

@@ -4,8 +4,8 @@
 #include "broker/log/format/batch_rewrite.h"
 #include "common/wire/record_iterator.h"
 
-/* Filtering needs a copy. It may be larger than other copies, so that a long run of held batches
- * takes few requests. */
+/* Filtering needs a copy. It may be larger than other copies, so that a long run of retained
+ * batches takes few requests. */
 enum { FILTERED_COPY_FACTOR = 8 };
 
 struct consumer_view consumer_view_of(const struct log *log, uint32_t copy_max_bytes)

@@ -1,7 +1,7 @@
 /* Hides from consumers what a log keeps only for replicas, and Kafka's log would not contain:
  * - placeholders, which are batches without records or a producer ID. They mark the start or end
  *   of a leader epoch, or offsets that an operator has skipped;
- * - held tombstones and transaction markers (removal.h).
+ * - retained tombstones and transaction markers (removal.h).
  *
  * A view is a value that the event loop gives to a read job. */
 #pragma once

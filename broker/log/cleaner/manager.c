@@ -315,11 +315,11 @@ static void finish_compaction(struct log *log)
                    "batches. Tombstones that follow them were not removed",
                    log->name, (long long)c->skipped_batches);
     }
-    if (c->held_batches > 0) {
+    if (c->retained_batches > 0) {
         log_report(log, LOGGER_INFO,
                    "compaction of %s kept the expired tombstones or transaction markers of %lld "
                    "batches for other replicas",
-                   log->name, (long long)c->held_batches);
+                   log->name, (long long)c->retained_batches);
     }
     if (c->rule.timed_out && c->removed_batches > 0) {
         log_report(log, LOGGER_WARN,

@@ -1,13 +1,13 @@
 /* Holds expired tombstones and markers until every replica has removed what they cancel.
  *
- * Happy path: the replicas compact at about the same pace, so nothing is held. A tombstone is
+ * Happy path: the replicas compact at about the same pace, so nothing is retained. A tombstone is
  * removed once it is below every clean offset. A committed transaction's records can be replaced by
  * records far beyond its marker, so a marker waits until every replica has compacted as far as this
  * log had when it found the transaction empty.
  *
- * Failure modes: after log.cleaner.replica.timeout.ms, a pass removes what was held when the wait
- * began, and a new wait begins. The removed offset then tells the absent replica to copy the log
- * again.
+ * Failure modes: after log.cleaner.replica.timeout.ms, a pass removes what was retained when the
+ * wait began, and a new wait begins. The removed offset then tells the absent replica to copy the
+ * log again.
  *
  * Crash safety: the removed offset is saved before the segments that it describes. If the file is
  * missing, invalid, or older than a compaction by Kafka, the log assumes the worst. */
@@ -71,8 +71,8 @@ static void encode_record(const struct removal_record *record, struct bytes *con
     wire_put_i16(&out, FILE_VERSION);
     wire_put_i64(&out, record->removed_offset);
     wire_put_i64(&out, record->mapped_offset);
-    wire_put_i64(&out, record->held.end_offset);
-    wire_put_i64(&out, record->held.time_ms);
+    wire_put_i64(&out, record->retained.end_offset);
+    wire_put_i64(&out, record->retained.time_ms);
     wire_put_i64(&out, record->waiting.end_offset);
     wire_put_i64(&out, record->waiting.time_ms);
     /* Only an unfinished pass needs the long form. */
@@ -93,8 +93,8 @@ static bool decode_record(const struct bytes *content, struct removal_record *re
     int16_t version = wire_get_i16(&in);
     record->removed_offset = wire_get_i64(&in);
     record->mapped_offset = wire_get_i64(&in);
-    record->held.end_offset = wire_get_i64(&in);
-    record->held.time_ms = wire_get_i64(&in);
+    record->retained.end_offset = wire_get_i64(&in);
+    record->retained.time_ms = wire_get_i64(&in);
     record->waiting.end_offset = wire_get_i64(&in);
     record->waiting.time_ms = wire_get_i64(&in);
     record->cleaned_offset =
@@ -263,21 +263,21 @@ bool log_may_mix_batches(const struct log *log, int64_t offset, int64_t highest_
 
 /* A consumer may read a record from an in-sync replica that has not compacted it away, and then
  * continue on this one. It gets delete.retention.ms to reach the tombstone. */
-static bool in_sync_replica_needs_held(const struct log *log)
+static bool in_sync_replica_needs_retained(const struct log *log)
 {
     int64_t in_sync = log->removal.replicas.in_sync;
-    return in_sync > 0 && in_sync < state_of(log)->record.held.end_offset;
+    return in_sync > 0 && in_sync < state_of(log)->record.retained.end_offset;
 }
 
-static bool consumers_need_held(const struct log *log)
+static bool consumers_need_retained(const struct log *log)
 {
-    return in_sync_replica_needs_held(log) ||
+    return in_sync_replica_needs_retained(log) ||
            env_now_ms(log->env) < state_of(log)->visible_until_ms;
 }
 
 void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets offsets)
 {
-    if (in_sync_replica_needs_held(log)) {
+    if (in_sync_replica_needs_retained(log)) {
         edit_state(log)->visible_until_ms =
             env_deadline_ms(env_now_ms(log->env), log->config->delete_retention_ms);
     }
@@ -291,9 +291,9 @@ struct replica_clean_offsets log_replica_clean_offsets(const struct log *log)
 
 struct expired_set removal_hidden_set(const struct log *log)
 {
-    struct expired_set hidden = state_of(log)->record.held;
+    struct expired_set hidden = state_of(log)->record.retained;
     hidden.end_offset =
-        consumers_need_held(log) ? 0 : min_i64(hidden.end_offset, compacted_offset(log));
+        consumers_need_retained(log) ? 0 : min_i64(hidden.end_offset, compacted_offset(log));
     return hidden;
 }
 
@@ -301,7 +301,7 @@ int64_t log_removal_wait_ms(const struct log *log)
 {
     const struct removal_record *record = &state_of(log)->record;
     bool waits = log->config->compacted &&
-                 max_i64(log->removal.replicas.all, log->local_start) < record->held.end_offset;
+                 max_i64(log->removal.replicas.all, log->local_start) < record->retained.end_offset;
     return waits ? max_i64(env_expiry_ms(log->env) - record->waiting.time_ms, 0) : -1;
 }
 
@@ -311,7 +311,7 @@ struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset
     int64_t timeout_ms = log->dir->cleaner.config.replica_timeout_ms;
     int64_t now_ms = env_expiry_ms(log->env);
     int64_t mapped = max_i64(record->mapped_offset, dirty_offset);
-    int64_t clean = consumers_need_held(log) ? 0 : log->removal.replicas.all;
+    int64_t clean = consumers_need_retained(log) ? 0 : log->removal.replicas.all;
     struct removal_rule rule = {.timed_out = clean < record->waiting.end_offset &&
                                              now_ms - record->waiting.time_ms >= timeout_ms};
     clean = timeout_ms == 0 ? INT64_MAX : rule.timed_out ? record->waiting.end_offset : clean;
@@ -342,10 +342,10 @@ void removal_on_step(struct log *log, const struct compaction *c)
     if (c->removed_batches > 0) {
         record.removed_offset = max_i64(record.removed_offset, c->rule.removed_offset);
     }
-    if (c->phase == COMPACTION_DONE && c->held_end == 0) {
-        record.held = record.waiting = (struct expired_set){0};
+    if (c->phase == COMPACTION_DONE && c->retained_end == 0) {
+        record.retained = record.waiting = (struct expired_set){0};
     } else if (c->phase == COMPACTION_DONE) {
-        record.held = (struct expired_set){c->held_end, c->now_ms};
+        record.retained = (struct expired_set){c->retained_end, c->now_ms};
         if (c->rule.ends_wait) {
             record.waiting = (struct expired_set){record.mapped_offset, c->now_ms};
         }
@@ -358,7 +358,7 @@ void removal_on_truncate(struct log *log, int64_t offset)
     struct removal_record record = state_of(log)->record;
     log->removal.copied_clean_offset = min_i64(log->removal.copied_clean_offset, offset);
     record.removed_offset = min_i64(record.removed_offset, offset);
-    record.held.end_offset = min_i64(record.held.end_offset, offset);
+    record.retained.end_offset = min_i64(record.retained.end_offset, offset);
     record.waiting.end_offset = min_i64(record.waiting.end_offset, offset);
     record.mapped_offset = min_i64(record.mapped_offset, offset);
     record.cleaned_offset = min_i64(record.cleaned_offset, offset);

@@ -6,7 +6,7 @@
  *                 and no record that a later record below this offset replaces.
  * removed offset  The log may lack tombstones and markers, but only ones that are of no use to a
  *                 log with this clean offset. They are all below it.
- * held            An expired tombstone or marker is held while it is kept for another replica.
+ * retained        An expired tombstone or marker is retained while it is kept for another replica.
  *                 Consumers do not see it (consumer_view.h).
  *
  * Both offsets are exclusive. The replicas exchange them in fetches
@@ -48,13 +48,13 @@ bool log_may_mix_batches(const struct log *log, int64_t offset, int64_t highest_
 /* The lowest clean offsets of a partition's replicas. 0 means unknown. */
 struct replica_clean_offsets {
     int64_t all;     /* Compaction removes only what is of no use to a log with this offset. */
-    int64_t in_sync; /* Consumers see the held batches that an in-sync replica still needs. */
+    int64_t in_sync; /* Consumers see the retained batches that an in-sync replica still needs. */
 };
 
 /* Until the first call, a log assumes that it is the only replica. */
 void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets offsets);
 struct replica_clean_offsets log_replica_clean_offsets(const struct log *log);
-/* Returns for how many milliseconds the log has held batches, or -1 unless some replica has not
+/* Returns for how many milliseconds the log has retained batches, or -1 unless some replica has not
  * compacted up to them. */
 int64_t log_removal_wait_ms(const struct log *log);
 

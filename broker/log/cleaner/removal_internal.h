@@ -20,17 +20,17 @@ struct expired_set {
 /* The content of REMOVAL_FILE. */
 struct removal_record {
     int64_t removed_offset;
-    int64_t mapped_offset;   /* the highest offset that any pass, even an interrupted one, mapped */
-    int64_t cleaned_offset;  /* the highest offset that a complete pass mapped */
-    struct expired_set held; /* what the last pass kept only for other replicas */
-    /* What the earliest unsatisfied pass held. A log whose clean offset has reached end_offset
+    int64_t mapped_offset;  /* the highest offset that any pass, even an interrupted one, mapped */
+    int64_t cleaned_offset; /* the highest offset that a complete pass mapped */
+    struct expired_set retained; /* what the last pass kept only for other replicas */
+    /* What the earliest unsatisfied pass retained. A log whose clean offset has reached end_offset
      * needs none of it. The timeout counts from time_ms. */
     struct expired_set waiting;
 };
 
 struct removal_state {
     struct removal_record record;
-    int64_t visible_until_ms; /* Consumers see the held batches until this monotonic time. */
+    int64_t visible_until_ms; /* Consumers see the retained batches until this monotonic time. */
     int64_t keyless_end;      /* See log_keyless_end(). It is not saved. */
     int32_t running_saves;
     bool changed; /* `record` differs from what the last save was given. */
@@ -69,5 +69,5 @@ void removal_on_step(struct log *log, const struct compaction *c);
 /* A compacted segment must not replace the old ones unless this is true. */
 bool removal_is_saved(const struct log *log);
 void removal_on_truncate(struct log *log, int64_t offset);
-/* Returns the held batches that consumers must not see now. */
+/* Returns the retained batches that consumers must not see now. */
 struct expired_set removal_hidden_set(const struct log *log);

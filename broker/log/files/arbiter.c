@@ -2,8 +2,8 @@
  *
  * Happy path: a log has no claim, so admitting a job tests one word.
  *
- * Failure modes: a claim may be held for as long as the disk is full. If the log then closes or
- * fails, its waiting reads end. */
+ * Failure modes: a claim may stay granted for as long as the disk is full. If the log then closes
+ * or fails, its waiting reads end. */
 #include "broker/log/files/arbiter.h"
 
 #include "broker/log/log_internal.h"
@@ -73,11 +73,11 @@ static bool has_running_job(const struct log_activity *activity)
 bool arbiter_admits(const struct log *log, enum log_access access, const struct segment *segment)
 {
     const struct access_rule *rule = &rules[access];
-    uint32_t held = log->activity->arbiter.held;
+    uint32_t granted = log->activity->arbiter.granted;
     if (segment != NULL) {
-        held = (held & ~(uint32_t)ON_SEGMENT) | 1U << segment->access;
+        granted = (granted & ~(uint32_t)ON_SEGMENT) | 1U << segment->access;
     }
-    return (held & rule->waits_for) == 0 &&
+    return (granted & rule->waits_for) == 0 &&
            (!(rule->flags & NEEDS_OPEN) || (log->state == LOG_OPEN && !log->failed)) &&
            (!(rule->flags & NEEDS_MARKER) || log->journal_marker != 0 ||
             log->activity->commit.sync.state != SYNC_RUNNING) &&
@@ -141,7 +141,7 @@ void arbiter_claim(struct log *log, struct log_claim *claim, enum log_access acc
     claim->changed_from = INT64_MAX;
     mark_segments(log, claim, access);
     list_push(&arbiter->claims, &claim->node);
-    arbiter->held |= 1U << access;
+    arbiter->granted |= 1U << access;
 }
 
 static void end_claim(struct log *log, struct log_claim *claim)
@@ -150,9 +150,9 @@ static void end_claim(struct log *log, struct log_claim *claim)
     list_remove(&claim->node);
     mark_segments(log, claim, ACCESS_NONE);
     claim->access = ACCESS_NONE;
-    arbiter->held = 0;
+    arbiter->granted = 0;
     LIST_FOREACH(node, &arbiter->claims) {
-        arbiter->held |= 1U << CONTAINER_OF(node, struct log_claim, node)->access;
+        arbiter->granted |= 1U << CONTAINER_OF(node, struct log_claim, node)->access;
     }
 }
 

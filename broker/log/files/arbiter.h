@@ -42,7 +42,8 @@ enum log_access {
     ACCESS_KINDS
 };
 
-/* An access that is held. A zeroed struct is not held. It must not move while it is held. */
+/* An access that is granted. A zeroed struct is not granted. It must not move while it is granted.
+ */
 struct log_claim {
     /* In: asks the holder to release the claim soon, which it may do in the call. It may be called
      * repeatedly. It is required if the table lets another access cancel this one. */
@@ -52,7 +53,7 @@ struct log_claim {
     /* Out: the lowest base offset of a segment whose batches have been replaced or truncated since
      * the claim began, or INT64_MAX. The holder may reset it. */
     int64_t changed_from;
-    enum log_access access; /* Out: ACCESS_NONE unless the claim is held. */
+    enum log_access access; /* Out: ACCESS_NONE unless the claim is granted. */
     /* The remaining fields are private. */
     const struct segment *first;
     struct list node;
@@ -61,7 +62,7 @@ struct log_claim {
 /* The arbiter's state, in struct log_activity. */
 struct log_arbiter {
     struct list claims;
-    uint32_t held;       /* a bit for each access in `claims` */
+    uint32_t granted;    /* a bit for each access in `claims` */
     bool reads_wait;     /* A read has failed on files that a job is truncating. */
     struct list waiting; /* the reads that wait for a release */
     struct list woken;   /* the reads that are about to try again */
@@ -85,7 +86,7 @@ bool arbiter_request(struct log *log, enum log_access access, const struct segme
  * new jobs out, and its holder waits for arbiter_request() before it changes a file. */
 void arbiter_claim(struct log *log, struct log_claim *claim, enum log_access access,
                    const struct segment *first);
-/* Ends a claim if it is held. Its segments must still be in the log. */
+/* Ends a claim if it is granted. Its segments must still be in the log. */
 void arbiter_release(struct log *log, struct log_claim *claim);
 /* Resumes the work that waits for a release. */
 void arbiter_wake(struct log *log);

@@ -63,7 +63,7 @@ static bool has_disk_work(const struct log_activity *a)
     return !list_empty(&a->tasks) || !list_empty(&a->writer.batches) || a->writer.busy ||
            a->writer.sync.state != SYNC_IDLE || a->commit.sync.state != SYNC_IDLE ||
            a->creation.state != SYNC_IDLE || a->epoch_write.state != SYNC_IDLE ||
-           a->arbiter.held != 0 || a->retention.checkpoint != 0 || !list_empty(&a->journal.node);
+           a->arbiter.granted != 0 || a->retention.checkpoint != 0 || !list_empty(&a->journal.node);
 }
 
 static bool awaits_callback(const struct log_activity *a)

@@ -28,8 +28,8 @@ enum move_phase {
 
 struct log_move {
     struct log_claim claim;
-    struct log_claim copy_claim;   /* held once the move has its turn */
-    struct log_claim switch_claim; /* held from MOVE_DRAINING on */
+    struct log_claim copy_claim;   /* granted once the move has its turn */
+    struct log_claim switch_claim; /* granted from MOVE_DRAINING on */
     struct env_post wake;
     struct log *log;
     struct log_dir *destination;

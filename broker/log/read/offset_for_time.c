@@ -55,7 +55,7 @@ static void match_whole_batch(struct lookup_task *t, const struct batch *batch)
     t->leader_epoch = batch->partition_leader_epoch;
 }
 
-/* Only a batch with held tombstones needs the sizes of its values, which come with the keys. */
+/* Only a batch with retained tombstones needs the sizes of its values, which come with the keys. */
 static void begin_records(const struct lookup_task *t, struct record_iterator *walk,
                           const struct scanned_batch *found)
 {

@@ -1,9 +1,9 @@
 /* Hands a partition over to another leader without losing or duplicating a record.
  *
  * Happy path: the metadata asks for a handover (controller/handover.c). Once the ISR is nearly
- * caught up, the leader pauses: writers hold their records with replica_hold(). When every ISR
- * member has the whole log and all appends are answered, the leader asks for the commit with
- * AlterPartition. The metadata then names a new leader, and the held writes are refused.
+ * caught up, the leader pauses: writers defer their records with replica_defer_write(). When every
+ * ISR member has the whole log and all appends are answered, the leader asks for the commit with
+ * AlterPartition. The metadata then names a new leader, and the pending writes are refused.
  *
  * Failure modes:
  * - A follower or a disk is slow (handover_judge.c). The leader resumes, and sends the reason.
@@ -44,11 +44,11 @@ bool replicas_are_handing_over(const struct replica_manager *manager)
     return manager->handovers.running_count > 0;
 }
 
-void replica_hold(struct replica *replica, struct replica_watch *watch, bool goes_first)
+void replica_defer_write(struct replica *replica, struct replica_watch *watch, bool goes_first)
 {
     ASSERT(replica_is_paused(replica) && watch->fire != NULL);
-    struct list *held = &replica->handover->held;
-    list_push(goes_first ? held->next : held, &watch->node);
+    struct list *pending = &replica->handover->pending;
+    list_push(goes_first ? pending->next : pending, &watch->node);
 }
 
 void handover_release(struct list *released)
@@ -94,7 +94,7 @@ static void stop_running(struct handover *handover, struct list *released)
     handover->state = HANDOVER_ABORTING;
     list_remove(&handover->node);
     if (released != NULL) {
-        list_splice(released, &handover->held);
+        list_splice(released, &handover->pending);
         start_queued(manager);
     }
 }
@@ -229,7 +229,7 @@ static void begin_handover(struct replica *replica, bool is_retry)
     struct handover *handover =
         MEM_NEW(struct handover, .replica = replica, .cause = replica->handover_cause,
                 .follower_id = -1, .answered_epoch = -1, .timer.fire = on_timer);
-    list_init(&handover->held);
+    list_init(&handover->pending);
     list_init(&handover->node);
     replica->handover = handover;
     if (is_retry) {

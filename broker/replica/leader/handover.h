@@ -26,7 +26,7 @@ struct handover {
     int32_t follower_id;
     int32_t answered_epoch; /* The partition epoch of that request, or -1. */
     bool is_committed;      /* The response has said that another broker leads. */
-    struct list held;       /* struct replica_watch, in the order of their release. */
+    struct list pending;    /* struct replica_watch, in the order of their release. */
     struct list node;       /* Entry in handovers.queue. */
     struct env_timer timer;
 };
@@ -49,8 +49,8 @@ void handover_advance(struct replica *replica);
 /* Logs and counts the result of the handover, if any, before the leader's role changes. `partition`
  * is the new metadata, or NULL if the leader resigns without it. */
 void handover_report(struct replica *replica, const struct image_partition *partition);
-/* Ends the handover, if any, and moves the held writes to the list `released`. If that is NULL, the
- * broker is being freed, and neither they nor other replicas are touched. */
+/* Ends the handover, if any, and moves the pending writes to the list `released`. If that is NULL,
+ * the broker is being freed, and neither they nor other replicas are touched. */
 void handover_end(struct replica *replica, struct list *released);
 /* Fires the watches of such a list. */
 void handover_release(struct list *released);

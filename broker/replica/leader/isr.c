@@ -294,7 +294,7 @@ static void handle_new_leader(struct replica *replica, bool is_handoff)
     enum { METADATA_DELAY_MS = 2000 };
     struct replica_manager *manager = replica->manager;
     if (replica->handover != NULL && replica->handover->state == HANDOVER_COMMITTING) {
-        /* The held writes wait for the metadata, which names the new leader (KIP-951). */
+        /* The pending writes wait for the metadata, which names the new leader (KIP-951). */
         replica->handover->is_committed = true;
         replica->isr.awaits_metadata = true;
         return;

@@ -77,7 +77,7 @@ void fairness_detach(struct stream *stream)
     struct reader_client *client = stream_client(stream);
     struct reader_principal *principal =
         CONTAINER_OF(client->user.parent, struct reader_principal, user);
-    ASSERT(stream->user.held_bytes == 0 && stream->user.held_blocks == 0);
+    ASSERT(stream->user.charged_bytes == 0 && stream->user.charged_blocks == 0);
     fairness_set_active(stream, false);
     list_remove(&stream->node);
     if (--client->user.children > 0) {
@@ -114,12 +114,12 @@ void fairness_set_active(struct stream *stream, bool is_active)
     fairness_update(stream);
 }
 
-void fairness_hold(struct stream *stream, int64_t bytes, int32_t blocks)
+void fairness_charge(struct stream *stream, int64_t bytes, int32_t blocks)
 {
     for (struct cache_user *user = &stream->user; user != NULL; user = user->parent) {
-        user->held_bytes += bytes;
-        user->held_blocks += blocks;
-        ASSERT(user->held_bytes >= 0 && user->held_blocks >= 0);
+        user->charged_bytes += bytes;
+        user->charged_blocks += blocks;
+        ASSERT(user->charged_bytes >= 0 && user->charged_blocks >= 0);
     }
 }
 
@@ -203,21 +203,22 @@ static bool may_evict(const struct remote_reader *reader, const struct block *bl
         if (full != &reader->user) {
             return false;
         }
-        if (holder->parent->held_bytes - block->memory_bytes >=
+        if (holder->parent->charged_bytes - block->memory_bytes >=
             fairness_share_bytes(reader, holder->parent)) {
             return true;
         }
     }
     return (block->state == BLOCK_UNREAD &&
             env_now_ms(reader->env) - stream->advanced_ms >= ABANDONED_MS) ||
-           (holder->held_blocks > 1 && holder->held_bytes > fairness_share_bytes(reader, holder));
+           (holder->charged_blocks > 1 &&
+            holder->charged_bytes > fairness_share_bytes(reader, holder));
 }
 
 /* Evicts the newest block that may go, since its client would read it last. */
 static bool evict_one(struct remote_reader *reader, const struct reader_client *client,
                       const struct cache_user *full)
 {
-    for (struct list *node = reader->held_blocks.prev; node != &reader->held_blocks;
+    for (struct list *node = reader->charged_blocks.prev; node != &reader->charged_blocks;
          node = node->prev) {
         struct block *block = CONTAINER_OF(node, struct block, cache_node);
         if (may_evict(reader, block, client, full)) {
@@ -234,14 +235,14 @@ static const struct cache_user *make_room(struct remote_reader *reader, struct s
     const struct reader_client *client = stream_client(stream);
     int64_t share_bytes = fairness_share_bytes(reader, &client->user);
     int64_t bytes = stream_next_block_bytes(stream);
-    while (client->user.held_blocks > 0 && client->user.held_bytes + bytes > share_bytes) {
+    while (client->user.charged_blocks > 0 && client->user.charged_bytes + bytes > share_bytes) {
         if (!client->is_stalled || !evict_one(reader, client, &client->user)) {
             return &client->user;
         }
     }
     for (const struct cache_user *user = client->user.parent; user != NULL; user = user->parent) {
-        while (user->held_bytes >= fairness_share_bytes(reader, user)) {
-            if (client->user.held_bytes > share_bytes / 4 && !client->is_stalled) {
+        while (user->charged_bytes >= fairness_share_bytes(reader, user)) {
+            if (client->user.charged_bytes > share_bytes / 4 && !client->is_stalled) {
                 return &client->user;
             }
             if (!evict_one(reader, client, user)) {
@@ -250,7 +251,7 @@ static const struct cache_user *make_room(struct remote_reader *reader, struct s
         }
     }
     while (!list_empty(&reader->read_blocks) &&
-           reader->user.held_bytes + reader->read_block_bytes + bytes >
+           reader->user.charged_bytes + reader->read_block_bytes + bytes >
                reader->limits.cache_bytes) {
         stream_evict_read_block(CONTAINER_OF(reader->read_blocks.next, struct block, cache_node));
     }

@@ -24,8 +24,8 @@
  * and the clients' streams. The active children of a node have equal shares. */
 struct cache_user {
     struct cache_user *parent;
-    int64_t held_bytes; /* The size and number of the blocks that have not been read. */
-    int32_t held_blocks;
+    int64_t charged_bytes; /* The size and number of the blocks that have not been read. */
+    int32_t charged_blocks;
     int32_t children;
     int32_t active_children;
     struct list queue; /* The children that want to start a download, in order. */
@@ -170,7 +170,7 @@ struct remote_reader {
     struct list segments_by_use;
     struct list active_streams;
     struct list idle_streams;
-    struct list held_blocks;
+    struct list charged_blocks;
     struct list read_blocks;
     int64_t read_block_bytes;
     int64_t aborted_bytes; /* The part of index_cache_bytes that is for aborted transactions. */
@@ -284,7 +284,7 @@ struct reader_client *fairness_find_client(const struct remote_reader *reader,
                                            const struct remote_requester *requester, bool searches);
 void fairness_set_active(struct stream *stream, bool is_active);
 /* Adds to the unread blocks of the stream and its ancestors. */
-void fairness_hold(struct stream *stream, int64_t bytes, int32_t blocks);
+void fairness_charge(struct stream *stream, int64_t bytes, int32_t blocks);
 int64_t fairness_share_bytes(const struct remote_reader *reader, const struct cache_user *user);
 /* Queues the stream if it needs a download, and starts downloads in a later callback. */
 void fairness_update(struct stream *stream);

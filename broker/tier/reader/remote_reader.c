@@ -270,8 +270,8 @@ static void read_next_segments(const struct stream *stream,
                                const struct remote_requester *requester,
                                const struct remote_range *range, int64_t offset)
 {
-    int64_t ahead_bytes =
-        stream->user.held_bytes + stream->segment->metadata->size_bytes - stream->download_position;
+    int64_t ahead_bytes = stream->user.charged_bytes + stream->segment->metadata->size_bytes -
+                          stream->download_position;
     int64_t limit_bytes = stream_read_ahead_bytes(stream);
     if (fairness_share_bytes(stream->segment->reader, &stream->user) < SEGMENTS_AHEAD_SHARE_BYTES) {
         return; /* Other partitions need the memory sooner. */
@@ -501,7 +501,7 @@ struct remote_reader *remote_reader_new(struct env *env, const struct remote_rea
     list_init(&reader->segments_by_use);
     list_init(&reader->active_streams);
     list_init(&reader->idle_streams);
-    list_init(&reader->held_blocks);
+    list_init(&reader->charged_blocks);
     list_init(&reader->read_blocks);
     list_init(&reader->tasks);
     fairness_init(reader);
@@ -559,6 +559,6 @@ void remote_reader_free(struct remote_reader *reader)
 struct remote_reader_statistics remote_reader_statistics(const struct remote_reader *reader)
 {
     struct remote_reader_statistics statistics = reader->statistics;
-    statistics.cache_bytes = reader->user.held_bytes + reader->read_block_bytes;
+    statistics.cache_bytes = reader->user.charged_bytes + reader->read_block_bytes;
     return statistics;
 }

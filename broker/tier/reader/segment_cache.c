@@ -109,7 +109,7 @@ void segment_cache_free(struct remote_reader *reader)
 
 static bool has_batches_to_serve(const struct stream *stream)
 {
-    return stream->is_active && (stream->user.held_blocks > 0 || stream->awaits_aborted);
+    return stream->is_active && (stream->user.charged_blocks > 0 || stream->awaits_aborted);
 }
 
 static bool needs_aborted(const struct cached_segment *segment)
@@ -126,20 +126,20 @@ bool segment_cache_may_load_aborted(const struct stream *stream)
         return true;
     }
     const struct cache_user *client = stream->user.parent;
-    const struct cached_segment *held[ABORTED_SEGMENTS_PER_PRINCIPAL];
-    size_t held_count = 0;
+    const struct cached_segment *charged[ABORTED_SEGMENTS_PER_PRINCIPAL];
+    size_t charged_count = 0;
     LIST_FOREACH_ENTRY(other, &reader->active_streams, const struct stream, node) {
         if (other->user.parent->parent != client->parent || other->segment->aborted.count == 0 ||
             !has_batches_to_serve(other)) {
             continue;
         }
         size_t i = 0;
-        while (i < held_count && held[i] != other->segment) {
+        while (i < charged_count && charged[i] != other->segment) {
             i++;
         }
-        held[i] = other->segment;
-        held_count += i == held_count;
-        if (other->user.parent == client || held_count == ABORTED_SEGMENTS_PER_PRINCIPAL) {
+        charged[i] = other->segment;
+        charged_count += i == charged_count;
+        if (other->user.parent == client || charged_count == ABORTED_SEGMENTS_PER_PRINCIPAL) {
             return false;
         }
     }

@@ -73,7 +73,7 @@ static void free_block(struct block *block)
     if (block->state == BLOCK_READ) {
         reader->read_block_bytes -= block->memory_bytes;
     } else {
-        fairness_hold(block->stream, -block->memory_bytes, -1);
+        fairness_charge(block->stream, -block->memory_bytes, -1);
         reader->statistics.wasted_bytes += (int64_t)(block->bytes.size - block->resume_at);
     }
     slice_unref(block->bytes);
@@ -130,7 +130,7 @@ static void mark_read(struct block *block)
     }
     block->state = BLOCK_READ;
     stream->passed_bytes += block->memory_bytes;
-    fairness_hold(stream, -block->memory_bytes, -1);
+    fairness_charge(stream, -block->memory_bytes, -1);
     reader->read_block_bytes += block->memory_bytes;
     list_remove(&block->cache_node);
     list_push(&reader->read_blocks, &block->cache_node);
@@ -222,7 +222,7 @@ static void handle_damage(struct stream *stream, struct check_job *job)
         reader_count_error(segment, job->text.text);
         stream->cursor = scan_cursor_at_start(segment->metadata, stream->cursor.offset);
         drop_tail(stream);
-    } else if (stream->user.held_blocks == 0) {
+    } else if (stream->user.charged_blocks == 0) {
         segment_cache_name_object(segment, segment->metadata, REMOTE_OBJECT_LOG, &job->text);
         reader_count_error(segment, job->text.text);
         reader_report_damage(segment, segment->metadata, ERR_CORRUPT, job->text.text);
@@ -248,7 +248,7 @@ static void on_checked(void *ctx)
     block->start = stream->cursor;
     block->end_offset = scan->cursor.offset;
     block->has_transactions = scan->has_transactions;
-    fairness_hold(stream, (int64_t)owner->size - block->memory_bytes, 0);
+    fairness_charge(stream, (int64_t)owner->size - block->memory_bytes, 0);
     block->memory_bytes = (int64_t)owner->size;
     stream->cursor = scan->cursor;
     stream->match = scan->match;
@@ -329,7 +329,7 @@ static void on_downloaded(void *task)
                                  job->download.text.text);
             stream->passed_bytes = 0; /* No read-ahead until the client needs this block. */
             stream_drop_from(block);
-            if (stream->user.held_blocks == 0) {
+            if (stream->user.charged_blocks == 0) {
                 stream_fail(stream, job->download.error, job->download.text.text);
                 reader_notify(stream->segment);
             }
@@ -380,7 +380,7 @@ static struct block_plan plan_block(const struct stream *stream)
          * of 1 MiB, because some servers read and verify that much at a time. */
         memory_bytes = bytes;
         end = start - start % BLOCK_PREFERRED_BYTES + memory_bytes - BLOCK_PREFERRED_BYTES;
-    } else if (stream->user.held_blocks == 0 && batch_bytes > 0) {
+    } else if (stream->user.charged_blocks == 0 && batch_bytes > 0) {
         /* The block must complete the next batch. If the following ones have the same size, it ends
          * with a whole batch, and a tail that gets evicted costs little. */
         end =
@@ -418,15 +418,15 @@ void stream_download_block(struct stream *stream)
     block->memory_bytes = plan.memory_bytes;
     block->download = job;
     list_push(&stream->blocks, &block->node);
-    list_push(&reader->held_blocks, &block->cache_node);
-    fairness_hold(stream, block->memory_bytes, 1);
+    list_push(&reader->charged_blocks, &block->cache_node);
+    fairness_charge(stream, block->memory_bytes, 1);
     stream->download_position += job->size;
     download_submit(&job->download, job->size);
 }
 
 static bool may_read_ahead(const struct stream *stream)
 {
-    int64_t bytes = stream->earlier_bytes + stream->user.held_bytes;
+    int64_t bytes = stream->earlier_bytes + stream->user.charged_bytes;
     if (!list_empty(&stream->blocks)) {
         const struct block *first = CONTAINER_OF(stream->blocks.next, struct block, node);
         bytes += first->state == BLOCK_READ ? first->memory_bytes : 0;
@@ -438,7 +438,7 @@ static bool may_read_ahead(const struct stream *stream)
  * would fill the cache, and the others would wait until those blocks count as abandoned. */
 static bool may_hold_one_block(const struct stream *stream)
 {
-    return stream->user.held_blocks == 0 && stream->earlier_bytes < BLOCK_LARGE_BYTES &&
+    return stream->user.charged_blocks == 0 && stream->earlier_bytes < BLOCK_LARGE_BYTES &&
            (stream->has_missed ||
             stream_next_block_bytes(stream) <=
                 fairness_share_bytes(stream->segment->reader, stream->user.parent));

@@ -40,7 +40,7 @@ WRAPPED(isr_propose_unchanged);
 WRAPPED(partition_change_add);
 WRAPPED(replica_append);
 WRAPPED(replica_fail_appends);
-WRAPPED(replica_hold);
+WRAPPED(replica_defer_write);
 WRAPPED(replica_reject_acks_all);
 WRAPPED(replica_reject_unwritten);
 WRAPPED(replica_watch_cancel);
@@ -88,7 +88,7 @@ struct partition_history {
     UT_hash_handle hh;
 };
 
-struct held_write {
+struct pending_write {
     struct list node;
     struct leadership *leadership;
     struct replica_watch *watch;
@@ -101,10 +101,10 @@ static struct handover_checker {
     struct simulation *run;
     struct arena arena;
     struct partition_history *partitions;
-    struct list paused; /* struct leadership */
-    struct list held;   /* struct held_write, in the order of arrival. */
+    struct list paused;  /* struct leadership */
+    struct list pending; /* struct pending_write, in the order of arrival. */
     /* The remaining fields describe the calls that are on the stack. */
-    const struct held_write *released;
+    const struct pending_write *released;
     const void *connection;
     bool is_forced;
     bool is_shutdown;
@@ -121,7 +121,7 @@ void handover_checker_observe(struct simulation *run)
     arena_free(&self.arena);
     self = (struct handover_checker){.run = run};
     list_init(&self.paused);
-    list_init(&self.held);
+    list_init(&self.pending);
 }
 
 static void forbid(const struct leadership *leadership, bool is_violated, const char *what)
@@ -294,10 +294,10 @@ void __wrap_handover_report(struct replica *replica, const struct image_partitio
 }
 
 /* Returns the oldest write that the leader holds, or NULL. */
-static const struct held_write *first_held(const struct leadership *leadership)
+static const struct pending_write *first_pending(const struct leadership *leadership)
 {
-    return LIST_FIND(held, &self.held, const struct held_write, node,
-                     held->leadership == leadership);
+    return LIST_FIND(pending, &self.pending, const struct pending_write, node,
+                     pending->leadership == leadership);
 }
 
 static void count_resumed_write(const struct replica_append *append, const uint8_t *data,
@@ -328,7 +328,7 @@ bool __wrap_replica_append(struct replica *replica, struct buf *buf, size_t offs
     if (self.released != NULL && self.released->leadership == leadership) {
         count_resumed_write(append, buf->data + offset, size);
     } else {
-        forbid(leadership, first_held(leadership) != NULL, "lets a write overtake a held one");
+        forbid(leadership, first_pending(leadership) != NULL, "lets a write overtake a held one");
     }
     return is_final;
 }
@@ -393,7 +393,7 @@ void __wrap_replicas_apply_partition(struct replica_manager *manager,
         partition->leader_epoch > replica->leader_epoch) {
         self.reelected = leadership_of(replica);
         handover_count(HANDOVER_STAT_REELECTED_WAITING, !list_empty(&replica->appends));
-        handover_count(HANDOVER_STAT_REELECTED_HELD, first_held(self.reelected) != NULL);
+        handover_count(HANDOVER_STAT_REELECTED_PENDING, first_pending(self.reelected) != NULL);
     }
     __real_replicas_apply_partition(manager, topic, partition, cache);
     forbid(self.reelected,
@@ -404,59 +404,60 @@ void __wrap_replicas_apply_partition(struct replica_manager *manager,
     self.has_refused_write = false;
 }
 
-static struct held_write *find_held(const struct replica_watch *watch)
+static struct pending_write *find_pending(const struct replica_watch *watch)
 {
-    return LIST_FIND(held, &self.held, struct held_write, node, held->watch == watch);
+    return LIST_FIND(pending, &self.pending, struct pending_write, node, pending->watch == watch);
 }
 
 static void on_released(struct replica_watch *watch)
 {
-    struct held_write *held = find_held(watch);
-    ASSERT(held != NULL);
-    const struct leadership *leadership = held->leadership;
-    forbid(leadership, !held->goes_first && held != first_held(leadership),
+    struct pending_write *pending = find_pending(watch);
+    ASSERT(pending != NULL);
+    const struct leadership *leadership = pending->leadership;
+    forbid(leadership, !pending->goes_first && pending != first_pending(leadership),
            "releases its held writes out of order");
     handover_count(HANDOVER_STAT_RESUMED_PRODUCE,
-                   held->connection != NULL && replica_of(leadership) != NULL);
+                   pending->connection != NULL && replica_of(leadership) != NULL);
     handover_count(HANDOVER_STAT_REFUSED, leadership->is_handed_over);
     self.has_refused_write |= leadership == self.reelected && replica_of(leadership) == NULL;
-    list_remove(&held->node);
-    const struct held_write *outer = self.released;
+    list_remove(&pending->node);
+    const struct pending_write *outer = self.released;
     const void *outer_connection = self.connection;
-    self.released = held;
-    self.connection = held->connection;
-    watch->fire = held->fire;
+    self.released = pending;
+    self.connection = pending->connection;
+    watch->fire = pending->fire;
     watch->fire(watch);
     self.released = outer;
     self.connection = outer_connection;
 }
 
-void __wrap_replica_hold(struct replica *replica, struct replica_watch *watch, bool goes_first)
+void __wrap_replica_defer_write(struct replica *replica, struct replica_watch *watch,
+                                bool goes_first)
 {
-    struct held_write *held = arena_alloc(&self.arena, sizeof *held);
-    *held = (struct held_write){.leadership = leadership_of(replica),
-                                .watch = watch,
-                                .fire = watch->fire,
-                                .connection = goes_first ? NULL : self.connection,
-                                .goes_first = goes_first};
-    list_push(&self.held, &held->node);
+    struct pending_write *pending = arena_alloc(&self.arena, sizeof *pending);
+    *pending = (struct pending_write){.leadership = leadership_of(replica),
+                                      .watch = watch,
+                                      .fire = watch->fire,
+                                      .connection = goes_first ? NULL : self.connection,
+                                      .goes_first = goes_first};
+    list_push(&self.pending, &pending->node);
     watch->fire = on_released;
-    __real_replica_hold(replica, watch, goes_first);
+    __real_replica_defer_write(replica, watch, goes_first);
 }
 
 void __wrap_replica_watch_cancel(struct replica_watch *watch)
 {
-    struct held_write *held = watch->fire == on_released ? find_held(watch) : NULL;
-    if (held != NULL) {
-        list_remove(&held->node);
+    struct pending_write *pending = watch->fire == on_released ? find_pending(watch) : NULL;
+    if (pending != NULL) {
+        list_remove(&pending->node);
     }
     __real_replica_watch_cancel(watch);
 }
 
 void __wrap_api_produce(struct request *request)
 {
-    LIST_FOREACH_ENTRY(held, &self.held, const struct held_write, node) {
-        forbid(held->leadership, request->conn != NULL && held->connection == request->conn,
+    LIST_FOREACH_ENTRY(pending, &self.pending, const struct pending_write, node) {
+        forbid(pending->leadership, request->conn != NULL && pending->connection == request->conn,
                "starts a Produce request while an earlier one of that connection is held");
     }
     const void *outer = self.connection;
@@ -576,8 +577,8 @@ void handover_checker_step(struct simulation *run)
             list_remove(&leadership->paused_node);
         }
     }
-    LIST_FOREACH_ENTRY(held, &self.held, const struct held_write, node) {
-        forbid(held->leadership, list_empty(&held->leadership->paused_node),
+    LIST_FOREACH_ENTRY(pending, &self.pending, const struct pending_write, node) {
+        forbid(pending->leadership, list_empty(&pending->leadership->paused_node),
                "still holds a write after its pause");
     }
 }

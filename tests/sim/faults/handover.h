@@ -40,7 +40,7 @@ enum handover_phase {
     X(RESUMED_COORDINATOR, "held-coordinator-batches-appended")                                    \
     X(RESUMED_MARKERS, "held-markers-appended")                                                    \
     X(REELECTED_WAITING, "reelected-with-waiting-writes")                                          \
-    X(REELECTED_HELD, "reelected-with-held-writes")
+    X(REELECTED_PENDING, "reelected-with-held-writes")
 
 enum handover_stat {
 #define X(name, text) HANDOVER_STAT_##name,

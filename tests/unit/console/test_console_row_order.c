@@ -93,7 +93,7 @@ static void test_only_a_large_or_lasting_change_moves_a_row(UNUSED void **state)
     expect_first(ui_view(&ui), "t003 t002 t001 t004");
     REFRESH(6000, 0, 210, 70, 0);
     expect_first(ui_view(&ui), "t001 t003 t002 t000");
-    REFRESH(2000 + ROW_ORDER_HOLD_MS, 0, 110, 200, 0);
+    REFRESH(2000 + ROW_ORDER_RETAIN_MS, 0, 110, 200, 0);
     expect_first(ui_view(&ui), "t001 t002 t000 t003");
     keys("s-");
     expect_first(ui_view(&ui), "t002 t001");

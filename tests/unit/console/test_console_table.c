@@ -281,7 +281,7 @@ static void test_columns_shrink_after_a_delay(void **state)
         assert_int_equal(table.widths[2], 9);
     }
     lag = 0;
-    table.now_ms += LAYOUT_HOLD_MS;
+    table.now_ms += LAYOUT_RETAIN_MS;
     assert_true(draws(80, "lag"));
     assert_int_equal(table.widths[2], 3);
 }

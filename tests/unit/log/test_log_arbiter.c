@@ -13,7 +13,7 @@ static const enum log_access segment_changes[] = {ACCESS_INDEX, ACCESS_SNAPSHOT,
 /* Asks an idle, open log on which `held` is the only claim. */
 static bool admits(enum log_access held, enum log_access wanted, const struct segment *segment)
 {
-    struct log_activity activity = {.arbiter.held = 1U << held};
+    struct log_activity activity = {.arbiter.granted = 1U << held};
     list_init(&activity.tasks);
     return arbiter_admits(&(struct log){.state = LOG_OPEN, .activity = &activity}, wanted, segment);
 }

@@ -27,7 +27,7 @@ const char *consumer_protocol_disabled_reason(const struct groups *service)
 }
 
 /* A commit can race with a heartbeat that raises the member epoch. An older epoch is therefore
- * valid for a partition that the member has held ever since (KIP-1251). */
+ * valid for a partition that the member has owned ever since (KIP-1251). */
 static enum kafka_error check_commit_partition(struct group *base,
                                                const struct committer *committer,
                                                const struct uuid *topic_id, int32_t partition)
@@ -37,7 +37,7 @@ static enum kafka_error check_commit_partition(struct group *base,
         return KAFKA_NONE;
     }
     struct partition_id id = {*topic_id, partition};
-    return modern_member_has_held(member, id, committer->generation)
+    return modern_member_has_owned(member, id, committer->generation)
                ? KAFKA_NONE
                : modern_wrong_epoch_error(member);
 }
@@ -62,7 +62,7 @@ static struct name_list matched_topics(const struct modern_member *member)
 
 static void index_partition(struct modern_member *member, struct partition_id id, int delta)
 {
-    multiset_adjust(&member->group->held, &id, sizeof id, delta);
+    multiset_adjust(&member->group->owned, &id, sizeof id, delta);
 }
 
 static const member_metadata blank_metadata = {.instance_id.size = -1,

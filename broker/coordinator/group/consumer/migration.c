@@ -21,7 +21,7 @@ struct upgrade {
     struct arena arena;
     struct converted_member *members;
     int32_t count;
-    struct multiset *held;
+    struct multiset *owned;
     struct multiset *topics;
 };
 
@@ -60,7 +60,7 @@ static bool convert_member(struct upgrade *u, const struct member *from)
     for (size_t i = 0; valid && i < to->current.assigned.count; i++) {
         struct partition_entry *entry = &to->current.assigned.items[i];
         entry->epoch = to->current.epoch;
-        valid = multiset_adjust(&u->held, &entry->id, sizeof entry->id, 1);
+        valid = multiset_adjust(&u->owned, &entry->id, sizeof entry->id, 1);
     }
     return valid;
 }
@@ -71,7 +71,7 @@ static void reserve_reported(struct upgrade *u, struct converted_member *member)
 {
     for (size_t i = 0; i < member->reported.count; i++) {
         struct partition_id id = member->reported.items[i].id;
-        if (multiset_adjust(&u->held, &id, sizeof id, 1)) {
+        if (multiset_adjust(&u->owned, &id, sizeof id, 1)) {
             partition_set_add(&member->current.revoking, id, member->current.epoch);
             member->current.state = MEMBER_REVOKING;
         }
@@ -114,8 +114,8 @@ static bool write_converted(const struct classic_group *group, struct modern_bat
         current_assignment_free(&member->current);
         partition_set_free(&member->reported);
     }
-    *bytes += modern_partitions_bytes(&consumer_protocol, HASH_COUNT(u.held));
-    multiset_free(&u.held);
+    *bytes += modern_partitions_bytes(&consumer_protocol, HASH_COUNT(u.owned));
+    multiset_free(&u.owned);
     multiset_free(&u.topics);
     arena_free(&u.arena);
     return valid;

@@ -49,12 +49,12 @@ int64_t modern_member_bytes(const struct modern_protocol *protocol, const char *
 
 void modern_group_recharge(struct modern_group *group)
 {
-    if (group->members == NULL || group->held_count > group->assignment_slots) {
-        group->assignment_slots = group->held_count;
+    if (group->members == NULL || group->owned_count > group->assignment_slots) {
+        group->assignment_slots = group->owned_count;
     }
     int64_t tables = coordinator_table_bytes(group->members) +
                      coordinator_table_bytes(group->static_members) +
-                     coordinator_table_bytes(group->held);
+                     coordinator_table_bytes(group->owned);
     coordinator_charge_resize(
         &group->base->membership_charge,
         memory_block_bytes(group->protocol->group_size) + tables + group->stored_bytes +

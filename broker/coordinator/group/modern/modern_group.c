@@ -45,8 +45,8 @@ bool modern_group_is_stable(const struct modern_group *group)
     return true;
 }
 
-bool modern_member_has_held(const struct modern_member *member, struct partition_id id,
-                            int32_t epoch)
+bool modern_member_has_owned(const struct modern_member *member, struct partition_id id,
+                             int32_t epoch)
 {
     const struct partition_entry *entry = partition_set_find(&member->current.assigned, id);
     entry = entry != NULL ? entry : partition_set_find(&member->current.revoking, id);

@@ -98,8 +98,8 @@ struct modern_group {
     /* The remaining fields are derived. They count occurrences, so they do not depend on the order
      * of the records, which compaction changes. */
     struct multiset *topics; /* Subscribed topic names, including those that the protocol adds. */
-    struct multiset *held;   /* Maintained by the protocol's index_partition. */
-    int64_t held_count;      /* The partitions of all members, assigned or being revoked. */
+    struct multiset *owned;  /* Maintained by the protocol's index_partition. */
+    int64_t owned_count;     /* The partitions of all members, assigned or being revoked. */
     uint64_t hashed_version; /* groups.topics_version when the hash was last checked, or 0. */
     struct assignment_job *job; /* NULL unless a worker is computing the hash and the target. */
     int64_t next_job_ms;        /* The earliest monotonic time for the next job. */
@@ -200,7 +200,7 @@ struct modern_protocol {
     void (*compute_plan)(struct assignment_plan *plan);
 
     /* Reconciliation. The function is optional. */
-    /* Counts a partition that the member holds in `held`, as index_member does. The member's
+    /* Counts a partition that the member holds in `owned`, as index_member does. The member's
      * metadata is the same when a partition is added and when it is subtracted. */
     void (*index_partition)(struct modern_member *member, struct partition_id id, int delta);
     /* The most entries that index_partition adds for one partition, and the size of their keys. */
@@ -221,9 +221,9 @@ enum kafka_error modern_member_identify(const struct modern_group *group, struct
                                         struct wire_str instance_id, struct modern_member **member);
 /* Returns true if every member has its target assignment, and the target is up to date. */
 bool modern_group_is_stable(const struct modern_group *group);
-/* Returns true if the member has held the partition ever since `epoch` (KIP-1251). */
-bool modern_member_has_held(const struct modern_member *member, struct partition_id id,
-                            int32_t epoch);
+/* Returns true if the member has owned the partition ever since `epoch` (KIP-1251). */
+bool modern_member_has_owned(const struct modern_member *member, struct partition_id id,
+                             int32_t epoch);
 /* Returns the error for an offset request with an epoch that is not valid for the member. */
 enum kafka_error modern_wrong_epoch_error(const struct modern_member *member);
 /* Functions for struct group_type. The summary's protocol type is the type's name, and its state is
@@ -414,7 +414,7 @@ int64_t modern_arena_bytes(struct metadata_size size);
 struct metadata_size modern_names_size(struct name_list names);
 /* Returns the memory that adding the names to an index would take. */
 int64_t modern_index_bytes(const struct multiset *index, struct name_list names);
-/* These return the memory of a member without its partitions, and of `count` held partitions. */
+/* These return the memory of a member without its partitions, and of `count` owned partitions. */
 int64_t modern_member_bytes(const struct modern_protocol *protocol, const char *id,
                             const void *metadata);
 int64_t modern_partitions_bytes(const struct modern_protocol *protocol, int64_t count);

@@ -12,7 +12,7 @@ void current_assignment_free(struct current_assignment *current)
 /* Tests whether another member still holds the partition. */
 static bool is_unreleased(const struct modern_member *member, struct partition_id id)
 {
-    return multiset_count(member->group->held, &id, sizeof id) > 0 &&
+    return multiset_count(member->group->owned, &id, sizeof id) > 0 &&
            partition_set_find(&member->current.assigned, id) == NULL &&
            partition_set_find(&member->current.revoking, id) == NULL;
 }
@@ -94,10 +94,11 @@ enum kafka_error modern_member_store_current(struct modern_member *member,
                                              const struct current_assignment *next)
 {
     /* Members can still hold partitions of an earlier subscription besides those of the target. */
-    int64_t held = member->group->held_count +
-                   (int64_t)(next->assigned.count + next->revoking.count) -
-                   (int64_t)(member->current.assigned.count + member->current.revoking.count);
-    if (held > member->group->assignment_slots && !modern_admit_partitions(member->group, held)) {
+    int64_t owned_count =
+        member->group->owned_count + (int64_t)(next->assigned.count + next->revoking.count) -
+        (int64_t)(member->current.assigned.count + member->current.revoking.count);
+    if (owned_count > member->group->assignment_slots &&
+        !modern_admit_partitions(member->group, owned_count)) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
     struct modern_batch batch = modern_batch_of(member->group);

@@ -50,7 +50,7 @@ static void index_partitions(struct modern_member *member, const struct partitio
                              int delta)
 {
     const struct modern_protocol *protocol = member->group->protocol;
-    member->group->held_count += delta * (int64_t)set->count;
+    member->group->owned_count += delta * (int64_t)set->count;
     for (size_t i = 0; protocol->index_partition != NULL && i < set->count; i++) {
         protocol->index_partition(member, set->items[i].id, delta);
     }
@@ -113,7 +113,7 @@ void modern_group_free(struct group *base, enum kafka_error error)
     group->protocol->free_group(group, error);
     modern_group_cancel_job(group);
     ASSERT(group->topics == NULL && group->static_members == NULL);
-    ASSERT(group->held == NULL && group->held_count == 0 && group->stored_bytes == 0);
+    ASSERT(group->owned == NULL && group->owned_count == 0 && group->stored_bytes == 0);
     coordinator_charge_resize(&base->membership_charge, 0);
     mem_free(group);
 }

@@ -8,7 +8,7 @@
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/tasks.h"
 
-/* The index of held tasks has an entry for each active task, and one for each process and task. */
+/* The index of owned tasks has an entry for each active task, and one for each process and task. */
 struct process_task {
     uint8_t bytes[TASK_INDEX_KEY_BYTES];
 };
@@ -26,23 +26,23 @@ static struct process_task process_task_of(const struct modern_member *member,
 void streams_index_task(struct modern_member *member, struct partition_id task, int delta)
 {
     struct process_task key = process_task_of(member, task);
-    multiset_adjust(&member->group->held, &key, sizeof key, delta);
+    multiset_adjust(&member->group->owned, &key, sizeof key, delta);
     if (task_role(task) == ROLE_ACTIVE) {
-        multiset_adjust(&member->group->held, &task, sizeof task, delta);
+        multiset_adjust(&member->group->owned, &task, sizeof task, delta);
     }
 }
 
 static bool is_unreleased(const struct modern_member *member, struct partition_id task)
 {
     const struct current_assignment *own = &member->current;
-    const struct multiset *held = member->group->held;
+    const struct multiset *owned = member->group->owned;
     struct process_task key = process_task_of(member, task);
-    if (multiset_count(held, &key, sizeof key) >
+    if (multiset_count(owned, &key, sizeof key) >
         tasks_count_copies(&own->assigned, task) + tasks_count_copies(&own->revoking, task)) {
         return true;
     }
     /* As in Kafka, a member gets an active task that it has just revoked one heartbeat later. */
-    return task_role(task) == ROLE_ACTIVE && multiset_count(held, &task, sizeof task) >
+    return task_role(task) == ROLE_ACTIVE && multiset_count(owned, &task, sizeof task) >
                                                  (partition_set_find(&own->assigned, task) != NULL);
 }
 

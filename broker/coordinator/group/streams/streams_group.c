@@ -270,7 +270,7 @@ static struct group_summary summarize(const struct group *base)
     return summary;
 }
 
-/* An older epoch is valid for the inputs of an active task that the member has held ever since. */
+/* An older epoch is valid for the inputs of an active task that the member has owned ever since. */
 static enum kafka_error check_commit_partition(struct group *base,
                                                const struct committer *committer,
                                                const struct uuid *topic_id, int32_t partition)
@@ -283,13 +283,13 @@ static enum kafka_error check_commit_partition(struct group *base,
     const struct image_topic *topic = image_topic_by_id(group->modern.service->image, topic_id);
     const struct topology_topic *input =
         topic != NULL ? topology_find_topic(group->topology, wire_str(topic->name)) : NULL;
-    bool has_held =
+    bool has_owned =
         input != NULL && input->reader >= 0 &&
-        modern_member_has_held(
+        modern_member_has_owned(
             member,
             task_of(group->topology->subtopologies[input->reader].key, partition, ROLE_ACTIVE),
             committer->generation);
-    return has_held ? KAFKA_NONE : KAFKA_STALE_MEMBER_EPOCH;
+    return has_owned ? KAFKA_NONE : KAFKA_STALE_MEMBER_EPOCH;
 }
 
 static bool list_subscriptions(const struct group *base, struct string_set *topics)

@@ -29,7 +29,7 @@ enum { OFFSETS_REACHED, OFFSETS_END, OFFSET_KIND_COUNT };
 
 struct streams_member {
     struct modern_member modern;
-    uint64_t process_hash; /* Stands for the process ID in the index of held tasks. */
+    uint64_t process_hash; /* Stands for the process ID in the index of owned tasks. */
     struct task_offsets offsets[OFFSET_KIND_COUNT]; /* These are not stored in the log. */
 };
 
