@@ -114,8 +114,8 @@ enum err history_file_write(struct history_file *file, struct env_fs *fs)
     LOCAL_FILE(handle);
     if (file->position == 0) {
         /* The disk may have been unmounted since the node started. */
-        AUTO_FREE char *marker = path_join(file->dir, "meta.properties");
-        RETURN_IF_ERROR(env_fs_open(fs, marker, ENV_OPEN_READ, &handle, text));
+        AUTO_FREE char *meta_path = path_join(file->dir, "meta.properties");
+        RETURN_IF_ERROR(env_fs_open(fs, meta_path, ENV_OPEN_READ, &handle, text));
         return env_fs_replace(fs, path, iov.data, iov.size, text);
     }
     RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_WRITE, &handle, text));

@@ -344,7 +344,7 @@ static void on_read(struct env_job *job)
     self->is_continued = self->state.alive_ms != -1;
     struct err_text text;
     /* A full disk can keep a clean stop out of the file. */
-    if (self->is_continued && !self->state.is_stopped && !self->has_shutdown_marker) {
+    if (self->is_continued && !self->state.is_stopped && !self->has_shutdown_file) {
         err_set(&text, "node %d crashed%s%s", self->node_id,
                 crash_summary[0] != '\0' ? " with " : ", was killed or lost power", crash_summary);
         record_at(self, self->state.alive_ms, HISTORY_NODE_CRASHED, text.text, false);
@@ -372,13 +372,13 @@ static void on_read(struct env_job *job)
     self->done(self->ctx);
 }
 
-void node_history_open(struct node_history *self, const char *dir, bool has_shutdown_marker,
+void node_history_open(struct node_history *self, const char *dir, bool has_shutdown_file,
                        void (*done)(void *ctx), void *ctx)
 {
     ASSERT(self->phase == NODE_HISTORY_IN_MEMORY);
     self->phase = NODE_HISTORY_LOADING;
     self->file.dir = mem_strdup(dir);
-    self->has_shutdown_marker = has_shutdown_marker;
+    self->has_shutdown_file = has_shutdown_file;
     self->done = done;
     self->ctx = ctx;
     submit_job(self, (struct env_job){.run = run_read, .done = on_read});

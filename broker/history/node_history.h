@@ -28,7 +28,7 @@ struct node_history {
     enum node_history_phase phase;
     struct history_recorder recorder;
     size_t max_bytes;
-    bool has_shutdown_marker;
+    bool has_shutdown_file;
     struct source_rate *rates;
     int64_t tick_count;
     struct env_timer tick;
@@ -50,7 +50,7 @@ void node_history_free(struct node_history *self); /* Accepts NULL. */
 struct node_history *node_history_of(const struct env *env);
 /* Loads the file in the formatted and locked directory `dir`, records the start and any crash
  * before it, and later calls `done`. It cannot fail. */
-void node_history_open(struct node_history *self, const char *dir, bool has_shutdown_marker,
+void node_history_open(struct node_history *self, const char *dir, bool has_shutdown_file,
                        void (*done)(void *ctx), void *ctx);
 /* Records the stop, which had the cause `failure` unless that is NULL. Returns true if nothing
  * remains to be written, or `self` is NULL. Otherwise call it again after `done`. */

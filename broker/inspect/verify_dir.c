@@ -110,7 +110,7 @@ static bool read_top_level_file(struct verify *v, const char *name, struct bytes
     return e == ERR_NONE;
 }
 
-/* Kafka leaves the clean shutdown marker in a directory that holds only the metadata log, so the
+/* Kafka leaves the clean shutdown file in a directory that holds only the metadata log, so the
  * manifest may be out of date for that log. */
 static void on_manifest_entry(void *ctx, const char *name, UNUSED const struct uuid *topic_id,
                               const struct manifest_entry *segment)

@@ -30,7 +30,7 @@ struct memory_account;
 
 /* States that a broker has lost no records that it acknowledged in an epoch, except in the listed
  * topics. */
-struct durability_marker {
+struct durability_file {
     int64_t broker_epoch; /* -1 states nothing. */
     struct uuid *unsynced_topics;
     size_t unsynced_count;
@@ -45,9 +45,9 @@ struct log_dir_open_result {
     struct log_dir_meta meta;
     bool clean_shutdown;                 /* .kafka_cleanshutdown existed; opening removes it */
     int64_t clean_shutdown_broker_epoch; /* -1 if there was no clean shutdown */
-    /* What a clean shutdown or log_dir_write_marker() has left of the previous run. The list
+    /* What a clean shutdown or log_dir_write_durability() has left of the previous run. The list
      * belongs to the directory. */
-    struct durability_marker intact;
+    struct durability_file intact;
     bool is_empty;     /* It has no partition, and none that is set aside or being deleted. */
     bool has_remnants; /* See enum log_remnant. */
 };
@@ -155,10 +155,10 @@ void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
                       const struct outdated_log *old, log_done_fn *done, void *ctx);
 /* Removes such a directory in the background. A failure is only logged. */
 void log_dir_remove_stray(struct log_dir *dir, const char *path);
-/* Copies the marker, and replaces the stored one. The caller must wait for that to succeed before
+/* Copies *file, and replaces the stored one. The caller must wait for that to succeed before
  * it acknowledges an unsynced record of a newly listed topic. `done` may be NULL. */
-void log_dir_write_marker(struct log_dir *dir, const struct durability_marker *marker,
-                          void (*done)(void *ctx, enum err error), void *ctx);
+void log_dir_write_durability(struct log_dir *dir, const struct durability_file *file,
+                              void (*done)(void *ctx, enum err error), void *ctx);
 /* Tells the directory that the broker is shutting down, so that nothing waits for disk space or a
  * long recovery. An interrupted log_open reports ERR_CANCELLED, and log_delete ERR_NO_SPACE. */
 void log_dir_begin_shutdown(struct log_dir *dir);

@@ -212,7 +212,7 @@ struct log {
     struct err_text *error_text; /* allocated on failure, to keep this struct small */
     enum env_worker append_worker;
     enum env_worker commit_worker; /* The thread pool that fsyncs this log. */
-    uint32_t journal_marker;       /* identifies the marker file; 0 if there is none */
+    uint32_t journal_tag;          /* identifies the tag file; 0 if there is none */
 
     int64_t start;         /* log start offset */
     int64_t durable_start; /* see log_durable_start */
@@ -286,7 +286,7 @@ void log_detach(struct log *log);
 /* Takes the log offline. Any error other than ERR_CORRUPT or ERR_UNSUPPORTED, which concern
  * its files, also takes its directory offline. */
 void log_fail(struct log *log, enum err error, const struct err_text *text);
-/* Takes only this log offline. The directory will not get a clean shutdown marker. */
+/* Takes only this log offline. The directory will not get a clean shutdown file. */
 void log_fail_alone(struct log *log, enum err error, const struct err_text *text);
 /* Takes the directory and all its logs offline until the broker restarts. */
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);

@@ -480,7 +480,7 @@ void broker_lifecycle_image_changed(struct broker *broker)
             return;
         }
         self->phase = REGISTRATION_FENCED;
-        durability_write_markers(broker);
+        durability_write_files(broker);
         self->replicas_opened = replicas_logs_opened(broker->replicas);
         if (self->replicas_opened) {
             status_log_load_summary(broker);

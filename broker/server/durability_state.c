@@ -1,19 +1,19 @@
-/* Maintains the durability marker, and tells the controller which replicas a restart left intact.
+/* Maintains the durability file, and tells the controller which replicas a restart left intact.
  *
- * Happy path: the broker registers -> each log directory gets a marker with the broker epoch. After
+ * Happy path: the broker registers -> each log directory gets a file with the broker epoch. After
  * a crash or power loss the broker reports that epoch, as after a clean shutdown, so its replicas
  * remain eligible leaders (KIP-966).
  *
- * A topic whose flush.messages is above 1 keeps syncing every write until all markers list it. It
+ * A topic whose flush.messages is above 1 keeps syncing every write until all files list it. It
  * stays listed until the next restart, at which only its replicas lose their eligibility.
  *
- * A copy of the directory has the marker too, so it only keeps a replica eligible. The replica
+ * A copy of the directory has the file too, so it only keeps a replica eligible. The replica
  * still compares its log with the others before it leads (replica/partition/leader_recovery.c). */
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/broker_registration.h"
 
-/* With more such topics, the markers are removed. */
+/* With more such topics, the files are removed. */
 enum { UNSYNCED_TOPICS_MAX = 1000 };
 
 static size_t add_topic(struct topic_id_list *list, const struct uuid *topic_id)
@@ -25,9 +25,9 @@ static size_t add_topic(struct topic_id_list *list, const struct uuid *topic_id)
     return index >= 0 ? (size_t)index : list->count - 1;
 }
 
-static void write_markers(struct broker *broker);
+static void write_files(struct broker *broker);
 
-static void on_marker_written(void *ctx, enum err error)
+static void on_file_written(void *ctx, enum err error)
 {
     struct broker *broker = ctx;
     struct durability_state *self = &broker->durability;
@@ -42,14 +42,14 @@ static void on_marker_written(void *ctx, enum err error)
         replicas_reconfigure(broker->replicas);
     }
     if (self->waiting == 0 && self->listed_count < self->unsynced.count) {
-        write_markers(broker);
+        write_files(broker);
     }
 }
 
-static void write_markers(struct broker *broker)
+static void write_files(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
-    struct durability_marker marker = {
+    struct durability_file file = {
         .broker_epoch = self->unsynced.count <= UNSYNCED_TOPICS_MAX ? self->marked_epoch : -1,
         .unsynced_topics = self->unsynced.items,
         .unsynced_count = self->unsynced.count};
@@ -60,12 +60,12 @@ static void write_markers(struct broker *broker)
     for (int i = 0; i < broker->dir_count; i++) {
         if (!log_dir_failed(broker->dirs[i])) {
             self->waiting++;
-            log_dir_write_marker(broker->dirs[i], &marker, on_marker_written, broker);
+            log_dir_write_durability(broker->dirs[i], &file, on_file_written, broker);
         }
     }
 }
 
-void durability_write_markers(struct broker *broker)
+void durability_write_files(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
     ASSERT(broker->registration.broker_epoch >= 0);
@@ -77,11 +77,11 @@ void durability_write_markers(struct broker *broker)
         return;
     }
     if (!self->is_marked) {
-        self->listed_count = self->unsynced.count; /* No marker of this run has omitted them. */
+        self->listed_count = self->unsynced.count; /* No file of this run has omitted them. */
     }
     self->is_marked = true;
     self->marked_epoch = broker->registration.broker_epoch;
-    write_markers(broker);
+    write_files(broker);
 }
 
 int64_t durability_flush_messages(struct broker *broker, const struct uuid *topic_id,
@@ -94,7 +94,7 @@ int64_t durability_flush_messages(struct broker *broker, const struct uuid *topi
         self->has_synced_topic = true;
         if (!self->is_marked && may_write &&
             (phase == REGISTRATION_FENCED || phase == REGISTRATION_LIVE)) {
-            durability_write_markers(broker);
+            durability_write_files(broker);
         }
         return 1;
     }
@@ -102,7 +102,7 @@ int64_t durability_flush_messages(struct broker *broker, const struct uuid *topi
         return wanted;
     }
     if (may_write) {
-        write_markers(broker);
+        write_files(broker);
     }
     return 1;
 }
@@ -118,7 +118,7 @@ static void note_stray(void *ctx, const char *topic, int32_t partition UNUSED,
 void durability_check_strays(struct broker *broker)
 {
     for (int i = 0; i < broker->dir_count && replicas_count(broker->replicas) == 0; i++) {
-        const struct durability_marker *intact = &broker->found[i].intact;
+        const struct durability_file *intact = &broker->found[i].intact;
         if (!log_dir_failed(broker->dirs[i]) &&
             (intact->broker_epoch < 0 || intact->unsynced_count > 0)) {
             log_dir_each_unopened(broker->dirs[i], note_stray, broker);

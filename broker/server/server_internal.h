@@ -103,11 +103,11 @@ struct durability_state {
         size_t count;
         size_t capacity;
     } unsynced;
-    size_t listed_count;  /* So many of the first of these topics are in every marker. */
+    size_t listed_count;  /* So many of the first of these topics are in every durability file. */
     size_t writing_count; /* The same, once the running writes have succeeded. */
     int64_t marked_epoch;
     int waiting;    /* The number of running writes. */
-    bool is_marked; /* This run has begun to write markers. */
+    bool is_marked; /* This run has begun to write durability files. */
     bool has_synced_topic;
     bool write_failed;    /* A disk was full. */
     bool withholds_epoch; /* See durability_check_strays(). */
@@ -402,16 +402,17 @@ void producer_ids_wait(void *ctx, struct env_post *ready);
 
 struct broker_registration_request;
 
-/* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.
- * Call this once the broker is registered and its replicas are configured. */
-void durability_write_markers(struct broker *broker);
+/* Writes a durability file to each log directory, stating that all acknowledged records are
+ * fsynced. Call this once the broker is registered and its replicas are configured. */
+void durability_write_files(struct broker *broker);
 /* Call this before the strays are renamed. If they may have lost records, and the metadata
  * neither knows them nor assigns any replica, this run stores no broker epoch. The real metadata
  * may return, and a new cluster assigns the same first epochs, so the loss would pass for a clean
  * shutdown. */
 void durability_check_strays(struct broker *broker);
 /* Returns the effective flush.messages of a hosted topic whose configured value is `wanted`. The
- * result is 1 until the markers list the topic, at which time the replicas are configured again. */
+ * result is 1 until the durability files list the topic, at which time the replicas are configured
+ * again. */
 int64_t durability_flush_messages(struct broker *broker, const struct uuid *topic_id,
                                   int64_t wanted);
 /* Sets PreviousBrokerEpoch (KIP-966), and the private fields that judge each replica. */

@@ -173,7 +173,7 @@ static void on_cluster_id_known(struct broker *broker)
 
 static void log_unclean_dirs(const struct broker *broker)
 {
-    /* Kafka writes no marker on a controller, so its absence is not worth a warning there. */
+    /* Kafka writes no such file on a controller, so its absence is not worth a warning there. */
     bool is_broker = (broker->settings->roles & BROKER_ROLE_BROKER) != 0;
     for (int i = 0; broker->is_restart && i < broker->dir_count; i++) {
         if (broker->found[i].formatted && !broker->found[i].clean_shutdown) {
@@ -417,7 +417,7 @@ static bool is_never_awaited(UNUSED void *ctx, UNUSED const char *topic, UNUSED 
 }
 
 /* `format --keep-partitions` turns the partitions into strays, which do not keep a voter from
- * creating a cluster. A marker file would also disable that guard at the next loss. */
+ * creating a cluster. A flag file would also disable that guard at the next loss. */
 static void keep_partitions(struct broker *broker)
 {
     broker->dirs_waiting = 1;

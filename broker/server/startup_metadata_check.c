@@ -1,5 +1,5 @@
 /* Checks that this build supports the metadata on disk. This precedes opening the log directories,
- * which already writes (lock file, clean shutdown marker, recovery), so a rejected directory stays
+ * which already writes (lock file, clean shutdown file, recovery), so a rejected directory stays
  * byte for byte as it was.
  *
  * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every

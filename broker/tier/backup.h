@@ -113,7 +113,7 @@ void cluster_description_review(struct tier *tier);
 void cluster_description_free(struct tier *tier);
 
 /* backup_ownership.c */
-/* Starts reading the ownership marker, if that is due. */
+/* Starts reading the owner object, if that is due. */
 void ownership_review(struct tier *tier);
 /* Returns true if this broker may write and delete objects. */
 bool ownership_permits(const struct tier *tier);
@@ -182,7 +182,7 @@ static inline int64_t tier_backup_interval_ms(const struct tier *tier)
     return settings_int(tier->config.settings->values, "remote.backup.interval.ms");
 }
 
-/* The time within which a running cluster reads the marker, and writes its description. */
+/* The time within which a running cluster reads the owner object, and writes its description. */
 static inline int64_t ownership_permit_ms(const struct tier *tier)
 {
     return 2 * tier_backup_interval_ms(tier) + TIER_TRANSIT_MS;

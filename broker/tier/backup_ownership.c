@@ -1,12 +1,13 @@
 /* Decides whether this cluster may write and delete objects under its key prefix.
  *
- * Happy path: each broker reads the ownership marker before its first write, and then every
- * remote.backup.interval.ms. Only an operator's claim writes a marker. Clusters can share a prefix
- * that has none, because their keys differ.
+ * Happy path: each broker reads the owner object before its first write, and then every
+ * remote.backup.interval.ms. Only an operator's claim writes an owner object. Clusters can share a
+ * prefix that has none, because their keys differ.
  *
- * Failure modes: another cluster's marker stops the broker until its own cluster claims the prefix.
- * A permission expires, so that a cluster which was cut off reads the marker before it goes on.
- * The same job reads the cluster's description for backup_timeline.c, which can also stop it. */
+ * Failure modes: another cluster's owner object stops the broker until its own cluster claims the
+ * prefix. A permission expires, so that a cluster which was cut off reads the owner object before
+ * it goes on. The same job reads the cluster's description for backup_timeline.c, which can also
+ * stop it. */
 #include "broker/tier/backup.h"
 #include "common/wire/messages/backup_description.h"
 
@@ -50,7 +51,7 @@ static void ownership_run(void *ctx, struct env_fs *fs)
 }
 
 /* Tiering must work without the right to list objects, or the key of an old description. The writer
- * of the description reports both. Any other failure counts as one of the marker's read. */
+ * of the description reports both. Any other failure counts as one of the owner object's read. */
 static void note_description(struct ownership_task *task)
 {
     struct tier *tier = task->tier;

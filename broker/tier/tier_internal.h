@@ -207,7 +207,7 @@ struct writer_watch {
 
 struct ownership {
     bool is_running;
-    int64_t read_ms; /* When the last read of the marker began. */
+    int64_t read_ms; /* When the last read of the owner object began. */
     int64_t permitted_until_ms;
     char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
     struct backoff backoff;
@@ -220,7 +220,7 @@ struct tier {
     struct tier_config config;
     struct remote_storage_config storage;
     struct object_store *store;
-    /* The cluster's id in descriptions and ownership markers. The first image sets it. It has a
+    /* The cluster's id in descriptions and owner objects. The first image sets it. It has a
      * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
     char backup_id[80];
     _Atomic int64_t default_target_ms; /* The image's, for jobs. */

@@ -21,7 +21,7 @@
 enum { SIGNAL_STACK_BYTES = 256 << 10, FRAMES_MAX = 64, REPORT_TIMEOUT_S = 5, BUILD_ID_BYTES = 32 };
 
 /* A stored summary is this marker and the text, padded with zeros to CRASH_SUMMARY_BYTES. */
-#define SUMMARY_MARKER "\377crash\377"
+#define SUMMARY_MAGIC "\377crash\377"
 
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP, SIGSYS};
 static const char *const signal_names[NSIG] = {
@@ -172,7 +172,7 @@ static void on_fatal_signal(int number, siginfo_t *info, UNUSED void *context)
         print_line("  sent by process %d", (int)info->si_pid);
     }
     snprintf(crash.summary, sizeof crash.summary,
-             SUMMARY_MARKER "SIG%s in version %s; stack:", signal_names[number], version_string());
+             SUMMARY_MAGIC "SIG%s in version %s; stack:", signal_names[number], version_string());
     print_stack();
     print_line("Please report this; see \"Reporting a bug\" in the README.");
     int fd = open(crash.summary_path, O_WRONLY | O_APPEND | O_CLOEXEC);
@@ -253,9 +253,9 @@ void crash_take_summary(struct bytes *content, char out[CRASH_SUMMARY_BYTES])
     for (; content->size >= CRASH_SUMMARY_BYTES; content->size -= CRASH_SUMMARY_BYTES) {
         const char *stored = (const char *)content->data + content->size - CRASH_SUMMARY_BYTES;
         if (stored[CRASH_SUMMARY_BYTES - 1] != '\0' ||
-            memcmp(stored, SUMMARY_MARKER, strlen(SUMMARY_MARKER)) != 0) {
+            memcmp(stored, SUMMARY_MAGIC, strlen(SUMMARY_MAGIC)) != 0) {
             return;
         }
-        snprintf(out, CRASH_SUMMARY_BYTES, "%s", stored + strlen(SUMMARY_MARKER));
+        snprintf(out, CRASH_SUMMARY_BYTES, "%s", stored + strlen(SUMMARY_MAGIC));
     }
 }

@@ -110,7 +110,7 @@ class Benchmark:
         wait_for('the uploads', lambda: self.relay.kinds.count('manifest put') >= segments, 3600)
         counts = self.relay.take_counts()
         periods, uploads = int((time.monotonic() - start) / PERIOD_SECONDS) + 1, counts['manifest put']
-        print('%s: %d reads of the ownership marker by %d brokers in %d periods' % (topic, counts['owner'], self.nodes, periods))
+        print('%s: %d reads of the owner object by %d brokers in %d periods' % (topic, counts['owner'], self.nodes, periods))
         return [report(topic + ': partition descriptions', '%d requests for %d segments' % (counts['partition'], uploads),
                        0 < counts['partition'] <= uploads, 'at most one each'),
                 report(topic + ': cluster description', '%d requests in %d periods' % (counts['cluster'], periods),

@@ -169,7 +169,7 @@ static void test_unclean_election_counts_delayed_writes(void **state)
 
 /* A backup from before the first topic must not stay eligible when the others lose unsynced writes.
  */
-static void test_unsynced_default_writes_no_marker(void **state)
+static void test_unsynced_default_writes_no_durability_file(void **state)
 {
     (void)state;
     for (int syncs = 0; syncs < 2; syncs++) {
@@ -363,7 +363,7 @@ TEST_MAIN()
         cmocka_unit_test(test_last_known_leader_during_reassignment),
         cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
         cmocka_unit_test(test_unclean_election_counts_delayed_writes),
-        cmocka_unit_test(test_unsynced_default_writes_no_marker),
+        cmocka_unit_test(test_unsynced_default_writes_no_durability_file),
         cmocka_unit_test(test_cold_start_waits_once_for_an_absent_node),
         cmocka_unit_test(test_nodes_that_start_together_wait_once),
         cmocka_unit_test(test_cold_start_counts_no_wait_without_a_majority),

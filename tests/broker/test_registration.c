@@ -139,7 +139,7 @@ static void restart_broker(struct fake_voters *t, int32_t epoch)
     if (!t->stopped) {
         sim_node_crash(t->node, SIM_KILL);
     } else {
-        sim_node_crash(t->node, SIM_POWER); /* The clean shutdown marker must survive power loss. */
+        sim_node_crash(t->node, SIM_POWER); /* The clean shutdown file must survive power loss. */
     }
     broker_free(t->broker);
     t->stopped = false;

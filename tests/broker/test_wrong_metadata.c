@@ -350,7 +350,7 @@ static void wrong_metadata_hides_no_unclean_shutdown(UNUSED void **state)
     restart(1);
     assert_true(brokers_get(t, 1)->broker->durability.withholds_epoch);
     boot_with_real_metadata();
-    const struct durability_marker *intact = &brokers_get(t, 1)->broker->found[0].intact;
+    const struct durability_file *intact = &brokers_get(t, 1)->broker->found[0].intact;
     assert_true(intact->broker_epoch == -1 || intact->unsynced_count == 1);
 }
 

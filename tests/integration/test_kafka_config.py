@@ -53,7 +53,7 @@ class KafkaConfig(unittest.TestCase):
             self.assertIn(message, done.stderr)
         self.assertEqual(sorted(glob.glob('*-[0-9]', root_dir=broker.data)), ['t-0', 't-1', 't-2', 't-3'])
 
-    def test_controller_recovers_despite_a_stale_marker(self):
+    def test_controller_recovers_despite_a_stale_shutdown_file(self):
         """An Apache Kafka 4.4.0 controller leaves the marker in place while it runs."""
         broker = self.broker
         broker.settings = ['process.roles=controller', 'listeners=CONTROLLER://' + broker.address]

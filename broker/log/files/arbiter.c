@@ -22,7 +22,7 @@ enum {
     NEEDS_JOURNAL = 2, /* The journal must have released the batches (journal.h, invariant 3). */
     NEEDS_SYNCED = 4,  /* The same, unless the segment is flushed. */
     NEEDS_IDLE = 8,    /* No other task or write of the log may be running. */
-    NEEDS_MARKER = 16, /* No commit may be creating the marker file (format/journal_file.h). */
+    NEEDS_TAG = 16,    /* No commit may be creating the tag file (format/journal_file.h). */
     REPLACES = 32      /* The results of concurrent readers are stale. */
 };
 
@@ -51,7 +51,7 @@ static const struct access_rule rules[ACCESS_KINDS] = {
     [ACCESS_COMPACT]    = {ON_LOG | BIT(COMPACT) | BIT(COPY), 0,        NEEDS_OPEN},
     [ACCESS_SWAP]       = {CHANGES,                       0,            REPLACES | NEEDS_JOURNAL},
     [ACCESS_TRUNCATE]   = {ON_SEGMENT | BIT(EPOCHS) | BIT(START) | BIT(SWITCH), BIT(COMPACT),
-                           NEEDS_JOURNAL | NEEDS_MARKER},
+                           NEEDS_JOURNAL | NEEDS_TAG},
     [ACCESS_MOVE]       = {BIT(MOVE),                     0,            0},
     [ACCESS_COPY]       = {BIT(TRUNCATE) | BIT(SWAP),     BIT(COMPACT), 0},
     [ACCESS_SWITCH]     = {BIT(TRUNCATE),                 0,            NEEDS_IDLE | NEEDS_JOURNAL},
@@ -79,7 +79,7 @@ bool arbiter_admits(const struct log *log, enum log_access access, const struct 
     }
     return (granted & rule->waits_for) == 0 &&
            (!(rule->flags & NEEDS_OPEN) || (log->state == LOG_OPEN && !log->failed)) &&
-           (!(rule->flags & NEEDS_MARKER) || log->journal_marker != 0 ||
+           (!(rule->flags & NEEDS_TAG) || log->journal_tag != 0 ||
             log->activity->commit.sync.state != SYNC_RUNNING) &&
            (!(rule->flags & NEEDS_IDLE) || !has_running_job(log->activity));
 }

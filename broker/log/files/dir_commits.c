@@ -8,12 +8,12 @@
 
 #include "broker/log/log_internal.h"
 
-struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
+struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t tag,
                                         int64_t end_offset)
 {
     struct dir_commits *commits = &log->dir->commits;
     if (commits->file == NULL || log->entry == NULL ||
-        (log_is_truncating(log) && marker == log->journal_marker)) {
+        (log_is_truncating(log) && tag == log->journal_tag)) {
         return (struct commit_point){0};
     }
     if (log->entry->commit_slot == 0) {
@@ -25,7 +25,7 @@ struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, 
         end_offset > log->truncation->file_end_offset) {
         end_offset = log->truncation->file_end_offset; /* The log was truncated inside a gap. */
     }
-    struct commit_point point = commit_point_of(log->name, marker, end_offset, &log->epochs);
+    struct commit_point point = commit_point_of(log->name, tag, end_offset, &log->epochs);
     point.topic_id = log->topic_id;
     point.cell = (log->entry->commit_slot - 1) * CELLS_PER_LOG + cell;
     return point;

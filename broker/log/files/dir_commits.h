@@ -21,12 +21,12 @@ struct dir_commits {
 };
 
 /* Returns the point that a job writes once the log is durable up to `end_offset`. During a
- * truncation, only a new marker gets a point. */
-struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
+ * truncation, only a new tag gets a point. */
+struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t tag,
                                         int64_t end_offset);
 /* Creates the file in the background, if the disk was full when the directory was opened. */
 void dir_commits_ensure_file(struct log_dir *dir);
-/* Returns the point that the entry's slot held at startup. The caller checks its marker. */
+/* Returns the point that the entry's slot held at startup. The caller checks its tag. */
 struct commit_point dir_commits_recovered(const struct log_dir *dir, const struct dir_entry *entry);
 /* Returns the point for commit_point_save(). A log that was closed cleanly needs none. */
 struct commit_point dir_commits_to_save(const struct log_dir *dir, const struct dir_entry *entry);

@@ -40,8 +40,8 @@ bool task_handle_write_error(struct task *task, const char *action);
 void task_complete(struct task *task);
 void task_cancel(struct task *task);
 
-/* Creates the .barnabas-write-failed marker, which warns the next broker process that data in the
- * page cache may not be on disk. Errors are ignored. A file system that cannot create the marker
+/* Creates the .barnabas-write-failed file, which warns the next broker process that data in the
+ * page cache may not be on disk. Errors are ignored. A file system that cannot create the file
  * must be remounted, and that drops the page cache anyway. Worker threads only. */
 void dir_mark_write_failure(struct env_fs *fs, const char *dir_path);
 

@@ -9,11 +9,11 @@
 enum { CELL_BYTES = 64, CRC_BYTES = 4, FILE_LIMIT_BYTES = 256 << 20, SPARE_LOGS = 32 };
 enum { TOPIC_ID_AT = 48 };
 
-struct commit_point commit_point_of(const char *partition, uint32_t marker, int64_t end_offset,
+struct commit_point commit_point_of(const char *partition, uint32_t tag, int64_t end_offset,
                                     const struct epochs *epochs)
 {
     struct commit_point point = {.name_crc = crc32c(partition, strlen(partition)),
-                                 .marker = marker,
+                                 .tag = tag,
                                  .first_epoch = -1,
                                  .end_offset = end_offset};
     size_t count = epochs != NULL ? epochs->count : 0;
@@ -48,7 +48,7 @@ static void encode(const struct commit_point *point, uint8_t cell[CELL_BYTES])
 {
     memset(cell, 0, CELL_BYTES);
     wire_store_be(cell + 4, point->name_crc, 4);
-    wire_store_be(cell + 8, point->marker, 4);
+    wire_store_be(cell + 8, point->tag, 4);
     wire_store_be(cell + 12, (uint64_t)point->end_offset, 8);
     wire_store_be(cell + 20, (uint32_t)point->epoch, 4);
     wire_store_be(cell + 24, (uint32_t)point->previous_epoch, 4);
@@ -64,7 +64,7 @@ static bool decode(const uint8_t cell[CELL_BYTES], struct commit_point *point)
     struct wire_in in = wire_in_of(cell, CELL_BYTES);
     uint32_t crc = wire_get_u32(&in);
     point->name_crc = wire_get_u32(&in);
-    point->marker = wire_get_u32(&in);
+    point->tag = wire_get_u32(&in);
     point->end_offset = wire_get_i64(&in);
     point->epoch = wire_get_i32(&in);
     point->previous_epoch = wire_get_i32(&in);
@@ -88,7 +88,7 @@ enum err commit_point_write(struct commit_point *point, struct env_fs *fs, struc
 {
     uint8_t cell[CELL_BYTES];
     const struct env_iov iov = {cell, sizeof cell};
-    if (point->marker == 0) {
+    if (point->tag == 0) {
         return ERR_NONE;
     }
     encode(point, cell);
@@ -180,7 +180,7 @@ enum err commit_points_find(const struct commit_points *points, struct env_fs *f
     enum err e = ERR_NONE;
     AUTO_FREE char *path = path_join(dir_path, partition);
     for (; e == ERR_NONE && at < points->items + points->count && by_name(at, out) == 0; at++) {
-        e = at->marker == out->marker ? ERR_NONE : journal_check_marker(fs, path, at->marker, text);
+        e = at->tag == out->tag ? ERR_NONE : journal_check_tag(fs, path, at->tag, text);
         if (e == ERR_NONE) {
             merge(out, at);
         }
@@ -192,8 +192,7 @@ enum err commit_points_find(const struct commit_points *points, struct env_fs *f
 enum err commit_point_save(const struct commit_point *point, struct env_fs *fs,
                            const char *log_path, struct err_text *text)
 {
-    enum err e =
-        point->marker != 0 ? journal_check_marker(fs, log_path, point->marker, text) : ERR_STALE;
+    enum err e = point->tag != 0 ? journal_check_tag(fs, log_path, point->tag, text) : ERR_STALE;
     if (e == ERR_NONE) {
         LOCAL_BYTES(content);
         encode(point, bytes_extend(&content, CELL_BYTES));
@@ -210,7 +209,7 @@ enum err commit_point_read_saved(struct env_fs *fs, const char *log_path, struct
     struct commit_point point = {0};
     bool is_intact = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, NULL) == ERR_NONE &&
                      content.size == CELL_BYTES && decode(content.data, &point);
-    enum err e = is_intact ? journal_check_marker(fs, log_path, point.marker, text) : ERR_STALE;
+    enum err e = is_intact ? journal_check_tag(fs, log_path, point.tag, text) : ERR_STALE;
     *out = e == ERR_NONE ? point : (struct commit_point){0};
     return e == ERR_STALE ? ERR_NONE : e;
 }

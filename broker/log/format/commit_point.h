@@ -3,7 +3,7 @@
  * Storage", FAST 2018). A log directory keeps them in the cells of one file (FORMAT.md).
  *
  * A cell is written after the sync that it describes. It may be lost or out of date, but it never
- * claims too much. Like a journal entry, it applies only while the log's marker file exists.
+ * claims too much. Like a journal entry, it applies only while the log's tag file exists.
  *
  * Functions that take a struct env_fs are for worker threads only. A full disk is not an error. */
 #pragma once
@@ -20,7 +20,7 @@ enum commit_cell { CELL_OF_COMMIT, CELL_OF_JOURNAL, CELLS_PER_LOG };
 struct commit_point {
     uint32_t cell; /* the position in the file, in cells */
     uint32_t name_crc;
-    uint32_t marker;    /* See journal_marker_path(). 0 means that there is no commit point. */
+    uint32_t tag;       /* See journal_tag_path(). 0 means that there is no commit point. */
     int64_t end_offset; /* The records below this offset were durable. */
     /* The offsets [epoch_start, epoch_end) have the leader epoch `epoch`, and the offset before
      * them has `previous_epoch`, or -1. epoch_end is 0 if the epochs are unknown. */
@@ -41,7 +41,7 @@ struct commit_points {
 };
 
 /* `partition` is TOPIC-PARTITION. `epochs` may be NULL. */
-struct commit_point commit_point_of(const char *partition, uint32_t marker, int64_t end_offset,
+struct commit_point commit_point_of(const char *partition, uint32_t tag, int64_t end_offset,
                                     const struct epochs *epochs);
 /* Adds the point's last epoch to the content of a leader-epoch-checkpoint that may be out of date.
  * Returns the offset below which `epochs` is then right, or 0 if the point does not confirm it. */
@@ -50,7 +50,7 @@ int64_t commit_point_confirm_epochs(const struct commit_point *point, struct epo
 /* Opens or creates the file. *file stays NULL if the disk is full. */
 enum err commit_points_open(struct env_fs *fs, const char *dir_path, struct env_file **file,
                             struct err_text *text);
-/* Writes the point to its cell, without a sync. Does nothing if point->marker is 0. */
+/* Writes the point to its cell, without a sync. Does nothing if point->tag is 0. */
 enum err commit_point_write(struct commit_point *point, struct env_fs *fs, struct env_file *file,
                             struct err_text *text);
 /* Adds the points durably in new cells at the end of the file. */

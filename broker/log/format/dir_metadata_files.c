@@ -1,4 +1,4 @@
-/* Formats and parses meta.properties, partition.metadata, the clean shutdown marker, and the names
+/* Formats and parses meta.properties, partition.metadata, the clean shutdown file, and the names
  * of partition directories and segment files. */
 #include "broker/log/format/format.h"
 

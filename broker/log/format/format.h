@@ -51,7 +51,7 @@ void partition_metadata_format(const struct uuid *topic_id, struct bytes *out);
 enum err partition_metadata_parse(const void *data, size_t size, struct uuid *topic_id,
                                   struct err_text *text);
 void clean_shutdown_format(int64_t broker_epoch, struct bytes *out);
-/* Returns the broker epoch in a clean shutdown marker, or -1 if it has none. */
+/* Returns the broker epoch in a clean shutdown file, or -1 if it has none. */
 int64_t clean_shutdown_parse(const void *data, size_t size);
 /* Splits a directory name such as "topic-3". Returns false if it is not a partition's name. */
 bool partition_name_parse(const char *name, char *topic, size_t topic_size, int32_t *partition);

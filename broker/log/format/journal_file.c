@@ -16,17 +16,17 @@ struct commit {
     struct wire_in entries;
 };
 
-char *journal_marker_path(const char *partition_path, uint32_t marker)
+char *journal_tag_path(const char *partition_path, uint32_t tag)
 {
     char name[64];
-    snprintf(name, sizeof name, JOURNAL_FILE "-%08x.deleted", (unsigned)marker);
+    snprintf(name, sizeof name, JOURNAL_FILE "-%08x.deleted", (unsigned)tag);
     return path_join(partition_path, name);
 }
 
-enum err journal_check_marker(struct env_fs *fs, const char *partition_path, uint32_t marker,
-                              struct err_text *text)
+enum err journal_check_tag(struct env_fs *fs, const char *partition_path, uint32_t tag,
+                           struct err_text *text)
 {
-    AUTO_FREE char *path = journal_marker_path(partition_path, marker);
+    AUTO_FREE char *path = journal_tag_path(partition_path, tag);
     enum err e = env_fs_touch(fs, path, ENV_OPEN_READ, text);
     return e == ERR_NOT_FOUND ? ERR_STALE : e;
 }
@@ -80,7 +80,7 @@ void journal_commit_add(struct bytes *commit, const struct journal_entry *entry)
         (void)bytes_extend(commit, JOURNAL_COMMIT_HEADER_BYTES);
     }
     uint8_t *at = bytes_extend(commit, JOURNAL_ENTRY_HEADER_BYTES + name_size);
-    at = put(at, entry->marker, 4);
+    at = put(at, entry->tag, 4);
     at = put(at, entry->base_offset, 8);
     at = put(at, entry->end_offset, 8);
     at = put(at, entry->position, 4);
@@ -148,7 +148,7 @@ static bool parse_entry(struct wire_in *in, struct journal_entry *entry)
 {
     char topic[LOG_NAME_MAX];
     int32_t partition = 0;
-    entry->marker = wire_get_u32(in);
+    entry->tag = wire_get_u32(in);
     entry->base_offset = wire_get_i64(in);
     entry->end_offset = wire_get_i64(in);
     entry->position = wire_get_u32(in);

@@ -30,7 +30,7 @@ struct journal_header {
 struct journal_entry {
     const char *partition; /* TOPIC-PARTITION */
     struct uuid topic_id;  /* zero if the name is very long */
-    uint32_t marker;       /* See journal_marker_path(). */
+    uint32_t tag;          /* See journal_tag_path(). */
     int64_t base_offset;   /* of the segment */
     int64_t position;
     int64_t end_offset; /* the log end offset after the append */
@@ -39,13 +39,13 @@ struct journal_entry {
 };
 
 /* Returns the path of the empty file that ties a partition directory to the entries with this
- * marker. Its name ends in .deleted, so any other broker removes it when it loads the log, before
+ * tag. Its name ends in .deleted, so any other broker removes it when it loads the log, before
  * it changes a segment (Kafka's LogLoader.removeTempFilesAndCollectSwapFiles). The caller frees the
  * string. */
-char *journal_marker_path(const char *partition_path, uint32_t marker);
+char *journal_tag_path(const char *partition_path, uint32_t tag);
 /* Returns ERR_STALE if that file is missing. Worker threads only. */
-enum err journal_check_marker(struct env_fs *fs, const char *partition_path, uint32_t marker,
-                              struct err_text *text);
+enum err journal_check_tag(struct env_fs *fs, const char *partition_path, uint32_t tag,
+                           struct err_text *text);
 
 /* Returns true if `name` is that of a journal that was set aside. */
 bool journal_is_set_aside(const char *name);

@@ -7,7 +7,7 @@ const struct segment_file_kind segment_file_kinds[] = {
     {.suffix = SEGMENT_CHECKPOINT_SUFFIX, .content = SEGMENT_CHECKPOINTS},
     {.suffix = ".index", .content = SEGMENT_INDEXES},
     {.suffix = ".timeindex", .content = SEGMENT_INDEXES},
-    {.suffix = DAMAGE_MARKER_SUFFIX, .content = SEGMENT_INDEXES},
+    {.suffix = DAMAGE_FILE_SUFFIX, .content = SEGMENT_INDEXES},
     {.suffix = GAP_INDEX_SUFFIX, .content = SEGMENT_GAPS},
     {.suffix = ".txnindex", .content = SEGMENT_TXNS},
     {.suffix = ".txnsum", .content = SEGMENT_TXNS},

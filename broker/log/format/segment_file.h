@@ -109,7 +109,7 @@ struct segment_file_kind {
 };
 
 /* A segment with a file of this suffix had lasting damage, and is checked when the log opens. */
-#define DAMAGE_MARKER_SUFFIX ".damaged"
+#define DAMAGE_FILE_SUFFIX ".damaged"
 
 /* See segment_checkpoint.h. Other brokers remove the file when they load the log. Kafka would keep
  * a name that ends in ".checkpoint.deleted" (LogLoader.removeTempFilesAndCollectSwapFiles). */

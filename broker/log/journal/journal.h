@@ -13,7 +13,7 @@
  *  3. The arbiter admits any other change of a segment's size or name only after journal_release().
  *  4. A log with unreleased entries keeps its files open, so that the checkpoint sees every
  *     write-back error.
- *  5. A log has entries only while its marker file is durable (format/journal_file.h). */
+ *  5. A log has entries only while its tag file is durable (format/journal_file.h). */
 #pragma once
 
 #include "broker/log/dir/dir_statistics.h"
@@ -141,16 +141,16 @@ bool journal_round_has_room(const struct sync_round *round, const struct log *lo
                             int64_t queued_bytes);
 /* Adds the log's waiting batches and item->write to the round's commit. */
 void journal_add_item(struct log *log, struct sync_item *item);
-/* Called for a commit that syncs the segments. Sets item->journal_marker for a log without a
- * marker. A small commit starts creating the journal, so that later ones can use it. */
+/* Called for a commit that syncs the segments. Sets item->journal_tag for a log without a
+ * tag. A small commit starts creating the journal, so that later ones can use it. */
 void journal_prepare_log(struct log *log, struct sync_item *item);
-/* Creates a marker file, or clears *marker if the disk is full. Worker threads only. */
-enum err journal_create_marker(struct env_fs *fs, const char *log_path, uint32_t *marker,
-                               struct err_text *text);
-/* Removes a log's marker file, if `marker` is not 0. The caller syncs the directory. Worker threads
+/* Creates a tag file, or clears *tag if the disk is full. Worker threads only. */
+enum err journal_create_tag(struct env_fs *fs, const char *log_path, uint32_t *tag,
+                            struct err_text *text);
+/* Removes a log's tag file, if `tag` is not 0. The caller syncs the directory. Worker threads
  * only. */
-enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t marker,
-                               struct err_text *text);
+enum err journal_remove_tag(struct env_fs *fs, const char *log_path, uint32_t tag,
+                            struct err_text *text);
 void journal_round_start(struct sync_round *round);
 /* Writes the commit in the round's job. A full disk is not an error, and sets its `result`. */
 enum err journal_commit_write(struct sync_round *round, struct env_fs *fs, struct err_text *text);

@@ -52,7 +52,7 @@ struct checkpoint_task {
     struct unsynced_file *files;
     size_t file_count;
     size_t file_capacity;
-    struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
+    struct bytes tags;     /* the paths of the logs' tag files, each ending in NUL */
     struct env_file *lock; /* the descriptor for syncfs; NULL to sync each file */
     struct commit_points points;
     int64_t tail; /* Of the journal, when the checkpoint began. */
@@ -188,13 +188,13 @@ static struct log *log_of_member(struct list *node)
     return CONTAINER_OF(node, struct log_activity, journal.node)->log;
 }
 
-/* Operators free space by removing *.deleted files, and a log keeps its marker for as long as it is
- * open. If a marker cannot be created, the next checkpoint tries again. */
-static enum err restore_markers(struct checkpoint_task *t, struct env_fs *fs)
+/* Operators free space by removing *.deleted files, and a log keeps its tag for as long as it is
+ * open. If a tag cannot be created, the next checkpoint tries again. */
+static enum err restore_tags(struct checkpoint_task *t, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
-    for (size_t at = 0; e == ERR_NONE && at < t->markers.size;) {
-        char *path = (char *)t->markers.data + at;
+    for (size_t at = 0; e == ERR_NONE && at < t->tags.size;) {
+        char *path = (char *)t->tags.data + at;
         struct env_file *file = NULL;
         int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_EXCLUSIVE;
         at += strlen(path) + 1;
@@ -298,7 +298,7 @@ static enum err write_points(struct checkpoint_task *t, struct env_fs *fs)
 
 static enum err write_checkpoint(struct checkpoint_task *t, struct env_fs *fs)
 {
-    RETURN_IF_ERROR(restore_markers(t, fs));
+    RETURN_IF_ERROR(restore_tags(t, fs));
     RETURN_IF_ERROR(sync_segments(t, fs));
     RETURN_IF_ERROR(write_points(t, fs));
     if (!t->removes_file) {
@@ -378,7 +378,7 @@ static void checkpoint_release(struct task *task)
     }
     mem_free(t->files);
     mem_free(t->points.items);
-    bytes_free(&t->markers);
+    bytes_free(&t->tags);
     env_file_unref(t->lock);
 }
 
@@ -405,12 +405,12 @@ static void start_checkpoint(struct log_dir *dir)
     struct checkpoint_task *t = task_new(sizeof *t, dir, NULL, &task_ops);
     LIST_FOREACH(node, &journal->logs) {
         struct log *log = log_of_member(node);
-        ASSERT(log->journal_marker != 0);
-        char *marker = journal_marker_path(log->path, log->journal_marker);
-        bytes_append(&t->markers, marker, strlen(marker) + 1);
-        mem_free(marker);
+        ASSERT(log->journal_tag != 0);
+        char *tag = journal_tag_path(log->path, log->journal_tag);
+        bytes_append(&t->tags, tag, strlen(tag) + 1);
+        mem_free(tag);
         *MEM_PUSH(t->points.items, t->points.count, t->points.capacity) = dir_commits_prepare(
-            log, CELL_OF_JOURNAL, log->journal_marker, log->activity->journal.end_offset);
+            log, CELL_OF_JOURNAL, log->journal_tag, log->activity->journal.end_offset);
         log_activate(log)->journal.next_first_offset = INT64_MAX;
         add_files(t, log);
     }

@@ -1,6 +1,6 @@
 /* Decides which commits go through the journal, and writes them.
  *
- * Happy path: a log's first commit syncs its segment and creates its marker file. Later small ones
+ * Happy path: a log's first commit syncs its segment and creates its tag file. Later small ones
  * join the journal's own sync group, whose rounds end with one write to the journal. They therefore
  * never wait for the syncs of bulk data. journal_policy.h says what is small.
  *
@@ -98,7 +98,7 @@ static bool may_keep_file(const struct log *log)
 bool journal_accepts(const struct log *log, int64_t queued_bytes)
 {
     const struct journal *journal = &log->dir->journal;
-    return journal->state == JOURNAL_OPEN && log->journal_marker != 0 &&
+    return journal->state == JOURNAL_OPEN && log->journal_tag != 0 &&
            suits_journal(log, queued_bytes) && may_keep_file(log) && !has_new_segment_file(log) &&
            ring_has_room(journal) &&
            (queued_bytes == 0 || continues_entry(log, write_queue_first(log)->segment));
@@ -161,7 +161,7 @@ static void add_entry(struct log *log, struct sync_item *item)
     }
     entry.partition = log->name;
     entry.topic_id = log->topic_id;
-    entry.marker = log->journal_marker;
+    entry.tag = log->journal_tag;
     size_t header_start = commit->headers.size;
     journal_commit_add(&commit->headers, &entry);
     commit->size += commit->headers.size - header_start + entry.size;
@@ -174,7 +174,7 @@ static void add_entry(struct log *log, struct sync_item *item)
 void journal_add_item(struct log *log, struct sync_item *item)
 {
     struct journal_member *member = &log_activate(log)->journal;
-    ASSERT(log->journal_marker != 0 && has_all_batches(log) && item->path == NULL);
+    ASSERT(log->journal_tag != 0 && has_all_batches(log) && item->path == NULL);
     add_entry(log, item);
     member->unsynced_bytes += item->commit_bytes;
     member->first_offset = MIN(member->first_offset, log->durable);
@@ -197,33 +197,33 @@ void journal_prepare_log(struct log *log, struct sync_item *item)
     if (suits) {
         journal_create(log->dir);
     }
-    if (log->journal_marker == 0 && !log_is_truncating(log)) {
-        item->journal_marker = (uint32_t)env_random(log->env) | 1;
+    if (log->journal_tag == 0 && !log_is_truncating(log)) {
+        item->journal_tag = (uint32_t)env_random(log->env) | 1;
         item->path = item->path != NULL ? item->path : mem_strdup(log->path);
     }
 }
 
-enum err journal_create_marker(struct env_fs *fs, const char *log_path, uint32_t *marker,
-                               struct err_text *text)
+enum err journal_create_tag(struct env_fs *fs, const char *log_path, uint32_t *tag,
+                            struct err_text *text)
 {
     struct err_text cause;
-    AUTO_FREE char *path = journal_marker_path(log_path, *marker);
+    AUTO_FREE char *path = journal_tag_path(log_path, *tag);
     enum err e = env_fs_touch(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &cause);
     if (e == ERR_NO_SPACE) {
-        *marker = 0;
+        *tag = 0;
         return ERR_NONE;
     }
     *text = e == ERR_NONE ? *text : cause;
     return e;
 }
 
-enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t marker,
-                               struct err_text *text)
+enum err journal_remove_tag(struct env_fs *fs, const char *log_path, uint32_t tag,
+                            struct err_text *text)
 {
-    if (marker == 0) {
+    if (tag == 0) {
         return ERR_NONE;
     }
-    AUTO_FREE char *path = journal_marker_path(log_path, marker);
+    AUTO_FREE char *path = journal_tag_path(log_path, tag);
     return file_remove(fs, path, text);
 }
 

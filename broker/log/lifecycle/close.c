@@ -137,7 +137,7 @@ static void finish_close(struct log *log)
     dir_entry_refresh(entry);
     if (log->activity->closing.state == CLOSING_FLUSHED) {
         entry->recovery_point = log_recoverable_end(log);
-        entry->closed_marker = log->journal_marker;
+        entry->closed_tag = log->journal_tag;
         manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
                log->dir->checkpoints.completed < log->truncation->checkpoint) {

@@ -1,4 +1,4 @@
-/* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
+/* Closes a log directory: writes the checkpoints and the clean shutdown file, then unlocks it. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/state/missing_logs.h"
@@ -9,7 +9,7 @@ struct close_task {
     struct task task;
     struct checkpoint lists[CHECKPOINTS];
     struct bytes manifest;
-    struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
+    struct bytes tags;     /* the paths of the logs' tag files, each ending in NUL */
     struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
     int64_t broker_epoch;
     bool clean;
@@ -23,7 +23,7 @@ static void close_release(struct task *task)
         checkpoint_free(&t->lists[i]);
     }
     bytes_free(&t->manifest);
-    bytes_free(&t->markers);
+    bytes_free(&t->tags);
     env_file_unref(t->lock);
 }
 
@@ -38,8 +38,8 @@ static enum err write_closing_files(struct close_task *t, struct env_fs *fs)
     }
     RETURN_IF_ERROR(
         dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text));
-    for (size_t at = 0; at < t->markers.size;) {
-        const char *path = (const char *)t->markers.data + at;
+    for (size_t at = 0; at < t->tags.size;) {
+        const char *path = (const char *)t->tags.data + at;
         RETURN_IF_ERROR(file_remove(fs, path, &task->text));
         at += strlen(path) + 1;
     }
@@ -48,9 +48,10 @@ static enum err write_closing_files(struct close_task *t, struct env_fs *fs)
             file_replace_in(fs, task->dir->path, DIR_MANIFEST_FILE, &t->manifest, &task->text));
         RETURN_IF_ERROR(file_remove_in(fs, task->dir->path, DIR_WRITE_FAILED_FILE, &task->text));
         RETURN_IF_ERROR(file_remove_in(fs, task->dir->path, COMMIT_POINTS_FILE, &task->text));
-        LOCAL_BYTES(marker);
-        clean_shutdown_format(t->broker_epoch, &marker);
-        RETURN_IF_ERROR(file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &marker, &task->text));
+        LOCAL_BYTES(content);
+        clean_shutdown_format(t->broker_epoch, &content);
+        RETURN_IF_ERROR(
+            file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &content, &task->text));
     }
     return ERR_NONE;
 }
@@ -70,7 +71,7 @@ static void close_finished(struct task *task)
 }
 
 /* Returns true if every log was closed cleanly. A log that was not recovered since a crash prevents
- * the clean shutdown marker, as in Kafka's LogManager.shutdown. */
+ * the clean shutdown file, as in Kafka's LogManager.shutdown. */
 static bool all_clean(const struct log_dir *dir)
 {
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -81,12 +82,12 @@ static bool all_clean(const struct log_dir *dir)
     return !dir->close.unclean;
 }
 
-static void list_markers(const struct log_dir *dir, struct bytes *out)
+static void list_tags(const struct log_dir *dir, struct bytes *out)
 {
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        if (entry->closed_marker != 0) {
+        if (entry->closed_tag != 0) {
             AUTO_FREE char *log_path = path_join(dir->path, entry->name);
-            AUTO_FREE char *path = journal_marker_path(log_path, entry->closed_marker);
+            AUTO_FREE char *path = journal_tag_path(log_path, entry->closed_tag);
             bytes_append(out, path, strlen(path) + 1);
         }
     }
@@ -100,7 +101,7 @@ static void close_start(struct log_dir *dir)
     task->clean = all_clean(dir);
     task->has_journal = dir->journal.file != NULL && !dir->journal.has_abandoned_entries;
     journal_stop(dir);
-    list_markers(dir, &task->markers);
+    list_tags(dir, &task->tags);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
     dir_collect_checkpoints(dir, CHECKPOINT_ALL, task->lists);
     manifest_format(dir, dir->close.broker_epoch, &task->manifest);
@@ -108,7 +109,7 @@ static void close_start(struct log_dir *dir)
 }
 
 /* Continues closing a log directory; called whenever one of its disk jobs finishes. After the last
- * job, writes the checkpoints and the clean shutdown marker, unless the directory is offline. Then
+ * job, writes the checkpoints and the clean shutdown file, unless the directory is offline. Then
  * notifies the caller. */
 void dir_close_step(struct env_post *post)
 {

@@ -1,11 +1,11 @@
 /* Opens a log directory: locks it, reads its metadata and checkpoints, lists the partitions, and
  * replays its journal.
  *
- * The clean shutdown marker is removed durably before any write, so that a later crash is detected.
+ * The clean shutdown file is removed durably before any write, so that a later crash is detected.
  * A damaged checkpoint or meta.properties is restored from its copy (format/checked_file.h). */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/files/dir_commits.h"
-#include "broker/log/dir/durability_marker.h"
+#include "broker/log/dir/durability_file.h"
 #include "broker/log/state/missing_logs.h"
 #include "broker/log/set_aside/move_remnants.h"
 #include "broker/log/lifecycle/segment_manifest.h"
@@ -209,7 +209,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 
 /* Checks for .barnabas-write-failed, which records an I/O error in an earlier run. The file is kept
  * until a clean shutdown, when all data is known to be on disk. */
-static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs)
+static enum err read_write_failure_file(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_WRITE_FAILED_FILE);
     t->had_write_failure = e == ERR_NONE;
@@ -217,19 +217,19 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Reads the .barnabas-synced marker file. It holds a broker epoch during which every record was
+/* Reads the .barnabas-synced file. It holds a broker epoch during which every record was
  * fsynced before it was acknowledged. The file need not be removed, because it says nothing about
  * later epochs. */
-static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
+static enum err read_durability_file(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);
     if (e == ERR_NONE) {
-        t->found.intact = durability_marker_parse(&t->content);
+        t->found.intact = durability_file_parse(&t->content);
     }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
+static enum err read_clean_shutdown_file(struct open_task *t, struct env_fs *fs)
 {
     t->found.clean_shutdown_broker_epoch = -1;
     enum err e = read_small(t, fs, t->task.path, DIR_CLEAN_FILE);
@@ -239,13 +239,13 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
     RETURN_IF_ERROR(e);
     t->found.clean_shutdown = true;
     t->found.clean_shutdown_broker_epoch = clean_shutdown_parse(t->content.data, t->content.size);
-    durability_marker_reset(&t->found.intact, t->found.clean_shutdown_broker_epoch);
+    durability_file_reset(&t->found.intact, t->found.clean_shutdown_broker_epoch);
     return ERR_NONE;
 }
 
 /* Removes .kafka_cleanshutdown and then the segment manifest. A crash in between is safe, because
- * the manifest is ignored without the clean shutdown marker. */
-static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
+ * the manifest is ignored without the clean shutdown file. */
+static enum err remove_clean_shutdown_file(struct open_task *t, struct env_fs *fs)
 {
     static const char *const names[] = {DIR_CLEAN_FILE, DIR_MANIFEST_FILE};
     for (size_t i = 0; i < ARRAY_LENGTH(names); i++) {
@@ -385,7 +385,7 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
     for (size_t i = 0; e == ERR_NONE && i < t->entry_count; i++) {
         struct commit_point point;
         e = commit_points_find(&all, fs, t->task.path, t->entries[i].name, &point, &t->task.text);
-        if (point.marker != 0) {
+        if (point.tag != 0) {
             *MEM_PUSH(kept->items, kept->count, kept->capacity) = point;
             t->entries[i].commit_slot = ++t->commits.slot_count;
             t->entries[i].topic_id = point.topic_id;
@@ -486,25 +486,19 @@ static void open_run(struct task *task, struct env_fs *fs)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     enum err e = find_or_create_directory(t, fs);
-    static enum err (*const steps[])(struct open_task *,
-                                     struct env_fs *) = {lock_directory,
-                                                         read_meta,
-                                                         read_write_failure_marker,
-                                                         read_durability_marker,
-                                                         read_clean_marker,
-                                                         read_checkpoints,
-                                                         read_partitions,
-                                                         take_earlier_write_error,
-                                                         replay_journal,
-                                                         open_commit_points,
-                                                         read_topic_ids,
-                                                         sync_partitions,
-                                                         restore_recovery_points};
+    static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
+        lock_directory,           read_meta,
+        read_write_failure_file,  read_durability_file,
+        read_clean_shutdown_file, read_checkpoints,
+        read_partitions,          take_earlier_write_error,
+        replay_journal,           open_commit_points,
+        read_topic_ids,           sync_partitions,
+        restore_recovery_points};
     for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(steps); i++) {
         e = steps[i](t, fs);
     }
     if (e == ERR_NONE && t->found.clean_shutdown) {
-        e = remove_clean_marker(t, fs);
+        e = remove_clean_shutdown_file(t, fs);
     }
     t->free_bytes = -1;
     t->total_bytes = -1;
@@ -560,7 +554,7 @@ static void note_absence(struct log_dir *dir, struct open_task *t, const struct 
         held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
         return;
     }
-    durability_marker_reset(&t->found.intact, -1);
+    durability_file_reset(&t->found.intact, -1);
     env_warn(dir->env,
              "%s/%s is missing, although it had records up to offset %lld. Unless the replica was "
              "deleted or moved, it copies what the other replicas have. If there are none, the "
@@ -642,7 +636,7 @@ static void open_finished(struct task *task)
         }
         /* A broker that has shut down cleanly since the crash has made up for any loss. */
         if (!journal_replay_report(&t->replay, env_logger(dir->env)) && !t->found.clean_shutdown) {
-            durability_marker_reset(&t->found.intact, -1);
+            durability_file_reset(&t->found.intact, -1);
         }
         dir->meta = t->found.meta;
         dir->set_aside.volume_id = t->volume_id;

@@ -112,7 +112,7 @@ static void apply_load(struct log *log, struct load *load)
     log->written = log->assigned;
     log->durable = log->assigned;
     restore_idle_time(log, load);
-    log->journal_marker = facts->checkpoints.commit.marker;
+    log->journal_tag = facts->checkpoints.commit.tag;
     log->epochs = facts->epochs;
     facts->epochs = (struct epochs){0};
     log->epoch_file.dirty = true;

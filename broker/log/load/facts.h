@@ -27,7 +27,7 @@ struct log_checkpoints {
     int64_t recovery_point; /* -1 if unknown */
     int64_t high_watermark; /* 0 if unknown */
     int64_t start_offset;   /* 0 if unknown */
-    /* Zero if unknown. The survey zeroes it unless its marker file exists. */
+    /* Zero if unknown. The survey zeroes it unless its tag file exists. */
     struct commit_point commit;
     const struct manifest_entry *manifest; /* borrowed; the segments at the last clean shutdown */
     size_t manifest_count;
@@ -50,7 +50,7 @@ struct log_files {
     struct offset_list gap_indexes;
     struct offset_list snapshots;
     struct offset_list checkpoints;
-    struct offset_list damage_markers;
+    struct offset_list damage_files;
     struct offset_list swaps;   /* the .log.swap files of an interrupted compaction */
     struct name_list leftovers; /* temporary files */
     bool has_set_aside;

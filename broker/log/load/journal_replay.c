@@ -4,16 +4,16 @@
  * Ordinary recovery then checks the segments, as after any crash. Bytes that seem to be present are
  * written too, because they may exist only in the page cache.
  *
- * Failure modes: entries are never written over files that something else has changed. The marker
+ * Failure modes: entries are never written over files that something else has changed. The tag
  * file shows that no broker has loaded the partition since, and that its directory was not
- * replaced. A cleanup job can remove the marker too, so without it the entries are still applied if
+ * replaced. A cleanup job can remove the tag too, so without it the entries are still applied if
  * they continue the same topic's log exactly. Files can also be restored one by one, so an entry is
  * skipped if it is below the recovery point, or would overwrite other intact batches. A damaged
  * commit or a cut segment leaves a hole, which recovery lists as damage, because the entries after
  * it become commit points. A journal that was not replayed completely is set aside. */
 #include "broker/log/load/journal_replay.h"
 
-#include "broker/log/dir/durability_marker.h"
+#include "broker/log/dir/durability_file.h"
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/commit_point.h"
@@ -41,7 +41,7 @@ struct extent {
 static int compare_segments(const struct journal_entry *a, const struct journal_entry *b)
 {
     int order = strcmp(a->partition, b->partition);
-    order = order != 0 ? order : COMPARE(a->marker, b->marker);
+    order = order != 0 ? order : COMPARE(a->tag, b->tag);
     return order != 0 ? order : COMPARE(a->base_offset, b->base_offset);
 }
 
@@ -171,23 +171,23 @@ static enum err check_topic_id(struct env_fs *fs, const char *log_path, const st
 
 /* Returns ERR_STALE if the topic may have been created again since the entry was written. A broker
  * that creates a topic writes its id before any record, so a missing id is not such a sign. Commit
- * points of only other markers are from another time than the journal. */
+ * points of only other tags are from another time than the journal. */
 static enum err check_same_topic(const struct commit_points *points,
                                  const struct journal_entry *entry, struct env_fs *fs,
                                  const char *log_path, struct err_text *text)
 {
     uint32_t name_crc = commit_point_of(entry->partition, 0, 0, NULL).name_crc;
-    bool has_other_marker = false;
+    bool has_other_tag = false;
     FOR_EACH(point, points->items, points->count) {
         if (point->name_crc != name_crc || uuid_is_zero(&point->topic_id)) {
             continue;
         }
-        if (point->marker == entry->marker) {
+        if (point->tag == entry->tag) {
             return check_topic_id(fs, log_path, &point->topic_id, text);
         }
-        has_other_marker = true;
+        has_other_tag = true;
     }
-    if (has_other_marker) {
+    if (has_other_tag) {
         return ERR_STALE;
     }
     return uuid_is_zero(&entry->topic_id) ? check_id_copy(fs, log_path, text)
@@ -256,13 +256,13 @@ static enum err compare_entries(struct segment_entries entries, struct env_fs *f
     return ERR_NONE;
 }
 
-/* Returns ERR_STALE if entries whose marker file is missing do not apply. If another broker has run
+/* Returns ERR_STALE if entries whose tag file is missing do not apply. If another broker has run
  * but left the log as it was, they only restore records that it could have found in the page cache.
  * A failed read decides nothing, so it is an error, and the next start tries again. */
-static enum err check_without_marker(const struct journal_replay *replay,
-                                     const struct commit_points *points,
-                                     struct segment_entries entries, struct env_fs *fs,
-                                     const char *log_path, struct err_text *text)
+static enum err check_without_tag(const struct journal_replay *replay,
+                                  const struct commit_points *points,
+                                  struct segment_entries entries, struct env_fs *fs,
+                                  const char *log_path, struct err_text *text)
 {
     LOCAL_FILE(file);
     bool has_all = false;
@@ -299,9 +299,9 @@ static enum err replay_segment(struct journal_replay *replay, const struct commi
     const struct journal_entry *first = entries.first;
     struct env_file *file = NULL;
     char *path = path_join(replay->dir_path, first->partition);
-    enum err e = journal_check_marker(fs, path, first->marker, text);
+    enum err e = journal_check_tag(fs, path, first->tag, text);
     if (e == ERR_STALE) {
-        e = check_without_marker(replay, points, entries, fs, path, text);
+        e = check_without_tag(replay, points, entries, fs, path, text);
     }
     if (e == ERR_NONE) {
         e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);
@@ -342,7 +342,7 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
         if (e != ERR_STALE) {
             const struct journal_entry *last = entries.end - 1;
             *MEM_PUSH(points.items, points.count, points.capacity) =
-                commit_point_of(last->partition, last->marker, last->end_offset, NULL);
+                commit_point_of(last->partition, last->tag, last->end_offset, NULL);
         }
         e = e == ERR_STALE || e == ERR_NOT_FOUND ? ERR_NONE : e;
     }
@@ -400,7 +400,7 @@ static enum err replay_and_remove(struct journal_replay *replay, struct env_fs *
     }
     if (!is_complete(replay)) {
         /* The broker may stop again before it has told the controller. */
-        RETURN_IF_ERROR(durability_marker_remove(fs, replay->dir_path, text));
+        RETURN_IF_ERROR(durability_file_remove(fs, replay->dir_path, text));
         snprintf(replay->set_aside_name, sizeof replay->set_aside_name,
                  JOURNAL_FILE "-%08x" JOURNAL_UNREPLAYED_SUFFIX, crc32c(file->data, file->size));
         AUTO_FREE char *kept = path_join(replay->dir_path, replay->set_aside_name);

@@ -24,7 +24,7 @@ struct journal_replay {
 /* Writes the journal's entries to their segments, syncs those and removes the journal. Does nothing
  * if there is no journal. It must run before any log of the directory is opened, and may be
  * repeated after a crash or an error. If entries are missing or skipped, it removes the
- * durability marker and sets the journal aside instead. Worker threads only.
+ * durability file and sets the journal aside instead. Worker threads only.
  *
  * Errors: ERR_UNSUPPORTED for a journal from a later version, or the error of a file operation.
  * `text` then gives the remedy. */

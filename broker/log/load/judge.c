@@ -101,7 +101,7 @@ static struct log_range judge_tail(const struct log_facts *facts, struct log_ran
                                    bool may_have_batches)
 {
     range.next_offset = INT64_MAX;
-    if (facts->checkpoints.commit.marker != 0) {
+    if (facts->checkpoints.commit.tag != 0) {
         return with_verdict(range, RANGE_TORN, EVIDENCE_COMMIT_POINT, ACTION_TRUNCATE);
     }
     bool keeps_bytes = may_have_batches && facts->traits.sets_aside;
@@ -214,8 +214,8 @@ static struct log_range judge_synced_gap(const struct log_facts *facts, struct l
     if (continuation >= 0 && !exceeds_segment) {
         return lost(facts, gap, EVIDENCE_GAP_INDEX);
     }
-    if (has_offset_in(&facts->files.damage_markers, base, base + 1) && !exceeds_segment) {
-        return lost(facts, gap, EVIDENCE_DAMAGE_MARKER);
+    if (has_offset_in(&facts->files.damage_files, base, base + 1) && !exceeds_segment) {
+        return lost(facts, gap, EVIDENCE_DAMAGE_FILE);
     }
     if (by_manifest == RANGE_REMOVED) {
         return removed(gap, EVIDENCE_MANIFEST);
@@ -383,7 +383,7 @@ static void judge_beyond_end(const struct log_facts *facts, const struct segment
                              int64_t offset, struct log_plan *plan)
 {
     const struct log_checkpoints *points = &facts->checkpoints;
-    if (points->commit.marker != 0 ||
+    if (points->commit.tag != 0 ||
         (points->is_clean && (points->recovery_point >= 0 || manifest_end(facts) > 0))) {
         return;
     }
@@ -516,7 +516,7 @@ const char *judge_explain(const struct log_range *range)
         [EVIDENCE_GAP_INDEX] = "compaction has not removed them",
         [EVIDENCE_PRODUCER_SNAPSHOT] = "a producer snapshot of their segment remains",
         [EVIDENCE_METADATA_SNAPSHOT] = "a metadata snapshot must replace them",
-        [EVIDENCE_DAMAGE_MARKER] = "their segment had damage before the restart",
+        [EVIDENCE_DAMAGE_FILE] = "their segment had damage before the restart",
         [EVIDENCE_SWAP_FILE] = "a compaction was replacing their segments",
         [EVIDENCE_NO_COMPACTION] =
             "no segment has them, which is normal only in a compacted topic"};

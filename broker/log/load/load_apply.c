@@ -322,15 +322,15 @@ static enum err remove_orphans(struct load *load, struct env_fs *fs,
 }
 
 /* A crash leaves the indexes of deleted segments, which could later be taken for lost segments.
- * Kafka does not know .txnsum files, and leaves them behind too. The damage markers have served
+ * Kafka does not know .txnsum files, and leaves them behind too. The damage files have served
  * their purpose, and are written again if the damage lasts. */
 static enum err remove_obsolete_files(struct load *load, struct env_fs *fs)
 {
     const struct log_files *files = &load->facts.files;
-    bool removed = files->damage_markers.count > 0;
-    FOR_EACH_ITEM(base, files->damage_markers) {
-        RETURN_IF_ERROR(segment_remove_file(fs, load->task.path, *base, DAMAGE_MARKER_SUFFIX,
-                                            &load->task.text));
+    bool removed = files->damage_files.count > 0;
+    FOR_EACH_ITEM(base, files->damage_files) {
+        RETURN_IF_ERROR(
+            segment_remove_file(fs, load->task.path, *base, DAMAGE_FILE_SUFFIX, &load->task.text));
     }
     if (files->segments.count > 0) {
         const struct {

@@ -18,7 +18,7 @@ static const struct listed_kind {
     {".txnsum", offsetof(struct log_files, txn_sums)},
     {GAP_INDEX_SUFFIX, offsetof(struct log_files, gap_indexes)},
     {SEGMENT_CHECKPOINT_SUFFIX, offsetof(struct log_files, checkpoints)},
-    {DAMAGE_MARKER_SUFFIX, offsetof(struct log_files, damage_markers)},
+    {DAMAGE_FILE_SUFFIX, offsetof(struct log_files, damage_files)},
     {".log.swap", offsetof(struct log_files, swaps)},
 };
 
@@ -50,8 +50,8 @@ uint64_t survey_name_checksum(struct env_fs *fs, const char *path)
 
 struct file_listing {
     struct log_files *files;
-    const char *marker_name;
-    bool has_marker;
+    const char *tag_name;
+    bool has_tag;
     bool has_local_start;
     bool has_saved_point;
 };
@@ -77,10 +77,10 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         files->has_removal_file = true;
     } else if (strcmp(name, LOCAL_START_FILE) == 0) {
         listing->has_local_start = true;
-    } else if (strcmp(name, listing->marker_name) == 0) {
-        /* The marker stays, because the broker may crash again before the checkpoints have passed
+    } else if (strcmp(name, listing->tag_name) == 0) {
+        /* The tag stays, because the broker may crash again before the checkpoints have passed
          * the commit point. */
-        listing->has_marker = true;
+        listing->has_tag = true;
     } else if (is_temporary(name)) {
         listing->has_saved_point |= strcmp(name, SAVED_COMMIT_POINT_FILE) == 0;
         struct name_list *list = &files->leftovers;
@@ -99,14 +99,14 @@ static void keep_file(struct name_list *leftovers, const char *name)
     }
 }
 
-/* The file stays with its marker, because the log has no cell until its next commit. */
+/* The file stays with its tag, because the log has no cell until its next commit. */
 static enum err use_saved_point(const struct survey *survey, struct log_facts *facts)
 {
     struct commit_point *point = &facts->checkpoints.commit;
     RETURN_IF_ERROR(commit_point_read_saved(survey->fs, survey->path, point, survey->text));
-    if (point->marker != 0) {
-        AUTO_FREE char *marker = journal_marker_path(survey->path, point->marker);
-        keep_file(&facts->files.leftovers, strrchr(marker, '/') + 1);
+    if (point->tag != 0) {
+        AUTO_FREE char *tag = journal_tag_path(survey->path, point->tag);
+        keep_file(&facts->files.leftovers, strrchr(tag, '/') + 1);
         keep_file(&facts->files.leftovers, SAVED_COMMIT_POINT_FILE);
     }
     return ERR_NONE;
@@ -115,8 +115,8 @@ static enum err use_saved_point(const struct survey *survey, struct log_facts *f
 enum err survey_files(const struct survey *survey, struct log_facts *facts)
 {
     struct log_checkpoints *points = &facts->checkpoints;
-    AUTO_FREE char *marker = journal_marker_path(survey->path, points->commit.marker);
-    struct file_listing listing = {.files = &facts->files, .marker_name = strrchr(marker, '/') + 1};
+    AUTO_FREE char *tag = journal_tag_path(survey->path, points->commit.tag);
+    struct file_listing listing = {.files = &facts->files, .tag_name = strrchr(tag, '/') + 1};
     enum err e = env_fs_list(survey->fs, survey->path, on_name, &listing, survey->text);
     facts->files.is_missing = e == ERR_NOT_FOUND;
     struct saved_start saved = listing.has_local_start
@@ -124,14 +124,14 @@ enum err survey_files(const struct survey *survey, struct log_facts *facts)
                                    : (struct saved_start){-1, -1};
     facts->files.local_start = saved.base_offset;
     points->start_offset = MAX(points->start_offset, saved.log_start_offset);
-    if (!listing.has_marker) {
+    if (!listing.has_tag) {
         points->commit = (struct commit_point){0};
     }
-    if (e == ERR_NONE && !listing.has_marker && listing.has_saved_point && !points->is_clean) {
+    if (e == ERR_NONE && !listing.has_tag && listing.has_saved_point && !points->is_clean) {
         RETURN_IF_ERROR(use_saved_point(survey, facts));
     }
-    /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
-     * metadata log. It may have run and crashed since the marker was written. */
+    /* Apache Kafka does not remove the clean shutdown file from a directory that holds only the
+     * metadata log. It may have run and crashed since the file was written. */
     if (facts->traits.is_metadata_log && points->is_clean) {
         points->is_clean = survey_indexes_match_manifest(survey, facts);
     }

@@ -219,7 +219,7 @@ static enum err scan_segment(struct segment_survey *s, struct env_file *file)
 static enum err try_indexes(struct segment_survey *s, struct env_file *file)
 {
     struct segment_facts *segment = s->segment;
-    const struct offset_list *marked = &s->facts->files.damage_markers;
+    const struct offset_list *marked = &s->facts->files.damage_files;
     struct segment_context context = context_of(s);
     enum err e = ARRAY_CONTAINS(marked->items, marked->count, segment->summary.base_offset)
                      ? ERR_CORRUPT
@@ -306,7 +306,7 @@ static int64_t next_base_offset(const struct log_facts *facts, int64_t base_offs
 static void read_checkpoints(const struct survey *survey, struct log_facts *facts,
                              int64_t first_base)
 {
-    const struct offset_list *marked = &facts->files.damage_markers;
+    const struct offset_list *marked = &facts->files.damage_files;
     if (survey->owner == NULL || survey->scans_all || facts->checkpoints.is_clean) {
         return;
     }
@@ -350,7 +350,7 @@ enum err survey_segments(const struct survey *survey, struct log_facts *facts)
                       (facts->epoch_file.damage == NULL && facts->epoch_file.epochs.count == 0 &&
                        !survey->scans_all);
     enum err e = ERR_NONE;
-    if (!is_settled || facts->files.damage_markers.count > 0 ||
+    if (!is_settled || facts->files.damage_files.count > 0 ||
         !survey_indexes_use_manifest(survey, facts)) {
         if (first_recovered < bases->count) {
             (void)epochs_truncate_end(&facts->epochs, bases->items[first_recovered]);

@@ -388,7 +388,7 @@ static void switch_directory(struct log_move *move)
         activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
     discarded_list(log);
-    log->journal_marker = 0;
+    log->journal_tag = 0;
     log->epoch_file.is_new = false;
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = 0;

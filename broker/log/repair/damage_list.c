@@ -454,22 +454,22 @@ bool damage_has_unconfirmed_gap(const struct log *log)
                                             log_damage_is_unconfirmed(&entry->range));
 }
 
-struct marker_task {
+struct damage_file_task {
     struct task task;
     int64_t base_offset;
 };
 
-static void marker_run(struct task *task, struct env_fs *fs)
+static void damage_file_run(struct task *task, struct env_fs *fs)
 {
-    struct marker_task *t = CONTAINER_OF(task, struct marker_task, task);
-    AUTO_FREE char *path = segment_path(task->path, t->base_offset, DAMAGE_MARKER_SUFFIX);
+    struct damage_file_task *t = CONTAINER_OF(task, struct damage_file_task, task);
+    AUTO_FREE char *path = segment_path(task->path, t->base_offset, DAMAGE_FILE_SUFFIX);
     task->error = file_put(fs, path, NULL, 0, false, &task->text);
     if (task->error == ERR_NONE) {
         task->error = env_fs_sync_dir(fs, task->path, &task->text);
     }
 }
 
-static void marker_finished(struct task *task)
+static void damage_file_finished(struct task *task)
 {
     if (task->error == ERR_IO) {
         log_fail(task->log, task->error, &task->text);
@@ -482,14 +482,14 @@ static void marker_finished(struct task *task)
 
 void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state)
 {
-    static const struct task_ops marker_ops = {marker_run, marker_finished, NULL};
+    static const struct task_ops damage_file_ops = {damage_file_run, damage_file_finished, NULL};
     struct damage_entry *entry = damage_list_find(log, offset);
     if (entry == NULL || entry->range.state == state) {
         return;
     }
     if (entry->range.state == LOG_DAMAGE_REPAIRING && !log_damage_is_unconfirmed(&entry->range) &&
         arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
-        struct marker_task *task = task_new(sizeof *task, log->dir, log, &marker_ops);
+        struct damage_file_task *task = task_new(sizeof *task, log->dir, log, &damage_file_ops);
         task->base_offset = entry->range.segment_base_offset;
         arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, log_queue(log, LOG_QUEUE_BULK));
     }

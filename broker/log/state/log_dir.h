@@ -36,8 +36,8 @@ struct dir_entry {
     bool moving_in; /* a move from another log directory has reserved the name */
     bool clean;     /* closed cleanly since it was last written */
     uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
-    /* The marker file of the closed log, which keeps its commit point until the last checkpoint. */
-    uint32_t closed_marker;
+    /* The tag file of the closed log, which keeps its commit point until the last checkpoint. */
+    uint32_t closed_tag;
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
     int64_t high_watermark;
@@ -66,8 +66,8 @@ struct dir_entry {
 #define DIR_LOCK_FILE   ".lock"
 #define DIR_CLEAN_FILE  ".kafka_cleanshutdown"
 #define DIR_SYNCED_FILE ".barnabas-synced"
-/* The marker file that is created after a failed write or fsync. After such a failure, the kernel
- * may keep data in the page cache that it will never write to disk. The marker tells recovery to
+/* The file that is created after a failed write or fsync. After such a failure, the kernel
+ * may keep data in the page cache that it will never write to disk. The file tells recovery to
  * rewrite all data above the recovery points. */
 #define DIR_WRITE_FAILED_FILE ".barnabas-write-failed"
 
@@ -195,7 +195,7 @@ struct dir_close {
     void *ctx;
     int64_t broker_epoch;
     bool needs_sync; /* logs were closed without fsync, so a final syncfs is required */
-    bool unclean;    /* a log failed; write no clean shutdown marker */
+    bool unclean;    /* a log failed; write no clean shutdown file */
     struct env_post post;
 };
 

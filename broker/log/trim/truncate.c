@@ -23,9 +23,9 @@ struct truncate_task {
     struct bytes epochs;  /* for a full truncation, the new leader-epoch-checkpoint */
     struct buf *snapshot; /* as in struct log_truncation */
     uint32_t generation;
-    uint32_t journal_marker;   /* the marker to remove, or 0 */
-    struct commit_point point; /* that of the remaining records, with the marker that replaces it */
-    bool has_replaced_marker;
+    uint32_t journal_tag;      /* the tag to remove, or 0 */
+    struct commit_point point; /* that of the remaining records, with the tag that replaces it */
+    bool has_replaced_tag;
     int32_t index_interval_bytes;
     int64_t *bases; /* base offsets of the segments to remove, ascending */
     size_t base_count;
@@ -293,43 +293,43 @@ static enum err write_initial_state(struct truncate_task *t, struct env_fs *fs)
     return checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs, &t->task.text);
 }
 
-static enum err write_new_marker(struct truncate_task *t, struct env_fs *fs)
+static enum err write_new_tag(struct truncate_task *t, struct env_fs *fs)
 {
     struct task *task = &t->task;
     struct env_file *file = task->dir->commits.file;
-    RETURN_IF_ERROR(journal_create_marker(fs, task->path, &t->point.marker, &task->text));
+    RETURN_IF_ERROR(journal_create_tag(fs, task->path, &t->point.tag, &task->text));
     RETURN_IF_ERROR(env_fs_sync_dir(fs, task->path, &task->text));
     RETURN_IF_ERROR(commit_point_write(&t->point, fs, file, &task->text));
     return env_fs_sync_data(fs, file, &task->text);
 }
 
-static void note_marker(void *markers, const char *name, UNUSED bool is_dir)
+static void note_tag(void *tags, const char *name, UNUSED bool is_dir)
 {
-    struct offset_list *list = markers;
+    struct offset_list *list = tags;
     if (strncmp(name, JOURNAL_FILE "-", sizeof JOURNAL_FILE) == 0) {
         *MEM_PUSH(list->items, list->count, list->capacity) =
             strtoll(name + sizeof JOURNAL_FILE, NULL, 16);
     }
 }
 
-/* An attempt that failed on a full disk may have left another marker, with a commit point. */
-static enum err remove_old_markers(struct truncate_task *t, struct env_fs *fs)
+/* An attempt that failed on a full disk may have left another tag, with a commit point. */
+static enum err remove_old_tags(struct truncate_task *t, struct env_fs *fs)
 {
-    struct offset_list markers = {0};
-    enum err e = env_fs_list(fs, t->task.path, note_marker, &markers, &t->task.text);
-    FOR_EACH(marker, markers.items, markers.count) {
-        if (e == ERR_NONE && *marker != t->point.marker && *marker != t->journal_marker) {
-            e = journal_remove_marker(fs, t->task.path, (uint32_t)*marker, &t->task.text);
+    struct offset_list tags = {0};
+    enum err e = env_fs_list(fs, t->task.path, note_tag, &tags, &t->task.text);
+    FOR_EACH(tag, tags.items, tags.count) {
+        if (e == ERR_NONE && *tag != t->point.tag && *tag != t->journal_tag) {
+            e = journal_remove_tag(fs, t->task.path, (uint32_t)*tag, &t->task.text);
         }
     }
-    mem_free(markers.items);
+    mem_free(tags.items);
     RETURN_IF_ERROR(e);
-    return journal_remove_marker(fs, t->task.path, t->journal_marker, &t->task.text);
+    return journal_remove_tag(fs, t->task.path, t->journal_tag, &t->task.text);
 }
 
 /* A backup of the partition from before the truncation must not match later journal entries, and
  * the commit point must not outlive its records. The remaining records get their point first. */
-static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
+static enum err replace_tag(struct truncate_task *t, struct env_fs *fs)
 {
     struct task *task = &t->task;
     enum err e = ERR_NONE;
@@ -337,14 +337,14 @@ static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
         t->point.end_offset = t->summary.end_offset;
         t->point.epoch_end = 0;
     }
-    if (t->point.marker != 0) {
-        e = write_new_marker(t, fs);
+    if (t->point.tag != 0) {
+        e = write_new_tag(t, fs);
         e = e == ERR_NO_SPACE ? ERR_NONE : e;
     }
-    if (e == ERR_NONE && t->journal_marker != 0) {
-        e = remove_old_markers(t, fs);
+    if (e == ERR_NONE && t->journal_tag != 0) {
+        e = remove_old_tags(t, fs);
     }
-    t->has_replaced_marker = e == ERR_NONE && (t->journal_marker != 0 || t->point.marker != 0);
+    t->has_replaced_tag = e == ERR_NONE && (t->journal_tag != 0 || t->point.tag != 0);
     RETURN_IF_ERROR(e);
     return env_fs_sync_dir(fs, task->path, &task->text);
 }
@@ -389,7 +389,7 @@ static enum err truncate_files(struct truncate_task *t, struct env_fs *fs)
     if (t->fully) {
         RETURN_IF_ERROR(file_remove_in(fs, task->path, LOCAL_START_FILE, &task->text));
     }
-    RETURN_IF_ERROR(replace_marker(t, fs));
+    RETURN_IF_ERROR(replace_tag(t, fs));
     RETURN_IF_ERROR(remove_snapshots_and_segments(t, fs));
     if (t->fully) {
         RETURN_IF_ERROR(write_initial_state(t, fs));
@@ -482,8 +482,8 @@ static void truncate_finished(struct task *task)
     struct log *log = task->log;
     log_activate(log)->writer.busy = false;
     log_edit_truncation(log)->running = false;
-    if (t->has_replaced_marker) {
-        log->journal_marker = t->point.marker;
+    if (t->has_replaced_tag) {
+        log->journal_tag = t->point.tag;
     }
     if (t->set_aside != NULL) {
         report_set_aside(log, t);
@@ -539,7 +539,7 @@ static void truncate_finished(struct task *task)
     write_queue_add_deferred(log);
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
-    if (log->journal_marker == 0) {
+    if (log->journal_tag == 0) {
         group_commit_renew_point(log);
     }
 }
@@ -575,7 +575,7 @@ static void truncate_submit(struct log *log)
     /* A truncation that only rebuilds the producer state leaves the commit point in force. */
     bool keeps_records = !task->fully && log->segment_count > 0 &&
                          task->offset >= log_active_segment(log)->end_offset;
-    task->journal_marker = keeps_records ? 0 : log->journal_marker;
+    task->journal_tag = keeps_records ? 0 : log->journal_tag;
     task->index_interval_bytes = log->config->index_interval_bytes;
     task->log_start_offset = log->start;
     task->start_offset = log->local_start;

@@ -46,8 +46,8 @@ struct sync_item {
     size_t end_file;
     struct commit_point point;
     struct commit_point point_before_write; /* replaces `point` if `write` fails */
-    uint32_t journal_marker; /* If this is not 0, the job creates that marker file in `path`. */
-    bool has_segments; /* set by the job if the new partition's directory already has segments */
+    uint32_t journal_tag; /* If this is not 0, the job creates that tag file in `path`. */
+    bool has_segments;    /* set by the job if the new partition's directory already has segments */
 };
 
 struct sync_round {

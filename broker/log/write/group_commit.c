@@ -64,7 +64,7 @@ static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
         if (item->write.segment != NULL && !item->write.succeeded) {
             item->point = item->point_before_write;
         }
-        if (item->point.marker != 0) {
+        if (item->point.tag != 0) {
             e = commit_point_write(&item->point, fs, file, text);
             needs_sync = true;
         }
@@ -82,8 +82,8 @@ static enum err write_and_sync(const struct sync_part *part, struct env_fs *fs,
 {
     RETURN_IF_ERROR(segment_writes_run(part, fs, text));
     FOR_EACH_MUTABLE(item, part->items, part->item_count) {
-        if (item->journal_marker != 0) {
-            RETURN_IF_ERROR(journal_create_marker(fs, item->path, &item->journal_marker, text));
+        if (item->journal_tag != 0) {
+            RETURN_IF_ERROR(journal_create_tag(fs, item->path, &item->journal_tag, text));
         }
     }
     return sync_files(part, fs, text);
@@ -207,13 +207,12 @@ static void add_log(struct log *log, struct sync_item *item)
 /* If the item's write finds the disk full, the round still commits what was written earlier. */
 static void prepare_points(struct log *log, struct sync_item *item)
 {
-    uint32_t marker = item->journal_marker != 0 ? item->journal_marker : log->journal_marker;
+    uint32_t tag = item->journal_tag != 0 ? item->journal_tag : log->journal_tag;
     bool writes = item->write.segment != NULL;
-    item->point = dir_commits_prepare(log, CELL_OF_COMMIT, marker,
+    item->point = dir_commits_prepare(log, CELL_OF_COMMIT, tag,
                                       writes ? item->write.end_offset : item->end_offset);
     if (writes && item->end_offset > log->durable) {
-        item->point_before_write =
-            dir_commits_prepare(log, CELL_OF_COMMIT, marker, item->end_offset);
+        item->point_before_write = dir_commits_prepare(log, CELL_OF_COMMIT, tag, item->end_offset);
     }
 }
 
@@ -271,16 +270,16 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     if (log->failed) {
         return;
     }
-    if (item->journal_marker != 0) {
-        ASSERT(log->journal_marker == 0);
-        log->journal_marker = item->journal_marker;
+    if (item->journal_tag != 0) {
+        ASSERT(log->journal_tag == 0);
+        log->journal_tag = item->journal_tag;
     }
     if (item->round->group->ops == &group_commit_ops &&
-        (!item->point.is_written || log->journal_marker == 0)) {
+        (!item->point.is_written || log->journal_tag == 0)) {
         log_write_deferred_files(log);
     }
     if (log_is_truncating(log)) {
-        write_queue_schedule(log); /* The truncation may be waiting for the marker. */
+        write_queue_schedule(log); /* The truncation may be waiting for the tag. */
     }
     if (item->generation != log->generation) {
         mark_dirty_again(log);

@@ -86,7 +86,7 @@ static void roll_finished(struct task *task)
         log->durable = segment->end_offset;
         log_notify_owner(log, LOG_EVENT_DURABLE);
         group_commit_schedule(log);
-        if (log->journal_marker == 0) {
+        if (log->journal_tag == 0) {
             group_commit_renew_point(
                 log); /* Without a point, the segment could vanish unnoticed. */
         }

@@ -212,11 +212,11 @@ void write_queue_add_deferred(struct log *log)
          * snapshot while the deferred list is non-empty, so keep a dummy node in the list. */
         struct pending_batch *pending =
             CONTAINER_OF(log->truncation->deferred.next, struct pending_batch, node);
-        struct list marker;
-        list_push(&log_edit_truncation(log)->deferred, &marker);
+        struct list sentinel;
+        list_push(&log_edit_truncation(log)->deferred, &sentinel);
         list_remove(&pending->node);
         assign_position(log, pending);
-        list_remove(&marker);
+        list_remove(&sentinel);
     }
 }
 

@@ -2,7 +2,7 @@
  * other replicas, and copies the records that it lacks, before it leads.
  *
  * No local file proves that a log is complete. A directory that was restored from a copy has valid
- * shutdown markers, and crash recovery cannot tell a damaged tail from a torn write. KIP-966
+ * shutdown files, and crash recovery cannot tell a damaged tail from a torn write. KIP-966
  * compares logs in the controller; doing it in the leader also works under Apache Kafka's
  * controller.
  *

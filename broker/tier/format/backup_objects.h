@@ -136,7 +136,7 @@ enum err backup_read_copy(const struct remote_call *call, const struct backup_lo
                           const char *key, void *description, struct arena *arena,
                           struct err_text *text);
 
-/* The ownership marker of a prefix takes one request and no listing. The read returns
+/* The owner object of a prefix takes one request and no listing. The read returns
  * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it
  * is damaged, and ERR_UNSUPPORTED if it is foreign. */
 enum err backup_read_owner(const struct remote_call *call, const char *key_prefix,

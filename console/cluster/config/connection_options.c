@@ -76,9 +76,9 @@ static enum err read_cluster_crl(struct connection_options *c, const char *clien
     const char *slash = strrchr(client_file, '/');
     int size = slash != NULL ? (int)(slash + 1 - client_file) : 0;
     const char *path = arena_printf(&c->arena, "%.*s" NODE_FILE_CRL, size, client_file);
-    const char *marker =
+    const char *indicator =
         arena_printf(&c->arena, "%.*s" NODE_FILE_PEER_TRUSTSTORE, size, client_file);
-    return access(marker, F_OK) == 0 && access(path, F_OK) == 0
+    return access(indicator, F_OK) == 0 && access(path, F_OK) == 0
                ? net_tls_load_crls(c->tls, path, file_read_into, NULL, text)
                : ERR_NONE;
 }

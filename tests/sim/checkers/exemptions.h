@@ -211,7 +211,7 @@
     X(DISABLED_TIERING, SKIPPED,                                                                   \
       "Turning tiering off deletes remote records that are inside retention.")                     \
     X(SHARED_KEY, EXCUSED,                                                                         \
-      "Clusters with one prefix share the ownership marker and the keys that test the store.")     \
+      "Clusters with one prefix share the owner object and the keys that test the store.")         \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
     X(UNRECORDED_DELETION, EXCUSED,                                                                \

@@ -111,11 +111,13 @@ void disaster_on_object(struct simulation *run, enum sim_store_op op, const char
         report_violation(&run->status, "a broker has %s %s, outside its key prefix", verb, key);
         return;
     }
-    /* Clusters with one prefix share the marker, and the keys with which brokers check the store.
+    /* Clusters with one prefix share the owner object, and the keys with which brokers check the
+     * store.
      */
     bool is_probe = strstr(key, BACKUP_FOLDER) == NULL && strstr(key, "/0000000000") == NULL;
-    bool is_marker = strcmp(key + prefix_size, BACKUP_OWNER_KEY) == 0;
-    if (disaster_is_source_key(run, key) && !exempt(EXEMPT_SHARED_KEY, is_probe || is_marker)) {
+    bool is_owner_object = strcmp(key + prefix_size, BACKUP_OWNER_KEY) == 0;
+    if (disaster_is_source_key(run, key) &&
+        !exempt(EXEMPT_SHARED_KEY, is_probe || is_owner_object)) {
         report_violation(&run->status, "a broker has %s the source's object %s", verb, key);
     }
     if (run->disaster->must_not_write && !exempt(EXEMPT_LATE_OBJECT, is_late) &&
@@ -166,7 +168,7 @@ void disaster_run_rival(struct simulation *run, bool (*check_invariants)(void *r
     struct backup_owner rival = {.cluster_id = wire_str("rival"),
                                  .generation = RIVAL_GENERATION << disaster->generation};
     struct err_text text;
-    /* A late put could replace the rival's marker, which no rival is running to notice. */
+    /* A late put could replace the rival's owner object, which no rival is running to notice. */
     if (sim_run_until(run->sim, check_invariants, run, STORE_FAULTS_END_MS, 0) ||
         sim_store_totals(run->sim).has_late_requests) {
         return;

@@ -22,7 +22,7 @@ void dir_image_save(struct dir_image *image, struct sim_node *node, const char *
 void dir_image_free(struct dir_image *image);
 /* Replaces the directory with the saved copy. The node must be stopped. */
 void dir_image_restore(const struct dir_image *image);
-/* Asserts that files whose names end in `suffix` are unchanged. Ignores the clean shutdown marker,
+/* Asserts that files whose names end in `suffix` are unchanged. Ignores the clean shutdown file,
  * the segment manifest and the lock file. */
 void dir_image_assert_unchanged(const struct dir_image *image, const char *suffix);
 struct file_image *dir_image_find(struct dir_image *image, const char *path);

@@ -67,7 +67,7 @@ static struct scenario scenario_new(uint64_t seed, bool clean)
     if (clean) {
         s.checkpointed = log_end(fx->log);
         /* Shut down cleanly, then reopen the log directory so that the code below can stop the node
-         * as in the unclean case. Reopening deletes the clean shutdown marker, so write the marker
+         * as in the unclean case. Reopening deletes the clean shutdown file, so write it
          * back. */
         assert_true(fixture_close(fx) && fixture_open_dir(fx));
         assert_true(fx->found.clean_shutdown);

@@ -282,7 +282,7 @@ static void test_crash_while_full(void **state)
     }
 }
 
-/* Closing on a full disk returns an error, writes no clean shutdown marker and keeps durable
+/* Closing on a full disk returns an error, writes no clean shutdown file and keeps durable
  * data. */
 static void test_close_while_full(void **state)
 {

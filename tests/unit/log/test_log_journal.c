@@ -43,8 +43,8 @@ static struct log_fixture *open_log(uint64_t seed)
     fx->journal_bytes = JOURNAL_BYTES;
     fx->config.segment_bytes = 64 << 20;
     assert_true(fixture_open(fx));
-    log_dir_write_marker(fx->dir, &(struct durability_marker){.broker_epoch = BROKER_EPOCH}, NULL,
-                         NULL);
+    log_dir_write_durability(fx->dir, &(struct durability_file){.broker_epoch = BROKER_EPOCH}, NULL,
+                             NULL);
     log_begin_epoch(fx->log, fx->epoch);
     commit(fx, 1, 100);
     assert_true(fixture_run(fx, 500));
@@ -302,13 +302,13 @@ static int set_aside_journals(const struct log_fixture *fx)
     return count;
 }
 
-static struct log_fixture *lose_records_and_marker(uint64_t seed)
+static struct log_fixture *lose_records_and_tag(uint64_t seed)
 {
     struct log_fixture *fx = open_log(seed);
-    AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
-    assert_string_equal(strrchr(marker, '.'), ".deleted");
+    AUTO_FREE char *tag = journal_tag_path(PARTITION, fx->log->journal_tag);
+    assert_string_equal(strrchr(tag, '.'), ".deleted");
     lose_five_records(fx);
-    sim_disk_remove(fx->node, marker);
+    sim_disk_remove(fx->node, tag);
     return fx;
 }
 
@@ -328,7 +328,7 @@ static void test_journal_of_missing_segment_is_set_aside(void **state)
 static void test_replay_after_cleanup_job(void **state)
 {
     (void)state;
-    struct log_fixture *fx = lose_records_and_marker(6);
+    struct log_fixture *fx = lose_records_and_tag(6);
     reopen(fx);
     assert_int_equal(log_end(fx->log), 6);
     assert_true(fixture_check_exact(fx));
@@ -342,7 +342,7 @@ static void test_replay_with_damaged_topic_id(void **state)
 {
     (void)state;
     for (int way = 0; way < 4; way++) {
-        struct log_fixture *fx = lose_records_and_marker(6);
+        struct log_fixture *fx = lose_records_and_tag(6);
         size_t batch_bytes = file_size(fx, SEGMENT);
         sim_disk_remove(fx->node, ID_FILE CHECKED_COPY_SUFFIX);
         if (way == 0) { /* The id is still well-formed. */
@@ -372,9 +372,9 @@ static void test_replay_without_commit_points(void **state)
         fixture_write_deferred_files(fx);
         dir_request_checkpoint(fx->dir, CHECKPOINT_ALL);
         assert_true(fixture_run(fx, 100));
-        AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+        AUTO_FREE char *tag = journal_tag_path(PARTITION, fx->log->journal_tag);
         lose_five_records(fx);
-        sim_disk_remove(fx->node, marker);
+        sim_disk_remove(fx->node, tag);
         sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
         sim_disk_remove(fx->node, DIR "/recovery-point-offset-checkpoint" CHECKED_COPY_SUFFIX);
         if (!has_id_copy) {
@@ -391,10 +391,10 @@ static void test_replay_before_the_first_checkpoint(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_log(6);
-    AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+    AUTO_FREE char *tag = journal_tag_path(PARTITION, fx->log->journal_tag);
     lose_five_records(fx);
     assert_false(sim_disk_exists(fx->node, DIR "/recovery-point-offset-checkpoint"));
-    sim_disk_remove(fx->node, marker);
+    sim_disk_remove(fx->node, tag);
     sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
     reopen(fx);
     assert_int_equal(log_end(fx->log), 6);
@@ -402,13 +402,13 @@ static void test_replay_before_the_first_checkpoint(void **state)
     fixture_free(fx);
 }
 
-static void test_failed_read_without_marker_keeps_journal(void **state)
+static void test_failed_read_without_tag_keeps_journal(void **state)
 {
     (void)state;
     static const char *const files[] = {SEGMENT, ID_FILE};
     for (size_t i = 0; i < ARRAY_LENGTH(files); i++) {
         for (uint64_t nth = 1; nth <= 2; nth++) {
-            struct log_fixture *fx = lose_records_and_marker(6);
+            struct log_fixture *fx = lose_records_and_tag(6);
             fixture_restart(fx);
             sim_disk_fail(fx->node, 1U << SIM_READ, files[i], nth, ERR_IO, true);
             (void)fixture_open_dir(fx);
@@ -441,7 +441,7 @@ static void test_no_replay_after_another_broker(void **state)
     (void)state;
     static const char clean[] = "{\"version\":0,\"brokerEpoch\":-1}";
     for (int trace = 0; trace < 6; trace++) {
-        struct log_fixture *fx = lose_records_and_marker(6);
+        struct log_fixture *fx = lose_records_and_tag(6);
         if (trace == 0) {
             sim_disk_put(fx->node, DIR "/" DIR_CLEAN_FILE, clean, strlen(clean));
         } else if (trace == 1) { /* It has rolled the log. */
@@ -472,10 +472,10 @@ static void test_entries_without_topic_id_need_its_copy(void **state)
     for (int is_recreated = 0; is_recreated < 2; is_recreated++) {
         struct log_fixture *fx = open_log(6);
         fixture_write_deferred_files(fx);
-        AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+        AUTO_FREE char *tag = journal_tag_path(PARTITION, fx->log->journal_tag);
         fx->log->topic_id = uuid_zero();
         lose_five_records(fx);
-        sim_disk_remove(fx->node, marker);
+        sim_disk_remove(fx->node, tag);
         sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
         if (is_recreated) {
             recreate_topic(fx);
@@ -795,14 +795,14 @@ static void test_rare_high_watermark_checkpoints(void **state)
 }
 
 /* An operator runs "find -name '*.deleted' -delete" while the broker is running. */
-static void test_removed_marker_is_restored(void **state)
+static void test_removed_tag_is_restored(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct log_fixture *fx = open_log(seed);
-        char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
-        sim_disk_remove(fx->node, marker);
-        mem_free(marker);
+        char *tag = journal_tag_path(PARTITION, fx->log->journal_tag);
+        sim_disk_remove(fx->node, tag);
+        mem_free(tag);
         commit(fx, 1, 100);
         assert_true(fixture_run(fx, CHECKPOINT_MS));
         commit(fx, 5, 100);
@@ -1001,7 +1001,7 @@ TEST_MAIN()
         cmocka_unit_test(test_replay_with_damaged_topic_id),
         cmocka_unit_test(test_replay_without_commit_points),
         cmocka_unit_test(test_replay_before_the_first_checkpoint),
-        cmocka_unit_test(test_failed_read_without_marker_keeps_journal),
+        cmocka_unit_test(test_failed_read_without_tag_keeps_journal),
         cmocka_unit_test(test_no_replay_after_another_broker),
         cmocka_unit_test(test_entries_without_topic_id_need_its_copy),
         cmocka_unit_test(test_commit_on_full_disk_has_commit_point),
@@ -1019,7 +1019,7 @@ TEST_MAIN()
         cmocka_unit_test(test_overwrite_without_space),
         cmocka_unit_test(test_loss_is_reported_after_second_crash),
         cmocka_unit_test(test_rare_high_watermark_checkpoints),
-        cmocka_unit_test(test_removed_marker_is_restored),
+        cmocka_unit_test(test_removed_tag_is_restored),
         cmocka_unit_test(test_journal_needs_free_space),
         cmocka_unit_test(test_quiet_log_is_synced_once_a_minute),
         cmocka_unit_test(test_high_watermark_reveals_lost_journal),

@@ -26,7 +26,7 @@ enum source {
     LOCAL_START,
     /* Only the names of the remaining files are evidence, so damage changes nothing. */
     INDEXES,
-    DAMAGE_MARKER,
+    DAMAGE_FILE,
     SNAPSHOTS,
     SEGMENT_CHECKPOINT, /* The survey omits a damaged one. */
     SOURCES
@@ -100,7 +100,7 @@ static void add_sources(const struct scenario *s, struct log_on_disk *log)
         .manifest = log->manifest,
         .manifest_count = s->is_clean && s->sources[MANIFEST] == PRESENT ? SEGMENTS : 0};
     if (!s->is_clean && s->sources[COMMIT_POINT] == PRESENT) {
-        facts->checkpoints.commit = (struct commit_point){.marker = 1,
+        facts->checkpoints.commit = (struct commit_point){.tag = 1,
                                                           .end_offset = END,
                                                           .epoch_start = start,
                                                           .epoch_end = END,
@@ -118,8 +118,8 @@ static void add_sources(const struct scenario *s, struct log_on_disk *log)
     facts->files.local_start = s->sources[LOCAL_START] == PRESENT ? START : -1;
     facts->files.indexes = s->sources[INDEXES] == PRESENT ? all : (struct offset_list){0};
     facts->files.snapshots = s->sources[SNAPSHOTS] == PRESENT ? all : (struct offset_list){0};
-    if (s->sources[DAMAGE_MARKER] == PRESENT && s->loss >= CUT) {
-        facts->files.damage_markers = (struct offset_list){&log->all_bases[s->segment], 1, 0};
+    if (s->sources[DAMAGE_FILE] == PRESENT && s->loss >= CUT) {
+        facts->files.damage_files = (struct offset_list){&log->all_bases[s->segment], 1, 0};
     }
 }
 
@@ -301,7 +301,7 @@ static void one_source_shows_that_a_first_segment_had_records(void **state)
         if (has_index) {
             facts.files.indexes = (struct offset_list){&first_base, 1, 0};
         } else {
-            facts.checkpoints.commit = (struct commit_point){.marker = 1, .end_offset = START + 1};
+            facts.checkpoints.commit = (struct commit_point){.tag = 1, .end_offset = START + 1};
         }
         struct log_plan plan = judge_log(&facts);
         assert_true(plan.count > 0 && plan.ranges[0].first_offset == START);

@@ -313,7 +313,7 @@ static void test_failed_disk(unsigned ops, enum err error)
     assert_int_equal(log_assigned_end(fx->log), log_end(fx->log));
     assert_int_equal(fixture_append(fx, 1, 10, -1), KAFKA_KAFKA_STORAGE_ERROR);
     fx->durable = durable;
-    /* Closing a failed log returns an error and writes no clean shutdown marker. */
+    /* Closing a failed log returns an error and writes no clean shutdown file. */
     assert_false(fixture_close(fx));
     fixture_crash(fx, SIM_POWER);
     fx->durable = durable;

@@ -234,8 +234,8 @@ static void a_checkpoint_of_another_copy_is_rejected_and_replaced(UNUSED void **
 
 static void a_write_error_or_known_damage_causes_a_full_scan(UNUSED void **state)
 {
-    static const char *const markers[] = {ROOT "/" DIR_WRITE_FAILED_FILE, ROOT
-                                          "/topic-3/00000000000000000000" DAMAGE_MARKER_SUFFIX};
+    static const char *const markers[] = {ROOT "/" DIR_WRITE_FAILED_FILE,
+                                          ROOT "/topic-3/00000000000000000000" DAMAGE_FILE_SUFFIX};
     for (size_t i = 0; i < ARRAY_LENGTH(markers); i++) {
         struct log_fixture *fx = open_with_checkpoints(2, 100);
         fixture_crash(fx, SIM_KILL);

@@ -11,9 +11,9 @@
 #include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
-#define ROOT      "/data/logs/"
-#define TOPIC_DIR ROOT "topic-3/"
-#define MARKER    ROOT ".kafka_cleanshutdown"
+#define ROOT       "/data/logs/"
+#define TOPIC_DIR  ROOT "topic-3/"
+#define CLEAN_FILE ROOT ".kafka_cleanshutdown"
 
 enum { SEGMENTS_MAX = 64 };
 
@@ -118,13 +118,13 @@ static void check_manifest_is_ignored(struct log_fixture *fx, const struct layou
     fixture_free(fx);
 }
 
-/* The manifest is ignored if the clean shutdown marker has a different broker epoch. */
+/* The manifest is ignored if the clean shutdown file has a different broker epoch. */
 static void test_broker_epoch_mismatch(void **state)
 {
     (void)state;
     struct layout before;
     struct log_fixture *fx = create_closed_log(30, &before);
-    rewrite(fx, MARKER, "9", "8");
+    rewrite(fx, CLEAN_FILE, "9", "8");
     check_manifest_is_ignored(fx, &before);
 }
 

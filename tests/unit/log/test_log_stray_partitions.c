@@ -6,14 +6,14 @@
 
 #include <cmocka.h>
 
-#include "broker/log/dir/durability_marker.h"
+#include "broker/log/dir/durability_file.h"
 #include "broker/log/log_internal.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
-#define TOPIC_DIR "/data/logs/topic-3"
-#define SEGMENT_0 TOPIC_DIR "/00000000000000000000.log"
-#define MARKER    "/data/logs/.kafka_cleanshutdown"
+#define TOPIC_DIR  "/data/logs/topic-3"
+#define SEGMENT_0  TOPIC_DIR "/00000000000000000000.log"
+#define CLEAN_FILE "/data/logs/.kafka_cleanshutdown"
 
 static void fill(struct log_fixture *fx, int batches)
 {
@@ -58,7 +58,7 @@ static void count_stray_file(void *ctx, const char *path, const uint8_t *data, s
     struct strays *s = ctx;
     const char *at = strstr(path, "/topic-3.");
     (void)data;
-    /* The removal of the marker file is not synced, so a power loss may undo it. */
+    /* The removal of the durability file is not synced, so a power loss may undo it. */
     if (strstr(path, "-stray/") != NULL && strstr(path, JOURNAL_FILE) == NULL) {
         s->files++;
         s->bytes += strstr(path, ".log") != NULL ? size : 0;
@@ -289,7 +289,7 @@ static void test_empty_directory_means_data_loss(void **state)
         log_begin_epoch(fx->log, 0);
         fill(fx, 5);
         log_set_high_watermark(fx->log, log_end(fx->log));
-        log_dir_write_marker(fx->dir, &(struct durability_marker){.broker_epoch = 5}, NULL, NULL);
+        log_dir_write_durability(fx->dir, &(struct durability_file){.broker_epoch = 5}, NULL, NULL);
         assert_true(fixture_run(fx, 10000));
         fixture_crash(fx, SIM_KILL);
         if (variant != INTACT) {
@@ -306,13 +306,13 @@ static void test_empty_directory_means_data_loss(void **state)
 }
 
 /* A damaged list must not pass for a shorter one. Release 0.11.0 reads a number at the start. */
-static void test_marker_lists_unsynced_topics(void **state)
+static void test_durability_file_lists_unsynced_topics(void **state)
 {
     (void)state;
     struct uuid topics[] = {uuid_from_number(500), uuid_from_number(501)};
     struct log_fixture *fx = fixture_new(9);
     assert_true(fixture_open(fx));
-    log_dir_write_marker(fx->dir, &(struct durability_marker){5, topics, 2}, NULL, NULL);
+    log_dir_write_durability(fx->dir, &(struct durability_file){5, topics, 2}, NULL, NULL);
     assert_true(fixture_run(fx, 1000));
     fixture_crash(fx, SIM_KILL);
     fixture_restart(fx);
@@ -325,7 +325,7 @@ static void test_marker_lists_unsynced_topics(void **state)
     assert_int_equal(content.data[0], 'u');
     for (size_t bit = 0; bit < 8 * content.size; bit++) {
         content.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
-        assert_int_equal(durability_marker_parse(&content).broker_epoch, -1);
+        assert_int_equal(durability_file_parse(&content).broker_epoch, -1);
         content.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
     }
     fixture_free(fx);
@@ -349,18 +349,18 @@ static void test_verify(void **state)
     }
 }
 
-/* The clean shutdown marker is not written if any log failed to open. */
-static void test_no_clean_marker_after_failed_open(void **state)
+/* The clean shutdown file is not written if any log failed to open. */
+static void test_no_shutdown_file_after_failed_open(void **state)
 {
     (void)state;
     struct log_fixture *fx = filled_and_closed(5, 10);
-    assert_true(sim_disk_exists(fx->node, MARKER));
+    assert_true(sim_disk_exists(fx->node, CLEAN_FILE));
     assert_true(fixture_open_dir(fx));
     fx->config.verify = true;
     assert_true(sim_disk_flip(fx->node, SEGMENT_0, 100, 1));
     assert_false(fixture_open_log(fx));
     assert_true(fixture_close_dir(fx));
-    assert_false(sim_disk_exists(fx->node, MARKER));
+    assert_false(sim_disk_exists(fx->node, CLEAN_FILE));
     fx->config.verify = false;
     assert_false(fixture_open(fx));
     assert_int_equal(fx->opened.error, ERR_CORRUPT);
@@ -376,11 +376,11 @@ TEST_MAIN()
         cmocka_unit_test(test_directory_sync_enospc),
         cmocka_unit_test(test_shutdown_on_full_disk),
         cmocka_unit_test(test_verify),
-        cmocka_unit_test(test_no_clean_marker_after_failed_open),
+        cmocka_unit_test(test_no_shutdown_file_after_failed_open),
         cmocka_unit_test(test_delete_in_place),
         cmocka_unit_test(test_crash_during_deletion),
         cmocka_unit_test(test_empty_directory_means_data_loss),
-        cmocka_unit_test(test_marker_lists_unsynced_topics),
+        cmocka_unit_test(test_durability_file_lists_unsynced_topics),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
