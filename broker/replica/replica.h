@@ -172,11 +172,11 @@ enum kafka_error replica_move_to_dir(struct replica *replica, struct log_dir *di
 /* Returns true once the last such request survives a crash, or its move has ended. */
 bool replica_move_is_durable(const struct replica *replica);
 
-/* The copy of a replica that is moving to another log directory. */
+/* The future log of a replica that is moving to another log directory. */
 struct future_replica {
     struct log_dir *dir; /* NULL if the replica is not moving. */
     int64_t bytes;
-    int64_t offset_lag; /* How far the copy is behind the replica's log end offset. */
+    int64_t offset_lag; /* How far the future log is behind the replica's log end offset. */
 };
 
 struct future_replica replica_future(const struct replica *replica);

@@ -92,7 +92,7 @@ struct replica {
     struct log *log;
     /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
     const char *stray_reason;
-    struct outdated_copy *outdated_copy; /* NULL unless the partition is being copied again. */
+    struct replaced_log *replaced_log; /* NULL unless the partition is being copied again. */
     /* Set while a deleted partition still uses this replica's directory name. */
     struct name_wait *name_wait;
     enum replica_state state;

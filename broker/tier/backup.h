@@ -69,9 +69,9 @@ struct description {
     bool has_new_outcome;
     /* The last copy that omitted damage below the log start offset, and its local segment's size.
      */
-    struct uuid partial_copy_id;
-    int64_t partial_copy_bytes;
-    int64_t copy_offset; /* In the next segment of a mirrored log to copy, or -1. */
+    struct uuid partial_upload_id;
+    int64_t partial_upload_bytes;
+    int64_t upload_offset; /* In the next segment of a mirrored log to copy, or -1. */
     struct description_check check;
     struct backoff backoff;
 };

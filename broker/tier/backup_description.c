@@ -99,8 +99,8 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
         move_transactions(&description->uploaded, open);
     }
     if (files->position > 0) {
-        description->partial_copy_id = *segment_id;
-        description->partial_copy_bytes = (int64_t)files->position + files->size;
+        description->partial_upload_id = *segment_id;
+        description->partial_upload_bytes = (int64_t)files->position + files->size;
     }
 }
 
@@ -204,7 +204,7 @@ static bool prepare_chain(struct description *description, struct chain *chain)
     struct tier_view view = tiered_partition_view(partition);
     struct chain_plan plan = chain_plan(&view);
     *chain = plan.chain;
-    description->copy_offset = plan.copy_offset;
+    description->upload_offset = plan.upload_offset;
     /* The comparison with another history needs this log's copy of the same offsets. */
     if (description->may_have_loss && chain->end_offset < description->min_end_offset &&
         !log_configuration(partition->log)->remote_copy_disabled) {
@@ -239,7 +239,7 @@ static enum description_step prepare_transactions(struct description *descriptio
 static enum description_step prepare_step(struct description *description, struct chain *chain)
 {
     struct tiered_partition *partition = description->partition;
-    description->copy_offset = -1;
+    description->upload_offset = -1;
     if (description->is_retired) {
         return description->is_to_be_deleted ? STEP_DELETE : STEP_NONE;
     }
@@ -307,7 +307,7 @@ void description_update_role(struct tiered_partition *partition)
         description->partition = partition;
         description->leader_epoch = state.leader_epoch;
         description->current_ms = env_now_ms(partition->tier->env);
-        description->copy_offset = -1;
+        description->upload_offset = -1;
         list_init(&description->node);
         description->check =
             (struct description_check){.confirmed_ms = description->current_ms, .complete_ms = -1};

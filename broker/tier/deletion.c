@@ -287,7 +287,7 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
 
 /* A replaced leader does not know its successor's recovery points, and in a mirrored log, copies
  * that the successor describes can look outdated to it. */
-static bool may_have_successors_copy(const struct segment_deletion *deletion)
+static bool may_have_successors_segment(const struct segment_deletion *deletion)
 {
     const struct tiered_partition *partition = deletion->partition;
     return ARRAY_ANY(item, deletion->items, deletion->count,
@@ -310,7 +310,7 @@ static void start_deletion(struct segment_deletion *deletion)
     if (deletion->count == 0) {
         end_deletion(deletion);
     } else if (deletion->is_for_orphan ? !saw_topic_deleted(partition)
-                                       : may_have_successors_copy(deletion)) {
+                                       : may_have_successors_segment(deletion)) {
         deletion->leader_epoch = partition->synced_epoch;
         deletion->image_wait.done = on_image_synced;
         image_sync_wait(tier, &deletion->image_wait);
@@ -339,8 +339,8 @@ static bool may_be_paused(const struct tier *tier, const struct remote_segment *
 
 /* Another broker may be copying records again because it has found their segments damaged. Its copy
  * is not redundant until this broker has read those. */
-static void suspect_other_copies(const struct tiered_partition *partition,
-                                 const struct remote_segment *copy)
+static void suspect_other_segments(const struct tiered_partition *partition,
+                                   const struct remote_segment *copy)
 {
     const struct remote_log *remote = partition->remote;
     for (size_t i = 0;
@@ -357,19 +357,20 @@ void deletion_track_unfinished(struct tiered_partition *partition)
 {
     const struct remote_log *remote = partition->remote;
     int64_t now_ms = env_now_ms(partition->tier->env);
-    struct unfinished_copy found[TIER_BATCH_SEGMENTS];
+    struct unfinished_upload found[TIER_BATCH_SEGMENTS];
     size_t count = 0;
     for (size_t i = 0; i < remote->segment_count && count < TIER_BATCH_SEGMENTS; i++) {
         const struct remote_segment *segment = remote->segments[i];
-        if (segment->state == REMOTE_COPY_STARTED && !copy_is_running(partition, &segment->id) &&
+        if (segment->state == REMOTE_COPY_STARTED && !upload_is_running(partition, &segment->id) &&
             !may_be_paused(partition->tier, segment)) {
-            const struct unfinished_copy *known =
+            const struct unfinished_upload *known =
                 ARRAY_FIND(item, partition->unfinished, partition->unfinished_count,
                            uuid_equal(&item->id, &segment->id));
             if (known == NULL && segment->broker_id != partition->tier->config.settings->node_id) {
-                suspect_other_copies(partition, segment);
+                suspect_other_segments(partition, segment);
             }
-            found[count++] = known != NULL ? *known : (struct unfinished_copy){segment->id, now_ms};
+            found[count++] =
+                known != NULL ? *known : (struct unfinished_upload){segment->id, now_ms};
         }
     }
     mem_free(partition->unfinished);

@@ -82,9 +82,9 @@ static struct backup_facts gather_backup(const struct description *description)
                                  .stored = description->stored,
                                  .min_end_offset = description->min_end_offset,
                                  .current_ms = description->current_ms,
-                                 .partial_copy_id = description->partial_copy_id,
-                                 .partial_copy_bytes = description->partial_copy_bytes,
-                                 .copy_offset = description->copy_offset,
+                                 .partial_upload_id = description->partial_upload_id,
+                                 .partial_upload_bytes = description->partial_upload_bytes,
+                                 .upload_offset = description->upload_offset,
                                  .knows_needed = description->needed.items != NULL,
                                  .is_unlisted = description->is_unlisted,
                                  .needed = description->needed};
@@ -108,7 +108,7 @@ static void gather_replica(const struct tiered_partition *partition, struct tier
     view->damage.rebuild_after_ms =
         MAX(partition->damage.rebuild_after_ms, partition->tier->rebuild_after_ms);
     view->backup = gather_backup(tiered_partition_description(partition));
-    view->is_copying = partition->copy != NULL;
+    view->is_uploading = partition->upload != NULL;
     view->is_taking_over = partition->is_taking_over;
     view->has_too_many_segments = has_too_many_segments(partition);
     view->may_write = ownership_permits(partition->tier);

@@ -1,5 +1,5 @@
-/* Happy path: the broker verifies the remote copies of the local records that the follower is about
- * to discard. It already knows a suitable segment. A job downloads its manifest, leader epoch
+/* Happy path: the broker verifies the remote segments of the local records that the follower is
+ * about to discard. It already knows a suitable segment. A job downloads its manifest, leader epoch
  * checkpoint and producer snapshot, and checks them.
  *
  * Failure modes: if no segment is known, the broker catches up with the remote log metadata and
@@ -111,7 +111,7 @@ static void download_finished(void *task)
     }
     const struct tiered_partition *partition =
         tier_find_partition(d->tier, &d->location.topic_id, d->location.partition);
-    d->state.sets_aside = partition != NULL && remote_damage_has_local_copy(partition);
+    d->state.sets_aside = partition != NULL && remote_damage_has_local_records(partition);
     finish(d->load, d->error == ERR_NONE ? &d->state : NULL, d->text.text);
 }
 

@@ -68,16 +68,16 @@ struct remote_range tiered_partition_range(const struct tiered_partition *partit
                                  .max_message_bytes = log_configuration(log)->max_message_bytes};
 }
 
-bool tiered_partition_describe_copy(const struct tiered_partition *partition,
-                                    const struct remote_segment *segment,
-                                    struct copy_compaction *out)
+bool tiered_partition_describe_compaction(const struct tiered_partition *partition,
+                                          const struct remote_segment *segment,
+                                          struct remote_compaction *out)
 {
     const struct description *description = tiered_partition_description(partition);
     if (description == NULL) {
         return false;
     }
     const struct chain *chain = &description->stored;
-    *out = (struct copy_compaction){MAX(chain->clean_offset, 1), chain->mapped_offset};
+    *out = (struct remote_compaction){MAX(chain->clean_offset, 1), chain->mapped_offset};
     return ARRAY_ANY(link, chain->items, chain->count, uuid_equal(&link->id, &segment->id));
 }
 

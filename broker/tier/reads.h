@@ -23,15 +23,15 @@ void tier_reads_start(struct tier *tier);
 void tier_reads_configure(struct tier *tier);
 
 /* How far the copies of an untiered log were compacted (broker/log/cleaner/removal.h). */
-struct copy_compaction {
+struct remote_compaction {
     int64_t clean_offset;  /* At least 1. */
     int64_t mapped_offset; /* An upper bound of their removed offset. */
 };
 
 /* Returns false unless the replica leads, and its stored description names the segment. */
-bool tiered_partition_describe_copy(const struct tiered_partition *partition,
-                                    const struct remote_segment *segment,
-                                    struct copy_compaction *out);
+bool tiered_partition_describe_compaction(const struct tiered_partition *partition,
+                                          const struct remote_segment *segment,
+                                          struct remote_compaction *out);
 /* Returns the log start offset in the stored description. Returns -1 unless this replica leads, and
  * has read a description that fits its log. */
 int64_t tiered_partition_described_start(const struct tiered_partition *partition);

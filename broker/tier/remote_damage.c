@@ -143,7 +143,7 @@ static void set_ranges(struct tiered_partition *partition, struct log_damage *ra
     }
 }
 
-/* Returns the first local offset that lacks an intact remote copy, and whose segment can be
+/* Returns the first local offset that lacks an intact remote segment, and whose segment can be
  * exported, or -1. */
 static int64_t first_exportable_offset(const struct tiered_partition *partition)
 {
@@ -193,7 +193,7 @@ void remote_damage_review(struct tiered_partition *partition)
     set_ranges(partition, ranges, count);
 }
 
-bool remote_damage_has_local_copy(const struct tiered_partition *partition)
+bool remote_damage_has_local_records(const struct tiered_partition *partition)
 {
     const struct remote_damage *damage = &partition->damage;
     return ARRAY_ANY(range, damage->ranges, damage->count,

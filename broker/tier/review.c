@@ -1,9 +1,9 @@
 /* The life cycle of a tiered partition, and its review, which starts the work that plan/ finds due.
  *
  * Happy path: a replica first catches up with the remote log metadata, and a leader does so again
- * in each epoch. Every replica then deletes the local segments whose remote copies it has verified.
- * The leader also copies segments, advances the log start offset and deletes obsolete remote
- * segments.
+ * in each epoch. Every replica then deletes the local segments whose remote segments it has
+ * verified. The leader also copies segments, advances the log start offset and deletes obsolete
+ * remote segments.
  *
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
  * a failure, a crash or a leader change has interrupted is simply found again. */
@@ -15,14 +15,14 @@ void tiered_partition_free(struct tiered_partition *partition)
 {
     struct tier *tier = partition->tier;
     ASSERT(partition->log == NULL);
-    copy_free(partition);
+    upload_free(partition);
     deletion_free(partition);
     verification_free(partition);
     description_free(partition);
     HASH_DEL(tier->by_key, partition);
     list_remove(&partition->review_node);
     env_timer_cancel(tier->env, &partition->timer);
-    tier_reset_backoff(&partition->copy_backoff);
+    tier_reset_backoff(&partition->upload_backoff);
     tier_reset_backoff(&partition->delete_backoff);
     tier_reset_backoff(&partition->start.backoff);
     remote_log_close(partition->remote);
@@ -84,10 +84,10 @@ static enum tier_mode choose_detached_mode(const struct tiered_partition *partit
 void tiered_partition_detach(struct tiered_partition *partition)
 {
     ASSERT(partition->log != NULL);
-    copy_cancel(partition);
+    upload_cancel(partition);
     verification_cancel(partition);
     remote_request_cancel(&partition->sync);
-    tier_reset_backoff(&partition->copy_backoff);
+    tier_reset_backoff(&partition->upload_backoff);
     log_delay_compaction(partition->log, 0);
     partition->log = NULL;
     partition->replica = NULL;
@@ -106,7 +106,7 @@ static void on_synced(struct remote_request *request, enum err error, const char
     if (error != ERR_NONE) {
         struct err_text text;
         err_set(&text, "cannot read the metadata of remote segments: %s", why);
-        tiered_partition_fail(partition, &partition->copy_backoff, &text);
+        tiered_partition_fail(partition, &partition->upload_backoff, &text);
         return;
     }
     if (partition->settled_ms > partition->sync_after_ms && partition->remote->segment_count > 0) {
@@ -121,7 +121,7 @@ static void on_synced(struct remote_request *request, enum err error, const char
 
 static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
 {
-    int64_t due_ms = MAX(partition->sync_after_ms, partition->copy_backoff.due_ms);
+    int64_t due_ms = MAX(partition->sync_after_ms, partition->upload_backoff.due_ms);
     if (due_ms > env_now_ms(partition->tier->env)) {
         tiered_partition_wake_at(partition, due_ms);
     } else if (partition->sync.wait == NULL) {
@@ -172,7 +172,7 @@ static void start_planned_work(struct tiered_partition *partition, bool may_dele
     }
     struct tier_plan plan = tiered_partition_plan(partition, may_delete);
     if (tier_mode_has_replica(partition->mode)) {
-        copy_review(partition, &plan.upload);
+        upload_review(partition, &plan.upload);
     }
     if (may_delete) {
         deletion_review(partition, &plan.deletion);
@@ -196,7 +196,7 @@ static void review_leader(struct tiered_partition *partition)
 static void review_follower(struct tiered_partition *partition)
 {
     if (partition->was_leader) {
-        copy_cancel(partition);
+        upload_cancel(partition);
     }
     tier_reset_backoff(&partition->delete_backoff);
     partition->backlog_since_ms = -1;
@@ -271,7 +271,7 @@ static void review_without_replica(struct tiered_partition *partition)
     }
     if (tier_owns_orphan(partition)) {
         start_planned_work(partition, true);
-    } else if (!is_held && partition->copy == NULL && partition->deletion == NULL &&
+    } else if (!is_held && partition->upload == NULL && partition->deletion == NULL &&
                partition->description == NULL && partition->verification == NULL &&
                !partition->start.is_running) {
         tiered_partition_free(partition);

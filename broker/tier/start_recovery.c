@@ -25,7 +25,7 @@ static void on_replayed(struct remote_replay *replay)
     }
     if (files->error == ERR_NONE &&
         log_restore_first_snapshot(partition->log, replay->offset, &files->producer_snapshot)) {
-        state->copy_needs_snapshot = false;
+        state->upload_needs_snapshot = false;
         tier_reset_backoff(&state->backoff);
         state->backoff.due_ms = env_now_ms(partition->tier->env) + RETRY_MS;
         return;
@@ -114,7 +114,7 @@ void start_recovery_review(struct tiered_partition *partition)
     state->has_checked_segments = state->has_checked_segments || check_first_segments(partition);
     if (!state->has_checked_segments) {
         tiered_partition_wake_at(partition, env_now_ms(partition->tier->env) + RETRY_MS);
-    } else if (!state->copy_needs_snapshot && !log_lacks_first_snapshot(partition->log)) {
+    } else if (!state->upload_needs_snapshot && !log_lacks_first_snapshot(partition->log)) {
         tier_reset_backoff(&state->backoff);
     } else if (state->backoff.due_ms > env_now_ms(partition->tier->env)) {
         tiered_partition_wake_at(partition, state->backoff.due_ms);

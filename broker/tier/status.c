@@ -8,8 +8,8 @@ static struct tier_failure failure_of(const struct tiered_partition *partition)
     if (partition->start.backoff.message != NULL) {
         return tier_failure_of(&partition->start.backoff);
     }
-    if (partition->copy_backoff.message != NULL) {
-        return tier_failure_of(&partition->copy_backoff);
+    if (partition->upload_backoff.message != NULL) {
+        return tier_failure_of(&partition->upload_backoff);
     }
     if (partition->description != NULL && partition->description->backoff.message != NULL) {
         return tier_failure_of(&partition->description->backoff);

@@ -71,9 +71,9 @@ static void check_finished(void *ctx)
         env_info(tier->env, "tiered storage: %s is usable again", tier->store->location);
     }
     tier_reset_backoff(&check->backoff);
-    /* The failed copies had causes of their own, which must not delay other partitions. */
+    /* The failed uploads had causes of their own, which must not delay other partitions. */
     tier_reset_backoff(&tier->copier.backoff);
-    copy_dispatch(tier);
+    upload_dispatch(tier);
 }
 
 static void check_release(void *ctx UNUSED)
@@ -118,7 +118,7 @@ static void run_slice(struct env_post *post)
         cost += PARTITION_COST + (int64_t)partition->remote->segment_count;
         tiered_partition_review(partition);
     }
-    copy_dispatch(tier);
+    upload_dispatch(tier);
     deletion_dispatch(tier);
     description_dispatch(tier);
     backup_scrubber_dispatch(tier);

@@ -183,9 +183,9 @@ struct backup_health tiered_partition_backup_health(const struct tiered_partitio
 int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
                                          int64_t high_watermark);
 
-/* Sets *ranges to the offsets that lack an intact remote copy, in order, and returns the number of
- * ranges. They are valid until control returns to the event loop, and have a segment_base_offset of
- * -1. The state is LOG_DAMAGE_REPAIRING if this replica has the records, and otherwise
+/* Sets *ranges to the offsets that lack an intact remote segment, in order, and returns the number
+ * of ranges. They are valid until control returns to the event loop, and have a segment_base_offset
+ * of -1. The state is LOG_DAMAGE_REPAIRING if this replica has the records, and otherwise
  * LOG_DAMAGE_NO_COPY, which only the leader reports. `partition` may be NULL. */
 size_t tiered_partition_damage(const struct tiered_partition *partition,
                                const struct log_damage **ranges);

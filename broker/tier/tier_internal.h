@@ -59,7 +59,7 @@ struct overdue_records {
 struct start_recovery {
     bool has_checked_segments;
     int64_t attached_ms;
-    bool copy_needs_snapshot; /* An export could not replay the producer state. */
+    bool upload_needs_snapshot; /* An export could not replay the producer state. */
     bool is_running;
     int32_t leader_epoch; /* Of the record before the snapshot that is being restored. */
     struct backoff backoff;
@@ -101,7 +101,7 @@ struct tiered_partition {
     int64_t settled_ms; /* Until this time, existing segments may be about to be deleted. */
     struct remote_request sync;
     struct remote_summary summary;
-    struct segment_copy *copy; /* NULL unless a copy is running or waiting for a slot. */
+    struct segment_upload *upload; /* NULL unless an upload is running or waiting for a slot. */
     struct segment_deletion *deletion;
     struct verification *verification;
     struct description *description; /* NULL unless the replica leads, or just did. */
@@ -116,12 +116,12 @@ struct tiered_partition {
     struct overdue_records overdue;
     struct remote_damage damage;
     struct start_recovery start;
-    struct backoff copy_backoff;
+    struct backoff upload_backoff;
     struct backoff delete_backoff;
     /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
     int64_t backlog_since_ms;
     int64_t backlog_end;
-    struct unfinished_copy *unfinished;
+    struct unfinished_upload *unfinished;
     size_t unfinished_count;
     /* When the last committed COPY_SEGMENT_STARTED was sent, on the monotonic clock, or 0. */
     int64_t committed_write_ms;
@@ -328,17 +328,18 @@ struct tier_plan tiered_partition_plan(const struct tiered_partition *partition,
 void tiered_partition_review(struct tiered_partition *partition);
 void tiered_partition_free(struct tiered_partition *partition);
 
-/* copy.c */
-/* Rolls the log and queues a copy, as far as the plan asks for that and no backoff prevents it. */
-void copy_review(struct tiered_partition *partition, const struct upload_plan *plan);
-/* Stops the partition's copy, if any. One that is uploading ends later. */
-void copy_cancel(struct tiered_partition *partition);
-/* Frees the partition's copy, if any, which no job may be using. */
-void copy_free(struct tiered_partition *partition);
+/* upload.c */
+/* Rolls the log and queues an upload, as far as the plan asks for that and no backoff prevents it.
+ */
+void upload_review(struct tiered_partition *partition, const struct upload_plan *plan);
+/* Stops the partition's upload, if any. One that is uploading ends later. */
+void upload_cancel(struct tiered_partition *partition);
+/* Frees the partition's upload, if any, which no job may be using. */
+void upload_free(struct tiered_partition *partition);
 /* Returns true if this broker is copying the segment. */
-bool copy_is_running(const struct tiered_partition *partition, const struct uuid *segment_id);
-/* Starts the waiting copies that the slots, the quota and the state of the store allow. */
-void copy_dispatch(struct tier *tier);
+bool upload_is_running(const struct tiered_partition *partition, const struct uuid *segment_id);
+/* Starts the waiting uploads that the slots, the quota and the state of the store allow. */
+void upload_dispatch(struct tier *tier);
 
 /* references.c */
 /* These return a topic's effective settings; see metadata/backups.h. The first may run on any
@@ -446,8 +447,8 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
                           enum remote_presence presence, const char *cause);
 /* Updates partition->damage, which is empty without a replica. */
 void remote_damage_review(struct tiered_partition *partition);
-/* Returns true if the local log has offsets without an intact remote copy. */
-bool remote_damage_has_local_copy(const struct tiered_partition *partition);
+/* Returns true if the local log has offsets without an intact remote segment. */
+bool remote_damage_has_local_records(const struct tiered_partition *partition);
 bool remote_damage_overlaps(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
 /* Returns the first segment from *offset on that a read would use, or NULL, and advances *offset
@@ -469,7 +470,7 @@ int64_t verification_end(const struct tiered_partition *partition);
  * record. Otherwise checks and copies run, for as long as the call is repeated every second.
  * Segments that local damage makes impossible to export are exempt. */
 bool verification_may_discard(struct tiered_partition *partition);
-/* Reports whether the local segment at `base_offset` could be exported for a copy. */
+/* Reports whether the local segment at `base_offset` could be exported for an upload. */
 void verification_note_export(struct tiered_partition *partition, int64_t base_offset,
                               bool succeeded);
 /* Queues the check of the next remote segment that local retention needs to reach `expired_end`, or

@@ -70,7 +70,7 @@ static bool note_segments(struct tier *tier, struct purge_pass *pass, const stru
 {
     const struct tiered_partition *partition =
         tier_find_partition(tier, &log->topic_id, log->partition);
-    if (log->segment_count == 0 && (partition == NULL || partition->copy == NULL)) {
+    if (log->segment_count == 0 && (partition == NULL || partition->upload == NULL)) {
         return false;
     }
     const char *failure = partition != NULL ? partition->delete_backoff.message : NULL;

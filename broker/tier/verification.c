@@ -222,7 +222,7 @@ static const struct remote_segment *segment_to_verify(const struct tiered_partit
     struct remote_lineage lineage = tier_lineage(partition);
     int64_t covered_end = partition->summary.covered_end;
     if (local.end_offset <= covered_end) {
-        return remote_log_find_safe_copy(partition->remote, lineage, offset);
+        return remote_log_find_safe_segment(partition->remote, lineage, offset);
     }
     const struct remote_segment *segment =
         remote_log_find(partition->remote, lineage, covered_end, &offset);

@@ -107,7 +107,7 @@ static void move_replica(struct search *s, struct item *it, int from, int to)
 }
 
 /* Returns true if the goal lets the balance add copies, and not only redirect the required ones. */
-static bool may_add_copies(const struct planner *p, const struct item *it)
+static bool may_add_replicas(const struct planner *p, const struct item *it)
 {
     return p->goal.kind == PLACEMENT_FILL || p->goal.kind == PLACEMENT_BYTES ||
            (p->goal.kind == PLACEMENT_TOPICS && it->partition->selected);
@@ -116,19 +116,19 @@ static bool may_add_copies(const struct planner *p, const struct item *it)
 static bool may_change(const struct planner *p, const struct item *it)
 {
     return it->obstacle == PLACEMENT_CAUSE_NONE && it->cause == PLACEMENT_CAUSE_NONE &&
-           (may_add_copies(p, it) || planner_is_changed(it));
+           (may_add_replicas(p, it) || planner_is_changed(it));
 }
 
 static bool may_leave(const struct planner *p, const struct item *it, int from)
 {
-    return !had_replica(it, from) || (may_add_copies(p, it) && p->nodes[from].broker->alive);
+    return !had_replica(it, from) || (may_add_replicas(p, it) && p->nodes[from].broker->alive);
 }
 
 static bool may_arrive(const struct planner *p, const struct item *it, int from, int to)
 {
     const struct node *n = &p->nodes[to];
     bool accepts = had_replica(it, to)
-                       ? n->usable && may_add_copies(p, it)
+                       ? n->usable && may_add_replicas(p, it)
                        : has_room(n, it->space_bytes, LIMIT_HYSTERESIS) && is_destination(p, n);
     return accepts && !has_replica(it, to) &&
            in_rack(p, it, to, from) <= in_rack(p, it, from, from);

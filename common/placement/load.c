@@ -147,7 +147,7 @@ static void load_partition(struct planner *p, struct item *it)
         }
         it->original[it->original_count++] = broker;
         it->brokers[it->count++] = broker;
-        it->live_copies += r->in_sync && !r->lost && p->nodes[broker].broker->alive;
+        it->live_replica_count += r->in_sync && !r->lost && p->nodes[broker].broker->alive;
         planner_count_replica(p, it, broker, 1);
         if (r->adding) {
             p->nodes[broker].started_bytes += it->space_bytes;

@@ -55,7 +55,7 @@ static bool loses_rack(const struct planner *p, const struct item *it)
            count_racks(p, it->brokers, it->count) < count_racks(p, it->original, it->count);
 }
 
-static bool restores_copy(const struct planner *p, const struct item *it, int at)
+static bool restores_replica(const struct planner *p, const struct item *it, int at)
 {
     return kinds[p->goal.kind].make_required_changes == planner_vacate &&
            planner_is_lost(p, it, at);
@@ -66,7 +66,7 @@ static bool claim_space(struct planner *p, const struct item *it)
 {
     for (int i = 0; i < it->count; i++) {
         const struct node *n = &p->nodes[it->brokers[i]];
-        enum limit limit = restores_copy(p, it, i) ? LIMIT_RESERVE : kinds[p->goal.kind].limit;
+        enum limit limit = restores_replica(p, it, i) ? LIMIT_RESERVE : kinds[p->goal.kind].limit;
         if (n->open_dirs > 1 && !had_replica(it, it->brokers[i]) &&
             n->started_bytes + it->space_bytes > n->room_bytes[limit]) {
             return false;
@@ -96,7 +96,7 @@ static struct placement_change describe_change(struct planner *p, const struct i
         }
     }
     for (int i = 0; i < it->original_count; i++) {
-        change.restores_copy |= !has_replica(it, it->original[i]) && restores_copy(p, it, i);
+        change.restores_replica |= !has_replica(it, it->original[i]) && restores_replica(p, it, i);
     }
     return change;
 }
@@ -108,7 +108,7 @@ static bool needs_change(const struct planner *p, const struct item *it)
                            p->nodes[it->leader].broker->id != it->partition->leader));
 }
 
-DEFINE_ORDER(most_urgent_first, struct item *, (*a)->live_copies - (*b)->live_copies,
+DEFINE_ORDER(most_urgent_first, struct item *, (*a)->live_replica_count - (*b)->live_replica_count,
              COMPARE(*a, *b))
 
 static bool is_blocked(UNUSED const struct planner *p, const struct item *it)

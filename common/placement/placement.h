@@ -116,8 +116,8 @@ struct placement_change {
     int partition;           /* An index into the cluster's partitions. */
     const int32_t *replicas; /* The new assignment, preferred leader first. */
     int replica_count;
-    int32_t leader;     /* The leader to elect, or the current leader. */
-    bool restores_copy; /* It replaces a replica on a dead broker or in a failed directory. */
+    int32_t leader;        /* The leader to elect, or the current leader. */
+    bool restores_replica; /* It replaces a replica on a dead broker or in a failed directory. */
     /* Do not start this change, but plan again when the others are complete. A broker chooses the
      * directory of a new replica itself, and this one would not fit if all went to the fullest. */
     bool deferred;

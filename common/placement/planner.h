@@ -51,7 +51,7 @@ struct item {
     int original_count;
     int count;
     int leader;
-    int live_copies;
+    int live_replica_count;
     enum placement_cause obstacle; /* Why the partition must stay as it is. */
     enum placement_cause cause;    /* Why a required change was not made. */
     int stuck_on;                  /* The broker that a replica could not leave, or NONE. */

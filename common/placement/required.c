@@ -44,7 +44,8 @@ void planner_vacate(struct planner *p)
     for (int copies = 1; unfinished; copies++) {
         unfinished = false;
         for (int i = 0; i < p->order_count; i++) {
-            unfinished |= p->order[i]->live_copies > copies || replace_one(p, p->order[i], true);
+            unfinished |=
+                p->order[i]->live_replica_count > copies || replace_one(p, p->order[i], true);
         }
     }
     for (int i = 0; i < p->order_count; i++) {
@@ -65,19 +66,19 @@ int planner_find_cancellable(const struct planner *p, const struct item *it)
     }
     int destination = NONE;
     bool keeps_leader = false;
-    bool deletes_copy = false;
+    bool deletes_replica = false;
     bool has_lagging_original = false;
     for (int i = 0; i < it->original_count; i++) {
         const struct placement_replica *r = &it->partition->replicas[i];
         if (r->adding) {
             destination = p->nodes[it->original[i]].excluded ? it->original[i] : destination;
-            deletes_copy |= r->in_sync || r->eligible;
+            deletes_replica |= r->in_sync || r->eligible;
         } else {
             keeps_leader |= r->broker == it->partition->leader;
             has_lagging_original |= !r->in_sync;
         }
     }
-    return keeps_leader && !(deletes_copy && has_lagging_original) ? destination : NONE;
+    return keeps_leader && !(deletes_replica && has_lagging_original) ? destination : NONE;
 }
 
 static void remove_least_needed(struct planner *p, struct item *it)

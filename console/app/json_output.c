@@ -425,7 +425,8 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     journal_set(o, "irreversible_reason",
                 json_text_encode(planned ? action_irreversible_reason(a) : NULL));
     journal_set(o, "brokers", loads_of(&a->plan));
-    journal_set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
+    journal_set(o, "eta_ms",
+                copy_progress_applies(a) ? json_integer(a->moves.eta_ms) : json_null());
     journal_set(o, "possible", json_boolean(a->plan.possible));
     journal_set(o, "notice", json_text_encode(a->plan.notice));
     journal_set(o, "kafka_command", json_text_encode(kafka));

@@ -81,16 +81,16 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
     char text[TEXT_MAX];
     const char *term = getenv("TERM");
     struct action_progress t = action_progress(a);
-    bool copies = copy_progress_applies(a) && a->copy.total_bytes > 0;
+    bool copies = copy_progress_applies(a) && a->moves.total_bytes > 0;
     print_wait_reason(
-        p, action_is_running(a) ? a->copy.wait_reason : action_query_progress(a, now_ms), now_ms);
+        p, action_is_running(a) ? a->moves.wait_reason : action_query_progress(a, now_ms), now_ms);
     if (!action_is_running(a) || (!copies && (t.done == 0 || t.left == 0))) {
         return;
     }
-    if (a->copy.paused_ms != 0 && a->copy.paused_ms != p->paused_ms) {
-        p->paused_ms = a->copy.paused_ms;
+    if (a->moves.paused_ms != 0 && a->moves.paused_ms != p->paused_ms) {
+        p->paused_ms = a->moves.paused_ms;
         print_progress_end(p);
-        PRINT_ERROR("paused: %s", text_sanitize(a->copy.pause_reason, text));
+        PRINT_ERROR("paused: %s", text_sanitize(a->moves.pause_reason, text));
     }
     if (p->prints_title && !copies) {
         text_add(status, "%s: ", a->plan.title);

@@ -99,7 +99,7 @@ static void add_copy_progress(struct lines *l, const struct action *a)
     struct action_progress t = action_progress(a);
     copy_progress_bytes(a, add_line(l, "copied", STYLE_NORMAL));
     text_add(add_line(l, "partitions", STYLE_NORMAL), "%d of %d done, %d copying", t.done,
-             t.done + t.failed + t.left, a->copy.moving);
+             t.done + t.failed + t.left, a->moves.moving);
     char *rate = add_line(l, "throttle", STYLE_NORMAL);
     if (throttle->rate > 0) {
         text_add(rate, "%s/s per broker", TEXT_SIZE(throttle->rate));
@@ -111,16 +111,16 @@ static void add_copy_progress(struct lines *l, const struct action *a)
     if (throttle->error[0] != '\0') {
         text_add(add_line(l, "", STYLE_WARNING), "%s", throttle->error);
     }
-    if (a->copy.wait_reason[0] != '\0') {
-        text_add(add_line(l, "", STYLE_WARNING), "Waiting: %s", a->copy.wait_reason);
-    } else if (a->copy.paused_ms != 0) {
-        text_add(add_line(l, "", STYLE_WARNING), "Paused: %s.", a->copy.pause_reason);
+    if (a->moves.wait_reason[0] != '\0') {
+        text_add(add_line(l, "", STYLE_WARNING), "Waiting: %s", a->moves.wait_reason);
+    } else if (a->moves.paused_ms != 0) {
+        text_add(add_line(l, "", STYLE_WARNING), "Paused: %s.", a->moves.pause_reason);
     }
     text_add(add_line(l, "", STYLE_KEY), "%s%sEsc: continue in background",
              a->plan.copies_data ? "t: throttle   " : "",
              a->plan.is_intent ? (a->stop ? "Cancelling.   " : "s: cancel the remaining moves   ")
              : a->stop         ? "Stopping after this batch.   "
-             : a->copy.wait_reason[0] != '\0'  ? "s: cancel its moves and stop   "
+             : a->moves.wait_reason[0] != '\0' ? "s: cancel its moves and stop   "
              : a->batch.to < a->plan.row_count ? "s: stop after this batch   "
                                                : "");
 }
@@ -138,8 +138,8 @@ static void add_progress(struct lines *l, const struct action *a)
              a->state == ACTION_VERIFYING
                  ? "Request accepted. Waiting for the change to take effect."
                  : "Request sent. Waiting for the response.");
-    if (a->copy.wait_reason[0] != '\0') {
-        text_add(add_line(l, "", STYLE_WARNING), "Waiting: %s", a->copy.wait_reason);
+    if (a->moves.wait_reason[0] != '\0') {
+        text_add(add_line(l, "", STYLE_WARNING), "Waiting: %s", a->moves.wait_reason);
     }
     if (a->stop) {
         text_add(add_line(l, "", STYLE_KEY),
@@ -397,7 +397,7 @@ bool action_panel_key(struct action_panel *p, struct action *a, int key, int64_t
     case ACTION_IN_FLIGHT:
     case ACTION_VERIFYING:
         a->stop = a->stop || (key == 's' && (a->plan.is_intent || !batch_is_last_request(a) ||
-                                             a->copy.wait_reason[0] != '\0'));
+                                             a->moves.wait_reason[0] != '\0'));
         p->hidden = key == KEY_CODE_ESCAPE || key == ':' || key == 'q' || key == KEY_CTRL('c');
         return !p->hidden;
     case ACTION_RESUME_PROMPT:

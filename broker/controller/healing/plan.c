@@ -276,7 +276,7 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
             ids_without(&job->scratch, current, (struct image_ids){&move->source, 1});
         move->destination =
             choose_destination(job, ids_without(&job->scratch, wanted, current), staying);
-        if (first->id.trigger == HEALING_DRAIN && !change->restores_copy &&
+        if (first->id.trigger == HEALING_DRAIN && !change->restores_replica &&
             awaits_better_rack(job, move, staying)) {
             add_obstacle(job, owner_of(job, move->source, first), OBSTACLE_RACK_DOWN, origin->id);
             return;

@@ -287,7 +287,7 @@ static struct load *load_new(struct log *log)
     const struct log_config *config = log->config;
     load->id_file.topic_id = log->topic_id;
     load->id_file.is_required = config->needs_topic_id;
-    load->id_file.is_set_aside = held_logs_has_copy(log);
+    load->id_file.is_set_aside = held_logs_has_replica(log);
     load->verify = config->verify;
     load->owner = log_checkpoint_owner(log);
     load->now_ms = env_timestamp_ms(log->env);

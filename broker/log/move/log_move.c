@@ -167,7 +167,7 @@ static void resume_copying(struct log_move *move)
 static bool await_repair(struct log_move *move, const struct move_task *t)
 {
     struct log *log = move->log;
-    const struct segment_copy *copy = &move->files.segment;
+    const struct future_segment *copy = &move->files.segment;
     bool is_missing = t->task.error == ERR_NOT_FOUND && t->run == move_copy_segment &&
                       move->files.segment_bytes > 0;
     if (t->task.error != ERR_CORRUPT && !is_missing) {
@@ -267,7 +267,7 @@ static void on_created(struct log_move *move)
 static void on_segment_removed(struct log_move *move)
 {
     struct move_files *files = &move->files;
-    struct segment_copy *removed = &files->copies[move->copy_index];
+    struct future_segment *removed = &files->copies[move->copy_index];
     files->copy_count--;
     memmove(removed, removed + 1, (files->copy_count - move->copy_index) * sizeof *removed);
     move->events->copied(move->ctx, 0);
@@ -278,7 +278,7 @@ static void on_segment_copied(struct log_move *move)
     struct move_files *files = &move->files;
     if (move->copy_index == files->copy_count) {
         *MEM_PUSH(files->copies, files->copy_count, files->copy_capacity) =
-            (struct segment_copy){0};
+            (struct future_segment){0};
     }
     int64_t bytes = files->segment.bytes - files->copies[move->copy_index].bytes;
     files->copies[move->copy_index] = files->segment;
@@ -295,7 +295,7 @@ static void on_set_aside_copied(struct log_move *move)
 
 /* Returns the index of a copied segment that truncation or retention has invalidated, or
  * copy_count if there is none. Only the first or last one is returned, to avoid holes. */
-static size_t find_stale_copy(struct log_move *move)
+static size_t find_stale_segment(struct log_move *move)
 {
     const struct log *log = move->log;
     const struct move_files *files = &move->files;
@@ -318,7 +318,7 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
         submit(move, move_copy_set_aside, on_set_aside_copied);
         return true;
     }
-    move->copy_index = find_stale_copy(move);
+    move->copy_index = find_stale_segment(move);
     if (move->copy_index < files->copy_count) {
         files->segment = files->copies[move->copy_index];
         submit(move, move_remove_segment, on_segment_removed);
@@ -326,7 +326,7 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
     }
     for (size_t i = 0; i < log->segment_count && log->segments[i]->exists; i++) {
         const struct segment *segment = log->segments[i];
-        struct segment_copy copy = {segment->base_offset, segment->base_offset, 0, false};
+        struct future_segment copy = {segment->base_offset, segment->base_offset, 0, false};
         copy = i < files->copy_count ? files->copies[i] : copy;
         ASSERT(copy.base_offset == segment->base_offset && copy.bytes <= segment->written);
         if (i == files->copy_count || copy.bytes < segment->written ||

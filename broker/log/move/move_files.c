@@ -32,7 +32,7 @@ enum err move_create_future(struct move_files *files, struct env_fs *fs, struct 
 
 /* Damage that no reader needs is never repaired, but the batches after it must keep their
  * positions. Returns false if the next job has to continue the range. */
-static bool copy_as_zeros(const struct damaged_range *range, struct segment_copy *segment,
+static bool copy_as_zeros(const struct damaged_range *range, struct future_segment *segment,
                           struct bytes *out)
 {
     size_t size = (size_t)(range->size < ZEROS_MAX_BYTES ? range->size : ZEROS_MAX_BYTES);
@@ -45,7 +45,7 @@ static bool copy_as_zeros(const struct damaged_range *range, struct segment_copy
 static enum err read_batches(struct move_files *files, struct env_fs *fs, struct bytes *out,
                              struct err_text *text)
 {
-    struct segment_copy *segment = &files->segment;
+    struct future_segment *segment = &files->segment;
     struct env_file *file = NULL;
     enum err e = segment_open_file(fs, files->source, segment->base_offset, ".log", ENV_OPEN_READ,
                                    &file, text);
@@ -103,7 +103,7 @@ static enum err check_free_space(const struct move_files *files, struct env_fs *
 static enum err write_batches(struct move_files *files, struct env_fs *fs,
                               const struct bytes *batches, struct err_text *text)
 {
-    struct segment_copy *segment = &files->segment;
+    struct future_segment *segment = &files->segment;
     struct env_file *file = NULL;
     bool creates = segment->bytes == 0;
     enum err e = segment_open_file(fs, files->future, segment->base_offset, ".log",
@@ -165,7 +165,7 @@ static enum err copy_next_batches(struct move_files *files, struct env_fs *fs,
 
 enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
-    struct segment_copy *segment = &files->segment;
+    struct future_segment *segment = &files->segment;
     enum err e = copy_next_batches(files, fs, text);
     segment->complete = files->segment_flushed && segment->bytes == files->segment_bytes;
     RETURN_IF_ERROR(e);

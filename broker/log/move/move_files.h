@@ -7,7 +7,7 @@
 struct env_fs;
 
 /* How much of one segment is durable in the future directory. */
-struct segment_copy {
+struct future_segment {
     int64_t base_offset;
     int64_t end_offset;
     int64_t bytes;
@@ -25,12 +25,12 @@ struct move_files {
     char *future;
     char *target; /* destination_dir/TOPIC-PARTITION */
     struct uuid topic_id;
-    struct segment_copy *copies; /* a prefix of the log's segments */
+    struct future_segment *copies; /* a prefix of the log's segments */
     size_t copy_count;
     size_t copy_capacity;
 
     /* The inputs and results of the current job. */
-    struct segment_copy segment;
+    struct future_segment segment;
     int64_t segment_bytes; /* the valid size of the source segment */
     int64_t segment_end_offset;
     int64_t log_start_offset;

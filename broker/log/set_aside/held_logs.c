@@ -466,7 +466,7 @@ static void bring_back_finished(struct task *task)
     }
 }
 
-bool held_logs_has_copy(const struct log *log)
+bool held_logs_has_replica(const struct log *log)
 {
     return find_held(log->dir, (struct set_aside_key){log->topic_id, log->entry->partition}) !=
            NULL;

@@ -49,7 +49,7 @@ struct set_aside_item *held_logs_list(struct log_dir *dir, const char *path);
 bool held_logs_explain(const struct log_dir *dir, const char *topic, int32_t partition,
                        int64_t high_watermark);
 /* Returns true if the log's directory has a held log or a stray that may return as this log. */
-bool held_logs_has_copy(const struct log *log);
+bool held_logs_has_replica(const struct log *log);
 /* Returns true if the opening log must wait, because its held files are being brought back. */
 bool held_logs_delay_open(struct log *log);
 

@@ -21,7 +21,7 @@
 #include "broker/replica/replica_internal.h"
 
 /* A partition directory that is kept until the copy that replaces it is in sync. */
-struct outdated_copy {
+struct replaced_log {
     struct log_dir *dir;
     /* The path is NULL if there is none. The end offset is 0 if the log must not be put back. */
     struct outdated_log old;
@@ -44,15 +44,16 @@ int64_t compaction_reported_offset(const struct replica *replica)
 int64_t compaction_committed_offset(const struct replica *replica)
 {
     int64_t removed = log_removed_offset(replica->log);
-    const struct outdated_copy *copy = replica->outdated_copy;
-    return copy != NULL && copy->committed_offset > removed ? copy->committed_offset : removed;
+    const struct replaced_log *outdated = replica->replaced_log;
+    return outdated != NULL && outdated->committed_offset > removed ? outdated->committed_offset
+                                                                    : removed;
 }
 
-void compaction_forget_copy(struct replica *replica)
+void compaction_forget_outdated_log(struct replica *replica)
 {
-    if (replica->outdated_copy != NULL) {
-        mem_free(replica->outdated_copy->old.path);
-        MEM_FREE_AND_NULL(replica->outdated_copy);
+    if (replica->replaced_log != NULL) {
+        mem_free(replica->replaced_log->old.path);
+        MEM_FREE_AND_NULL(replica->replaced_log);
     }
 }
 
@@ -61,45 +62,45 @@ void compaction_on_log_opened(struct replica *replica)
     const struct replica_manager *manager = replica->manager;
     const struct log *log = replica->log;
     struct outdated_log old;
-    for (int i = 0; i < manager->dir_count && replica->outdated_copy == NULL; i++) {
+    for (int i = 0; i < manager->dir_count && replica->replaced_log == NULL; i++) {
         if (log_dir_take_outdated(manager->dirs[i], &replica->key.topic_id, replica->key.partition,
                                   &old)) {
             bool is_unfinished =
                 log_end(log) == log_start(log) || log_end(log) < log_removed_offset(log);
             old.end_offset = is_unfinished ? old.end_offset : 0;
-            replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
-            replica->outdated_copy->dir = manager->dirs[i];
-            replica->outdated_copy->old = old;
+            replica->replaced_log = mem_zalloc(sizeof *replica->replaced_log);
+            replica->replaced_log->dir = manager->dirs[i];
+            replica->replaced_log->old = old;
         }
     }
 }
 
 void compaction_on_replica_dropped(struct replica *replica)
 {
-    const struct outdated_copy *copy = replica->outdated_copy;
-    if (copy != NULL && copy->old.path != NULL) {
-        log_dir_remove_stray(copy->dir, copy->old.path);
+    const struct replaced_log *outdated = replica->replaced_log;
+    if (outdated != NULL && outdated->old.path != NULL) {
+        log_dir_remove_stray(outdated->dir, outdated->old.path);
     }
 }
 
-static void delete_outdated_copy(struct replica *replica)
+static void delete_outdated_log(struct replica *replica)
 {
-    const struct outdated_copy *copy = replica->outdated_copy;
+    const struct replaced_log *outdated = replica->replaced_log;
     ASSERT(isr_has(replica, replica->manager->config.broker_id) &&
-           replica->high_watermark >= copy->committed_offset);
-    if (copy->old.path != NULL) {
+           replica->high_watermark >= outdated->committed_offset);
+    if (outdated->old.path != NULL) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: the new copy is in sync; deleting %s",
-                         replica->topic, replica->key.partition, copy->old.path);
-        log_dir_remove_stray(copy->dir, copy->old.path);
+                         replica->topic, replica->key.partition, outdated->old.path);
+        log_dir_remove_stray(outdated->dir, outdated->old.path);
     }
-    compaction_forget_copy(replica);
+    compaction_forget_outdated_log(replica);
 }
 
 /* No other replica will confirm the new copy, so the old log is treated like any other stray. */
-static void list_outdated_copy(struct replica *replica)
+static void list_outdated_log(struct replica *replica)
 {
-    (void)held_logs_list(replica->outdated_copy->dir, replica->outdated_copy->old.path);
-    compaction_forget_copy(replica);
+    (void)held_logs_list(replica->replaced_log->dir, replica->replaced_log->old.path);
+    compaction_forget_outdated_log(replica);
 }
 
 void compaction_advance(struct replica *replica)
@@ -109,19 +110,19 @@ void compaction_advance(struct replica *replica)
         following->last_sent.clean_offset != compaction_reported_offset(replica)) {
         fetcher_mark_changed(replica);
     }
-    if (replica->outdated_copy != NULL &&
+    if (replica->replaced_log != NULL &&
         (replica->role == REPLICA_LEADER ||
          (following != NULL && following->leader_high_watermark >= 0 &&
           log_assigned_end(replica->log) >= following->leader_high_watermark))) {
-        replica->outdated_copy->old.end_offset = 0; /* The ISR may now count on the copy. */
+        replica->replaced_log->old.end_offset = 0; /* The ISR may now count on the copy. */
     }
-    if (replica->outdated_copy != NULL && replica->isr.count > 1 &&
+    if (replica->replaced_log != NULL && replica->isr.count > 1 &&
         isr_has(replica, replica->manager->config.broker_id) &&
-        replica->high_watermark >= replica->outdated_copy->committed_offset) {
-        delete_outdated_copy(replica);
-    } else if (replica->outdated_copy != NULL && replica->outdated_copy->old.path != NULL &&
+        replica->high_watermark >= replica->replaced_log->committed_offset) {
+        delete_outdated_log(replica);
+    } else if (replica->replaced_log != NULL && replica->replaced_log->old.path != NULL &&
                replica->role == REPLICA_LEADER && replica->replica_count == 1) {
-        list_outdated_copy(replica);
+        list_outdated_log(replica);
     }
 }
 
@@ -138,36 +139,36 @@ static bool is_outdated(const struct replica *replica, int64_t removed_offset)
 void compaction_set_aside(struct replica *replica,
                           void (*done)(void *ctx, enum err error, const struct err_text *text))
 {
-    if (replica->outdated_copy->is_abandoned) {
+    if (replica->replaced_log->is_abandoned) {
         log_dir_put_back(replica->dir, replica->topic, replica->key.partition,
-                         &replica->outdated_copy->old, done, replica);
+                         &replica->replaced_log->old, done, replica);
         return;
     }
-    struct outdated_copy *copy = replica->outdated_copy;
-    bool keeps = !copy->is_incomplete && copy->old.path == NULL;
-    copy->renaming_to =
+    struct replaced_log *outdated = replica->replaced_log;
+    bool keeps = !outdated->is_incomplete && outdated->old.path == NULL;
+    outdated->renaming_to =
         log_dir_rename_outdated(replica->dir, replica->topic, replica->key.partition,
-                                keeps ? &copy->old : NULL, done, replica);
+                                keeps ? &outdated->old : NULL, done, replica);
 }
 
 void compaction_on_set_aside(struct replica *replica)
 {
-    struct outdated_copy *copy = replica->outdated_copy;
-    const char *path = copy->renaming_to;
-    if (copy->is_abandoned) {
+    struct replaced_log *outdated = replica->replaced_log;
+    const char *path = outdated->renaming_to;
+    if (outdated->is_abandoned) {
         if (replica->deleting) {
             log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition,
                                  "the replica was removed while its former log was being put back",
                                  NULL, NULL);
         }
-        mem_free(copy->old.path);
-        *copy = (struct outdated_copy){.committed_offset = copy->committed_offset};
-    } else if (replica->deleting || copy->is_incomplete || copy->old.path != NULL) {
+        mem_free(outdated->old.path);
+        *outdated = (struct replaced_log){.committed_offset = outdated->committed_offset};
+    } else if (replica->deleting || outdated->is_incomplete || outdated->old.path != NULL) {
         /* An interrupted copy is worth less than the directory that it was meant to replace. */
         log_dir_remove_stray(replica->dir, path);
     } else {
-        copy->dir = replica->dir;
-        copy->old.path = mem_strdup(path);
+        outdated->dir = replica->dir;
+        outdated->old.path = mem_strdup(path);
     }
 }
 
@@ -186,25 +187,25 @@ static bool prepare_copy(struct replica *replica)
 
 static void copy_again(struct replica *replica, int64_t committed_offset)
 {
-    if (replica->outdated_copy == NULL) {
-        replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
+    if (replica->replaced_log == NULL) {
+        replica->replaced_log = mem_zalloc(sizeof *replica->replaced_log);
     }
-    if (replica->outdated_copy->old.path == NULL) {
-        replica->outdated_copy->old.start_offset = log_start(replica->log);
-        replica->outdated_copy->old.high_watermark = replica->high_watermark;
-        replica->outdated_copy->old.end_offset = log_end(replica->log);
+    if (replica->replaced_log->old.path == NULL) {
+        replica->replaced_log->old.start_offset = log_start(replica->log);
+        replica->replaced_log->old.high_watermark = replica->high_watermark;
+        replica->replaced_log->old.end_offset = log_end(replica->log);
     }
-    replica->outdated_copy->committed_offset = committed_offset;
-    replica->outdated_copy->is_incomplete =
+    replica->replaced_log->committed_offset = committed_offset;
+    replica->replaced_log->is_incomplete =
         log_assigned_end(replica->log) < log_removed_offset(replica->log);
     replica->manager->callbacks->replace_log(replica);
 }
 
 bool compaction_has_set_aside(const struct replica *replica, int64_t offset)
 {
-    const struct outdated_copy *copy = replica->outdated_copy;
-    return copy != NULL && copy->old.path != NULL && copy->dir == replica->dir &&
-           offset >= log_assigned_end(replica->log) && offset < copy->old.end_offset;
+    const struct replaced_log *outdated = replica->replaced_log;
+    return outdated != NULL && outdated->old.path != NULL && outdated->dir == replica->dir &&
+           offset >= log_assigned_end(replica->log) && offset < outdated->old.end_offset;
 }
 
 bool compaction_abandon_copy(struct replica *replica, const char *cause)
@@ -219,8 +220,8 @@ bool compaction_abandon_copy(struct replica *replica, const char *cause)
         replica, LOGGER_WARN,
         "%s-%d: the new copy stops at offset %lld, because %s; returning to the log in %s",
         replica->topic, replica->key.partition, (long long)log_assigned_end(replica->log), cause,
-        replica->outdated_copy->old.path);
-    replica->outdated_copy->is_abandoned = true;
+        replica->replaced_log->old.path);
+    replica->replaced_log->is_abandoned = true;
     replica->manager->callbacks->replace_log(replica);
     return true;
 }

@@ -46,4 +46,4 @@ void compaction_on_log_opened(struct replica *replica);
 /* Deletes the old directory, if there is one. */
 void compaction_on_replica_dropped(struct replica *replica);
 /* Frees the replica's record of its old directory, and leaves that directory on disk. */
-void compaction_forget_copy(struct replica *replica);
+void compaction_forget_outdated_log(struct replica *replica);

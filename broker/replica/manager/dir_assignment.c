@@ -254,8 +254,9 @@ static struct log_dir *choose_dir(const struct replica *replica,
 }
 
 /* With other replicas, an empty leader first compares its log with theirs (leader_recovery.c). */
-static bool is_only_copy_missing(const struct replica *replica,
-                                 const struct image_partition *partition, const struct log_dir *dir)
+static bool is_only_replica_missing(const struct replica *replica,
+                                    const struct image_partition *partition,
+                                    const struct log_dir *dir)
 {
     const struct log_dir *assigned = online_by_id(replica->manager, &replica->assigned_dir);
     return partition->replicas.count == 1 && is_relied_upon(replica, partition) &&
@@ -294,7 +295,7 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
     const char *reason = NULL;
     ASSERT(replica->log == NULL);
     struct log_dir *dir = choose_dir(replica, partition, allow_empty, &reason);
-    if (dir != NULL && !allow_empty && is_only_copy_missing(replica, partition, dir)) {
+    if (dir != NULL && !allow_empty && is_only_replica_missing(replica, partition, dir)) {
         dir = NULL;
         reason = missing_reason;
     }

@@ -28,8 +28,8 @@ struct dir_move {
     struct list node; /* Entry in dir_moves.queue. */
     struct replica *replica;
     struct log_dir *requested; /* The wanted directory; NULL if only remnants are left to remove. */
-    struct log_move *copy;     /* The running copy, or NULL. It may have been cancelled. */
-    struct log_dir *copy_dir;
+    struct log_move *future_log; /* NULL unless a move runs, which may be cancelled. */
+    struct log_dir *future_dir;
 };
 
 static void remove_remnants(const struct replica *replica, bool keep_data)
@@ -48,8 +48,8 @@ void dir_move_free(struct replica *replica)
     if (move == NULL) {
         return;
     }
-    if (move->copy != NULL) {
-        log_move_free(move->copy);
+    if (move->future_log != NULL) {
+        log_move_free(move->future_log);
     }
     list_remove(&move->node);
     mem_free(move);
@@ -68,12 +68,12 @@ static void on_ended(void *ctx, enum err error, const struct err_text *text)
     struct dir_move *move = ctx;
     struct replica *replica = move->replica;
     struct replica_manager *manager = replica->manager;
-    move->copy = NULL;
+    move->future_log = NULL;
     if (error == ERR_NONE) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: moved from %s to %s (%lld bytes)",
                          replica->topic, replica->key.partition, log_dir_path(replica->dir),
-                         log_dir_path(move->copy_dir), (long long)log_bytes(replica->log));
-        replica->dir = move->copy_dir;
+                         log_dir_path(move->future_dir), (long long)log_bytes(replica->log));
+        replica->dir = move->future_dir;
         follower_on_dir_changed(replica);
         dir_assignment_update(replica);
     } else if (error != ERR_CANCELLED) {
@@ -82,9 +82,9 @@ static void on_ended(void *ctx, enum err error, const struct err_text *text)
             "%s-%d: cannot move from %s to %s: %s. Remove the cause and request the move "
             "again",
             replica->topic, replica->key.partition, log_dir_path(replica->dir),
-            log_dir_path(move->copy_dir), text->text);
+            log_dir_path(move->future_dir), text->text);
     }
-    if (error != ERR_CANCELLED && move->requested == move->copy_dir) {
+    if (error != ERR_CANCELLED && move->requested == move->future_dir) {
         move->requested = NULL;
     }
     if (replica->deleting) {
@@ -119,8 +119,8 @@ static void start_or_finish(struct dir_move *move)
         replica_log_line(replica, LOGGER_INFO, "%s-%d: moving from %s to %s (%lld bytes)",
                          replica->topic, replica->key.partition, log_dir_path(replica->dir),
                          log_dir_path(move->requested), (long long)log_bytes(replica->log));
-        move->copy_dir = move->requested;
-        move->copy = log_move_start(replica->log, move->copy_dir, &events, move);
+        move->future_dir = move->requested;
+        move->future_log = log_move_start(replica->log, move->future_dir, &events, move);
     }
 }
 
@@ -136,7 +136,7 @@ static void continue_copies(struct env_post *post)
     for (struct list *node = moves->queue.next; node != &moves->queue && slots > 0;
          node = node->next) {
         struct dir_move *move = CONTAINER_OF(node, struct dir_move, node);
-        slots -= move->copy != NULL && log_move_continue(move->copy, step_bytes);
+        slots -= move->future_log != NULL && log_move_continue(move->future_log, step_bytes);
     }
 }
 
@@ -145,7 +145,7 @@ static void poll_moves(struct env_timer *timer)
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, moves.timer);
     struct dir_moves *moves = &manager->moves;
     LIST_FOREACH_ENTRY(move, &moves->queue, struct dir_move, node) {
-        if (move->copy == NULL) {
+        if (move->future_log == NULL) {
             start_or_finish(move);
         }
     }
@@ -189,10 +189,11 @@ enum kafka_error replica_move_to_dir(struct replica *replica, struct log_dir *di
         return KAFKA_KAFKA_STORAGE_ERROR;
     }
     struct dir_move *move = find_or_add_move(replica);
-    if (move->copy != NULL && move->requested == move->copy_dir && dir != move->copy_dir) {
+    if (move->future_log != NULL && move->requested == move->future_dir &&
+        dir != move->future_dir) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: cancelling the move to %s", replica->topic,
-                         replica->key.partition, log_dir_path(move->copy_dir));
-        log_move_cancel(move->copy);
+                         replica->key.partition, log_dir_path(move->future_dir));
+        log_move_cancel(move->future_log);
     }
     move->requested = dir;
     return KAFKA_NONE;
@@ -205,8 +206,8 @@ bool replica_move_is_durable(const struct replica *replica)
                   log_dir_is_removing_remnants(*other))) {
         return false;
     }
-    if (move != NULL && move->copy != NULL) {
-        return log_move_is_durable(move->copy);
+    if (move != NULL && move->future_log != NULL) {
+        return log_move_is_durable(move->future_log);
     }
     return move == NULL || move->requested == NULL || move->requested == replica->dir;
 }
@@ -214,15 +215,15 @@ bool replica_move_is_durable(const struct replica *replica)
 void dir_move_abandon(struct replica *replica, const char *cause)
 {
     struct dir_move *move = replica->move;
-    if (move == NULL || move->copy == NULL || move->requested != move->copy_dir) {
+    if (move == NULL || move->future_log == NULL || move->requested != move->future_dir) {
         return;
     }
     replica_log_line(replica, LOGGER_ERROR,
                      "%s-%d: cannot move from %s to %s: %s. Request the move again afterwards",
                      replica->topic, replica->key.partition, log_dir_path(replica->dir),
-                     log_dir_path(move->copy_dir), cause);
+                     log_dir_path(move->future_dir), cause);
     move->requested = NULL;
-    log_move_cancel(move->copy);
+    log_move_cancel(move->future_log);
 }
 
 struct future_replica replica_future(const struct replica *replica)
@@ -232,12 +233,12 @@ struct future_replica replica_future(const struct replica *replica)
         replica->state != REPLICA_ONLINE) {
         return (struct future_replica){0};
     }
-    bool copying = move->copy != NULL && move->copy_dir == move->requested;
-    int64_t end = copying ? log_move_end_offset(move->copy) : 0;
+    bool copying = move->future_log != NULL && move->future_dir == move->requested;
+    int64_t end = copying ? log_move_end_offset(move->future_log) : 0;
     int64_t start = log_local_start(replica->log);
     int64_t lag = log_end(replica->log) - (end > start ? end : start);
     return (struct future_replica){.dir = move->requested,
-                                   .bytes = copying ? log_move_copied_bytes(move->copy) : 0,
+                                   .bytes = copying ? log_move_copied_bytes(move->future_log) : 0,
                                    .offset_lag = lag > 0 ? lag : 0};
 }
 
@@ -259,8 +260,9 @@ void dir_move_on_log_opened(struct replica *replica, bool created)
 
 void dir_move_on_replica_dropped(struct replica *replica)
 {
-    if (replica->is_held && replica->move != NULL && replica->move->copy != NULL) {
-        log_move_cancel(replica->move->copy); /* A log that only closes would keep the copy. */
+    if (replica->is_held && replica->move != NULL && replica->move->future_log != NULL) {
+        log_move_cancel(
+            replica->move->future_log); /* A log that only closes would keep the copy. */
     }
     remove_remnants(replica, false);
 }

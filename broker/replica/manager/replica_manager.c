@@ -222,7 +222,7 @@ static void replica_free(struct replica *replica)
     replica->state = REPLICA_CLOSING;
     replica_change_role(replica, ROLE_FREED);
     dir_move_free(replica);
-    compaction_forget_copy(replica);
+    compaction_forget_outdated_log(replica);
     repair_free(replica);
     intern_release(&replica->manager->shared, replica->isr.ids);
     replica_cancel_name_wait(replica);

@@ -310,7 +310,7 @@ static void on_patched(struct repair *repair)
 
 /* A full disk and a crash can undo an advance of the log start offset. The store then has copies of
  * the deleted segments only for its earlier recovery points. */
-static void note_stored_copy(struct repair *repair)
+static void note_remote_segment(struct repair *repair)
 {
     const struct replica *replica = repair->replica;
     const struct log_damage *range = log_damage_from(replica->log, repair->offset);
@@ -329,7 +329,7 @@ static void on_repaired(void *ctx, enum err error, const struct err_text *text)
         on_patched(repair);
         return;
     }
-    note_stored_copy(repair);
+    note_remote_segment(repair);
     note_reason(repair, true, text->text);
     ask_next_source(repair);
 }
@@ -504,11 +504,11 @@ static bool prepare_to_mix(struct repair *repair, const struct remote_segment *s
         (!log_configuration(log)->compacted && log_mapped_offset(log) <= log_start(log))) {
         return true;
     }
-    note_stored_copy(repair);
+    note_remote_segment(repair);
     const struct log_damage *range = log_damage_from(log, repair->offset);
-    struct copy_compaction copy;
+    struct remote_compaction copy;
     if (range == NULL || log_damage_is_unconfirmed(range) ||
-        !tiered_partition_describe_copy(replica->backup, segment, &copy) ||
+        !tiered_partition_describe_compaction(replica->backup, segment, &copy) ||
         !log_may_mix_batches(log, repair->offset, copy.clean_offset, copy.mapped_offset)) {
         return false;
     }

@@ -84,8 +84,8 @@ struct remote_upload {
  * is set and no object is created.
  *
  * After any other error some objects may exist; remove them with remote_objects_delete(). */
-enum err remote_objects_copy(const struct remote_call *call, const struct remote_upload *upload,
-                             bool *file_failed, struct err_text *text);
+enum err remote_objects_upload(const struct remote_call *call, const struct remote_upload *upload,
+                               bool *file_failed, struct err_text *text);
 
 /* Deletes a segment's objects, of which any may be missing. Set `unfinished` unless the copy is
  * known to have finished; the remains of interrupted uploads are then discarded too. */

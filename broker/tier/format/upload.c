@@ -165,8 +165,8 @@ static enum err put_objects(const struct remote_call *call, const struct remote_
                                   json.size, text);
 }
 
-enum err remote_objects_copy(const struct remote_call *call, const struct remote_upload *upload,
-                             bool *file_failed, struct err_text *text)
+enum err remote_objects_upload(const struct remote_call *call, const struct remote_upload *upload,
+                               bool *file_failed, struct err_text *text)
 {
     ASSERT(upload->size >= 0 && upload->end_offset >= upload->location.start_offset);
     const char *key_pair_id = call->config->encryption_key_pair_id;

@@ -19,7 +19,7 @@
  *
  * A segment may therefore be missing here although it was copied, or be in the state COPY_STARTED
  * although it is the only copy. Callers must treat an offset without a segment as an error, never
- * skip it, and ask remote_segment_is_redundant() before they delete an unfinished copy.
+ * skip it, and ask remote_segment_is_redundant() before they delete an unfinished upload.
  *
  * Source: Kafka's TopicBasedRemoteLogMetadataManager. */
 #pragma once
@@ -131,12 +131,12 @@ const struct remote_segment *remote_log_find(const struct remote_log *log,
 /* Like remote_log_find(), but skips gaps from *offset on, and sets *offset to the valid end. */
 const struct remote_segment *remote_log_find_next(const struct remote_log *log,
                                                   struct remote_lineage lineage, int64_t *offset);
-/* Like remote_log_find(), for a safe copy: a segment of a loaded log that is recorded, belongs to
- * the lineage entirely, and is not damaged. */
-const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,
-                                                       struct remote_lineage lineage,
-                                                       int64_t offset);
-/* Returns the first offset at or after `from_offset` that has no safe copy, which is the next
+/* Like remote_log_find(), for a safe segment: a segment of a loaded log that is recorded, belongs
+ * to the lineage entirely, and is not damaged. */
+const struct remote_segment *remote_log_find_safe_segment(const struct remote_log *log,
+                                                          struct remote_lineage lineage,
+                                                          int64_t offset);
+/* Returns the first offset at or after `from_offset` that has no safe segment, which is the next
  * offset to copy. Takes time linear in the number of segments passed. */
 int64_t remote_log_covered_end(const struct remote_log *log, struct remote_lineage lineage,
                                int64_t from_offset);
@@ -158,7 +158,7 @@ void remote_log_note_upload(const struct remote_log *log, const struct uuid *seg
 /* Returns the highest offset that remote_log_find() finds, or -1. */
 int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_lineage lineage);
 /* Returns true if the replica loses no record without `segment`: each of its offsets is below
- * `log_start_offset`, outside the lineage, in the local log, or covered by other safe copies that
+ * `log_start_offset`, outside the lineage, in the local log, or covered by other safe segments that
  * are not suspect. */
 bool remote_segment_is_redundant(const struct remote_log *log, const struct remote_segment *segment,
                                  struct remote_lineage lineage, int64_t log_start_offset,

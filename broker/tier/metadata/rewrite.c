@@ -3,7 +3,7 @@
  * reports a corrupt segment.
  *
  * Failure modes: a failed write ends the pass, and the leader starts another later. If only the
- * first record was written, other brokers see an unfinished copy that is not redundant. */
+ * first record was written, other brokers see an unfinished upload that is not redundant. */
 #include "broker/tier/metadata/internal.h"
 
 struct rewrite {

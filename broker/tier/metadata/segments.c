@@ -475,7 +475,7 @@ int64_t remote_segment_valid_end(const struct remote_segment *segment,
 
 struct search {
     struct remote_lineage lineage;
-    bool needs_safe_copy;
+    bool needs_safe_segment;
     const struct remote_segment *excluded;
 };
 
@@ -508,7 +508,7 @@ static const struct remote_segment *find_furthest(const struct remote_log *log,
         bool is_better = best == NULL || trust_of(best) == trust_of(segment)
                              ? valid_end > *end
                              : trust_of(segment) > trust_of(best) && valid_end > offset;
-        if (is_better && (is_safe || !search->needs_safe_copy)) {
+        if (is_better && (is_safe || !search->needs_safe_segment)) {
             best = segment;
             *end = valid_end;
         }
@@ -535,9 +535,9 @@ const struct remote_segment *remote_log_find_next(const struct remote_log *log,
     return NULL;
 }
 
-const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,
-                                                       struct remote_lineage lineage,
-                                                       int64_t offset)
+const struct remote_segment *remote_log_find_safe_segment(const struct remote_log *log,
+                                                          struct remote_lineage lineage,
+                                                          int64_t offset)
 {
     return remote_log_is_loaded(log)
                ? find_furthest(log, &(struct search){lineage, true, NULL}, offset, &offset)

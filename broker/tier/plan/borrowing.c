@@ -1,4 +1,4 @@
-/* Recognizes the borrowed segments of a restored partition. To take one over, copy.c rebuilds it
+/* Recognizes the borrowed segments of a restored partition. To take one over, upload.c rebuilds it
  * under this cluster's key, and it is then obsolete. */
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/plan/plan.h"
@@ -22,7 +22,7 @@ bool borrowing_is_lent(struct lent_range lent, const struct remote_segment *segm
            segment->start_offset < lent.end_offset && segment->end_offset >= lent.start_offset;
 }
 
-bool borrowing_has_own_copy(const struct remote_log *log, const struct remote_segment *segment)
+bool borrowing_has_own_segment(const struct remote_log *log, const struct remote_segment *segment)
 {
     if (!borrowing_is_borrowed(log, segment)) {
         return false;

@@ -63,8 +63,8 @@ static bool has_same_extent(const struct tier_view *view, const struct remote_se
                             const struct log_segment_info *local)
 {
     return segment->end_offset + 1 == local->end_offset &&
-           (uuid_equal(&segment->id, &view->backup.partial_copy_id)
-                ? local->bytes == view->backup.partial_copy_bytes
+           (uuid_equal(&segment->id, &view->backup.partial_upload_id)
+                ? local->bytes == view->backup.partial_upload_bytes
                 : segment->start_offset == local->base_offset &&
                       segment->size_bytes == local->bytes);
 }
@@ -72,8 +72,8 @@ static bool has_same_extent(const struct tier_view *view, const struct remote_se
 /* Returns a copy of the local segment as it is now, or NULL. The leader epochs reveal a truncation.
  * The size may not reveal a compaction, which also enlarges batches, so the clean offset must. An
  * earlier leader may still be deleting the copies that it has not described. */
-static const struct remote_segment *find_copy(const struct tier_view *view,
-                                              const struct log_segment_info *local)
+static const struct remote_segment *find_remote_segment(const struct tier_view *view,
+                                                        const struct log_segment_info *local)
 {
     const struct remote_log *remote = view->remote;
     int64_t clean_offset = view->log.clean_offset;
@@ -99,7 +99,7 @@ static bool extend_chain(const struct tier_view *view, struct chain *chain)
 {
     struct log_segment_info local;
     while (view_find_local(view, chain->end_offset, &local) && local.is_closed) {
-        const struct remote_segment *segment = find_copy(view, &local);
+        const struct remote_segment *segment = find_remote_segment(view, &local);
         if (segment == NULL) {
             return true;
         }
@@ -184,15 +184,15 @@ static void plan_mirror(const struct tier_view *view, struct chain_plan *plan)
     bool may_extend = view->mode == TIER_MODE_BACKUP_ONLY &&
                       kept.end_offset >= MAX(kept.mapped_offset, log->removed_offset);
     if (may_extend && extend_chain(view, chain)) {
-        plan->copy_offset = chain->end_offset;
+        plan->upload_offset = chain->end_offset;
     }
     if (chain->end_offset < chain->mapped_offset) {
         kept.items = chain->items;
         *chain = kept;
     }
     if (!may_extend || fresh.clean_offset > kept.clean_offset) {
-        if (extend_chain(view, &fresh) && plan->copy_offset < 0) {
-            plan->copy_offset = fresh.end_offset;
+        if (extend_chain(view, &fresh) && plan->upload_offset < 0) {
+            plan->upload_offset = fresh.end_offset;
         }
         if (fresh.end_offset >= MAX(fresh.mapped_offset, chain->end_offset)) {
             mem_free(chain->items);
@@ -207,8 +207,8 @@ static void plan_mirror(const struct tier_view *view, struct chain_plan *plan)
         view->mode != TIER_MODE_BACKUP_ONLY &&
         view_find_local(view, MAX(view->summary.end_offset, log->mapped_offset) - 1, &last) &&
         last.later_segments == 0;
-    plan->delays_compaction = plan->copy_offset >= 0 &&
-                              plan->copy_offset < log->inherited_mapped_offset && view->may_write;
+    plan->delays_compaction = plan->upload_offset >= 0 &&
+                              plan->upload_offset < log->inherited_mapped_offset && view->may_write;
     plan->is_describable =
         chain->end_offset >= MAX(chain->mapped_offset, view->backup.min_end_offset);
 }
@@ -240,7 +240,7 @@ struct chain_plan chain_plan(const struct tier_view *view)
     int64_t offset = view->log.start;
     struct chain_plan plan = {.chain = {.start_offset = offset, .end_offset = offset},
                               .is_describable = true,
-                              .copy_offset = -1};
+                              .upload_offset = -1};
     if (tier_mode_mirrors_log(view->mode)) {
         plan_mirror(view, &plan);
     } else {
@@ -265,14 +265,15 @@ bool chain_protects(const struct tier_view *view, const struct remote_segment *s
            chain_contains(&view->backup.stored, segment);
 }
 
-bool chain_is_outdated_copy(const struct tier_view *view, const struct remote_segment *segment)
+bool chain_is_outdated_segment(const struct tier_view *view, const struct remote_segment *segment)
 {
     if (!tier_mode_mirrors_log(view->mode) || !view->backup.is_tracked) {
         return false;
     }
     struct log_segment_info local;
-    const struct remote_segment *current =
-        view_find_local(view, segment->end_offset, &local) ? find_copy(view, &local) : NULL;
+    const struct remote_segment *current = view_find_local(view, segment->end_offset, &local)
+                                               ? find_remote_segment(view, &local)
+                                               : NULL;
     /* Tiering may begin while the deletion is in transit, and local retention then relies on the
      * copy. Others must therefore have its records first. After a loss, it may have none. */
     bool is_replaced = remote_segment_valid_end(segment, view->log.lineage) <=

@@ -1,13 +1,13 @@
 /* Plans a partition's uploads and deletions.
  *
- * Happy path: a leader uploads the first closed and stable segment that has no safe copy, once it
- * has reached the copy lag. For a mirrored log, chain.c names that segment. With nothing else to
+ * Happy path: a leader uploads the first closed and stable segment that is not safely stored, once
+ * it has reached the copy lag. For a mirrored log, chain.c names that segment. With nothing else to
  * upload, the leader takes over borrowed segments. It deletes the segments that retention.c finds
  * obsolete.
  *
- * Failure modes: records whose remote copy is damaged are uploaded again at once, and after a delay
- * also by a follower. If they are no longer local, their segment is rebuilt from its log object.
- * Uploads do not wait for a transaction whose marker the partition cannot store.
+ * Failure modes: records whose remote segment is damaged are uploaded again at once, and after a
+ * delay also by a follower. If they are no longer local, their segment is rebuilt from its log
+ * object. Uploads do not wait for a transaction whose marker the partition cannot store.
  *
  * Source: KIP-405, KIP-1241; Kafka's RLMCopyTask and RLMExpirationTask. */
 #include "broker/tier/plan/plan.h"
@@ -42,7 +42,7 @@ static void plan_follower_upload(const struct tier_view *view, struct upload_pla
 static int64_t next_upload_offset(const struct tier_view *view)
 {
     if (tier_mode_mirrors_log(view->mode)) {
-        return view->backup.is_tracked ? view->backup.copy_offset : -1;
+        return view->backup.is_tracked ? view->backup.upload_offset : -1;
     }
     return remote_log_covered_end(view->remote, view->log.lineage, view->log.local_start);
 }
@@ -88,7 +88,7 @@ static void plan_take_over(const struct tier_view *view, struct upload_plan *pla
     for (size_t i = 0; i < remote->segment_count && plan->kind == UPLOAD_NONE; i++) {
         const struct remote_segment *segment = remote->segments[i];
         if (borrowing_is_borrowed(remote, segment) && !remote_segment_is_damaged(segment) &&
-            segment->end_offset >= view->log.start && !borrowing_has_own_copy(remote, segment)) {
+            segment->end_offset >= view->log.start && !borrowing_has_own_segment(remote, segment)) {
             plan->kind = UPLOAD_TAKE_OVER;
             plan->borrowed = segment;
         }
@@ -120,7 +120,7 @@ static const struct remote_segment *next_lost_segment(const struct tier_view *vi
 static void plan_rebuild(const struct tier_view *view, struct upload_plan *plan)
 {
     const struct remote_damage *damage = &view->damage;
-    if (!view->is_copying && damage->count > 0 &&
+    if (!view->is_uploading && damage->count > 0 &&
         (view->role == TIER_ROLE_LEADER || view->now_ms < damage->source_until_ms) &&
         view->now_ms >= damage->rebuild_after_ms && !view->has_too_many_segments) {
         plan->rebuilt = next_lost_segment(view, &plan->rebuild_offset);

@@ -25,7 +25,7 @@ struct upload_plan {
     struct log_segment_info local;         /* For UPLOAD_LOCAL. */
     enum upload_obstacle obstacle;         /* For UPLOAD_LOCAL. */
     const struct remote_segment *borrowed; /* For UPLOAD_TAKE_OVER. */
-    bool rolls_log; /* The active segment has records whose remote copy is damaged. */
+    bool rolls_log; /* The active segment has records whose remote segment is damaged. */
     /* A damaged segment to rebuild from its log object before anything else, or NULL. */
     const struct remote_segment *rebuilt;
     int64_t rebuild_offset; /* The next value of that field in struct remote_damage. */
@@ -52,7 +52,7 @@ struct chain_plan {
     struct chain chain;  /* The caller frees its items. */
     bool is_describable; /* The chain may replace the stored one. */
     /* These are only for a mirrored log. */
-    int64_t copy_offset;    /* In the next segment to copy, or -1. */
+    int64_t upload_offset;  /* In the next segment to copy, or -1. */
     bool rolls_log;         /* The chain needs records of the active segment. */
     bool delays_compaction; /* A compaction would outdate the copies before they form a chain. */
 };
@@ -70,7 +70,7 @@ struct chain_plan chain_plan(const struct tier_view *view);
 bool chain_protects(const struct tier_view *view, const struct remote_segment *segment);
 /* Returns true if the log is mirrored, `segment` is not the copy of a local segment, and other
  * copies have replaced it. */
-bool chain_is_outdated_copy(const struct tier_view *view, const struct remote_segment *segment);
+bool chain_is_outdated_segment(const struct tier_view *view, const struct remote_segment *segment);
 
 /* retention.c. All but the last two require a replica. */
 /* Returns view->summary with current values, except for the obsolete segments. */
@@ -89,7 +89,7 @@ bool retention_is_referenced(const struct tier_view *view, const struct remote_s
 /* Returns true if the finished segment's objects belong to the source of a restore. */
 bool borrowing_is_borrowed(const struct remote_log *log, const struct remote_segment *segment);
 /* Returns true if the segment is borrowed, and the log has an intact copy under its own key. */
-bool borrowing_has_own_copy(const struct remote_log *log, const struct remote_segment *segment);
+bool borrowing_has_own_segment(const struct remote_log *log, const struct remote_segment *segment);
 /* Returns true if the segment's key is a borrowed one, in whichever state the segment is. */
 bool borrowing_has_borrowed_key(const struct remote_segment *segment);
 /* Returns true if a borrower may read objects that belong to the segment. */

@@ -10,7 +10,7 @@
  *   That needs a record of the deletion. A gap alone proves nothing, and reads of it fail.
  * - Segments of another lineage remain until they expire or the log start offset passes them, as in
  *   Kafka, because another unclean election may need them. A leader never judges later epochs.
- * - An unfinished copy may still be running on a replaced leader. It is deleted once that broker
+ * - An unfinished upload may still be running on a replaced leader. It is deleted once that broker
  *   must have noticed, and other segments hold its records: if it finished just before the
  *   deletion, replicas could otherwise rely on it.
  *
@@ -151,8 +151,8 @@ int64_t retention_plan_start(const struct tier_view *view, int64_t local_expired
     return unexpired;
 }
 
-static const struct unfinished_copy *find_unfinished(const struct tier_view *view,
-                                                     const struct uuid *id)
+static const struct unfinished_upload *find_unfinished(const struct tier_view *view,
+                                                       const struct uuid *id)
 {
     return ARRAY_FIND(item, view->unfinished, view->unfinished_count, uuid_equal(&item->id, id));
 }
@@ -165,14 +165,14 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
     }
     bool may_still_finish = true;
     if (segment->state == REMOTE_COPY_STARTED) {
-        const struct unfinished_copy *copy = find_unfinished(view, &segment->id);
-        if (copy == NULL || view->now_ms - copy->since_ms < TIER_TRANSIT_MS) {
+        const struct unfinished_upload *upload = find_unfinished(view, &segment->id);
+        if (upload == NULL || view->now_ms - upload->since_ms < TIER_TRANSIT_MS) {
             return false;
         }
         /* A COPY_SEGMENT_FINISHED whose write timed out may yet be committed, and local retention
          * would then act on it. Only the commit of a later record rules that out. */
         may_still_finish = segment->broker_id != view->broker_id ||
-                           view->committed_write_ms - copy->since_ms < TIER_TRANSIT_MS;
+                           view->committed_write_ms - upload->since_ms < TIER_TRANSIT_MS;
     }
     if (!tier_mode_has_replica(view->mode)) {
         return true;
@@ -185,8 +185,8 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
         return false;
     }
     if (segment->state == REMOTE_COPY_FINISHED) {
-        return segment->end_offset < start || chain_is_outdated_copy(view, segment) ||
-               borrowing_has_own_copy(view->remote, segment) ||
+        return segment->end_offset < start || chain_is_outdated_segment(view, segment) ||
+               borrowing_has_own_segment(view->remote, segment) ||
                (has_expired(view, segment) && useful_end(view, segment) < 0);
     }
     /* The local log counts if no other copy is going to be made, or if this one cannot finish
@@ -198,8 +198,8 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
 
 bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment)
 {
-    /* A point names an unfinished copy only if the metadata has lost the record of its end, as
-     * after a revert to a snapshot. Failed copies must not pile up where no point can be read. */
+    /* A point names an unfinished upload only if the metadata has lost the record of its end, as
+     * after a revert to a snapshot. Failed uploads must not pile up where no point can be read. */
     bool is_needed = backup_history_find(view->backup.needed, &segment->id) != NULL;
     bool is_lent = borrowing_is_lent(view->lent, segment);
     bool is_unknown = tier_mode_has_replica(view->mode) && !view->backup.knows_needed;

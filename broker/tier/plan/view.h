@@ -18,7 +18,7 @@ enum {
     /* A full store accepts no description until something is deleted. After this long, a
      * description that cannot be replaced protects only what its successor would. */
     TIER_PROTECTION_MAX_MS = 600000,
-    /* The most segments that one deletion covers, and the most unfinished copies that a partition
+    /* The most segments that one deletion covers, and the most unfinished uploads that a partition
      * tracks. */
     TIER_BATCH_SEGMENTS = 100
 };
@@ -52,12 +52,12 @@ struct remote_summary {
 };
 
 /* A segment in the state COPY_STARTED that this broker is not copying. */
-struct unfinished_copy {
+struct unfinished_upload {
     struct uuid id;
     int64_t since_ms; /* The last time at which its uploader may have been at work. */
 };
 
-/* The offsets that lack an intact remote copy, as of the partition's last review. */
+/* The offsets that lack an intact remote segment, as of the partition's last review. */
 struct remote_damage {
     struct log_damage *ranges;
     size_t count;
@@ -105,9 +105,9 @@ struct backup_facts {
     struct chain stored;
     int64_t min_end_offset;
     int64_t current_ms;
-    struct uuid partial_copy_id;
-    int64_t partial_copy_bytes;
-    int64_t copy_offset;
+    struct uuid partial_upload_id;
+    int64_t partial_upload_bytes;
+    int64_t upload_offset;
     bool knows_needed;
     bool is_unlisted; /* The store has denied the read of the description. */
     struct history_segments needed;
@@ -135,7 +135,7 @@ struct tier_view {
     /* This broker is a leader with a session, or owns the orphan. Otherwise nothing is deleted. */
     bool may_delete;
     struct lent_range lent; /* Set if may_delete is. */
-    const struct unfinished_copy *unfinished;
+    const struct unfinished_upload *unfinished;
     size_t unfinished_count;
     int64_t committed_write_ms; /* See this field in struct tiered_partition. */
 
@@ -149,7 +149,7 @@ struct tier_view {
     struct remote_summary summary;
     struct remote_damage damage;
     struct backup_facts backup;
-    bool is_copying;            /* A copy is running, or waits for a slot. */
+    bool is_uploading;          /* An upload is running, or waits for a slot. */
     bool is_taking_over;        /* The borrowed segments are to be copied. */
     bool has_too_many_segments; /* Their metadata is short of memory. */
     bool may_write;             /* See ownership_permits(). */

@@ -203,7 +203,7 @@ static void change_log(struct partition_restore *r, struct comparison result)
     object_scan_free(&a->scan);
     a->scan = (struct object_scan){0};
     if (uses_remote) {
-        /* No broker has read the remote copies of the local records just now. */
+        /* No broker has read the remote segments of the local records just now. */
         a->replaces_log = a->state.sets_aside = true;
         restore_record_segments(r);
     } else {

@@ -407,10 +407,10 @@ static void finish_stopped(struct action *a, const char *why)
         return;
     }
     text_add(a->headline, "Stopped: %s. %d done, ", TEXT_SAFE(why), t.done);
-    if (a->copy.moving > 0) {
-        text_add(a->headline, "%d still copying, ", a->copy.moving);
+    if (a->moves.moving > 0) {
+        text_add(a->headline, "%d still copying, ", a->moves.moving);
     }
-    text_add(a->headline, "%d failed, %d not attempted.", t.failed, t.left - a->copy.moving);
+    text_add(a->headline, "%d failed, %d not attempted.", t.failed, t.left - a->moves.moving);
 }
 
 /* Ends the action when it is unknown whether the cluster applied the last request. `done` is the

@@ -369,7 +369,7 @@ enum action_result {
 };
 
 /* The progress of an action that copies replicas; see copy_progress.h. */
-struct action_copy {
+struct action_moves {
     int64_t total_bytes;
     int64_t copied_bytes;
     int64_t bytes_per_s; /* The measured rate, or MODEL_UNKNOWN. */
@@ -439,7 +439,7 @@ struct action {
     struct action_query *query;         /* The latest finished query, or NULL; owned. */
     struct action_query *running_query; /* Owned by the executor until it finishes. */
     const struct model *snapshot;       /* For a kind with a query: the latest snapshot. */
-    struct action_copy copy;
+    struct action_moves moves;
     struct action_throttle throttle;
     struct action_intent intent;
     /* The counts of offline and under-min-ISR partitions when the action started. */

@@ -49,7 +49,7 @@ static void check_destinations(struct action *a, const struct action_row *row,
 {
     int32_t id = copy_progress_find_dead_destination(row, m);
     if (id != MODEL_NO_BROKER) {
-        text_format(a->copy.wait_reason,
+        text_format(a->moves.wait_reason,
                     "broker %d is down or fenced; bring it back, or stop this change and run: "
                     "barnabas change undo %s",
                     (int)id, a->entry_id[0] == '\0' ? "last" : a->entry_id);
@@ -120,7 +120,7 @@ static double predict_seconds(const struct action *a, const struct model *m)
 void copy_progress_update(struct action *a, const struct model *m)
 {
     const double limit = 1e15; /* Keeps the conversions to integers in range. */
-    struct action_copy *c = &a->copy;
+    struct action_moves *c = &a->moves;
     bool moves_dirs = action_copies_locally(a);
     if (moves_dirs) {
         a->throttle.rate = a->spec.ops->local_copy_rate(&a->spec, m);
@@ -177,7 +177,7 @@ char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX])
         return text_format(out, "The cluster continues if the console exits.");
     }
     text_format(out, "About ");
-    add_duration(out, a->copy.eta_ms);
+    add_duration(out, a->moves.eta_ms);
     if (a->throttle.rate > 0) {
         text_add(out, " at the current throttle of %s/s.", TEXT_SIZE(a->throttle.rate));
     } else {
@@ -195,23 +195,23 @@ char *copy_progress_meter(const struct action *a, int cells, char out[TEXT_MAX])
 {
     /* Each partition counts as one more byte, so that the meter is not full before the end. */
     struct action_progress t = action_progress(a);
-    return meter_with_percent(model_sum(a->copy.copied_bytes, t.done),
-                              model_sum(a->copy.total_bytes, t.done + t.failed + t.left), cells,
+    return meter_with_percent(model_sum(a->moves.copied_bytes, t.done),
+                              model_sum(a->moves.total_bytes, t.done + t.failed + t.left), cells,
                               out);
 }
 
 char *copy_progress_bytes(const struct action *a, char out[TEXT_MAX])
 {
-    text_size(a->copy.copied_bytes, out);
-    text_add(out, " of %s, ", TEXT_SIZE(a->copy.total_bytes));
-    if (a->copy.wait_reason[0] != '\0') {
+    text_size(a->moves.copied_bytes, out);
+    text_add(out, " of %s, ", TEXT_SIZE(a->moves.total_bytes));
+    if (a->moves.wait_reason[0] != '\0') {
         text_add(out, "ETA unknown");
         return out;
     }
-    if (model_known(a->copy.bytes_per_s)) {
-        text_add(out, "%s/s, ", TEXT_SIZE(a->copy.bytes_per_s));
+    if (model_known(a->moves.bytes_per_s)) {
+        text_add(out, "%s/s, ", TEXT_SIZE(a->moves.bytes_per_s));
     }
     text_add(out, "ETA ");
-    add_duration(out, a->copy.eta_ms);
+    add_duration(out, a->moves.eta_ms);
     return out;
 }

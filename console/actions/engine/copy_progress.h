@@ -3,7 +3,7 @@
 
 #include "console/actions/engine/action.h"
 
-/* Recomputes a->copy, and the copied bytes of the running batch, from snapshot `m`. */
+/* Recomputes a->moves, and the copied bytes of the running batch, from snapshot `m`. */
 void copy_progress_update(struct action *a, const struct model *m);
 /* Returns true if the action waits for replicas to be copied. */
 bool copy_progress_applies(const struct action *a);

@@ -87,7 +87,7 @@ char *intent_advice(const struct action *a, char out[TEXT_MAX])
 
 static void read_progress(struct action *a, const struct model_goal *g)
 {
-    struct action_copy *c = &a->copy;
+    struct action_moves *c = &a->moves;
     c->wait_reason[0] = '\0';
     if (g->state == HEALING_GOAL_BLOCKED) {
         struct model_cause cause = model_goal_cause(g);
@@ -189,7 +189,7 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
         return BATCH_STEP_STOP;
     }
     if (is_stuck(a, m, g)) {
-        text_add(why, "%s is blocked: %s", name.text, a->copy.wait_reason);
+        text_add(why, "%s is blocked: %s", name.text, a->moves.wait_reason);
         return BATCH_STEP_STOP;
     }
     if (state != HEALING_GOAL_DONE && a->plan.healing->operation == HEALING_START &&

@@ -14,8 +14,8 @@ struct remainder {
 };
 
 struct tally {
-    int deleted_copies;
-    int unsized_copies; /* Those of them whose size is unknown. */
+    int deleted_replicas;
+    int unsized_replicas; /* Those of them whose size is unknown. */
     int64_t deleted_bytes;
     int reduced_partitions;   /* Their replication factor falls. */
     int stalled_partitions;   /* They reject acks=all writes until their new replicas catch up. */
@@ -24,14 +24,14 @@ struct tally {
 
 /* Returns how many in-sync copies may fail before acks=all writes do. Kafka caps the minimum at the
  * number of replicas (Partition.effectiveMinIsr). */
-static int64_t count_spare_copies(struct remainder r)
+static int64_t count_spare_replicas(struct remainder r)
 {
     return r.in_sync - MIN(MAX(r.min_isr, 1), r.copies);
 }
 
 static void add_remainder(struct tally *tally, struct remainder r)
 {
-    int64_t difference = count_spare_copies(r) - count_spare_copies(tally->weakest);
+    int64_t difference = count_spare_replicas(r) - count_spare_replicas(tally->weakest);
     if (tally->weakest.partition == NULL || difference < 0 ||
         (difference == 0 && r.in_sync < tally->weakest.in_sync)) {
         tally->weakest = r;
@@ -48,8 +48,8 @@ static void add_reassignment(struct tally *tally, const struct model_partition *
             kept++;
             after.in_sync -= !r->in_sync && (!r->adding || r->offline);
         } else {
-            tally->deleted_copies++;
-            tally->unsized_copies += !model_known(r->size_bytes);
+            tally->deleted_replicas++;
+            tally->unsized_replicas += !model_known(r->size_bytes);
             tally->deleted_bytes = model_sum(tally->deleted_bytes, r->size_bytes);
         }
     }
@@ -125,10 +125,11 @@ static struct tally count_copies(struct action_plan *plan, const struct model *m
 static void describe_deletions(struct action_plan *plan, const struct tally *tally)
 {
     char *line = consequences_add_line(plan, "deletes");
-    text_add(line, "%d replica%s (%s)", tally->deleted_copies, text_plural(tally->deleted_copies),
-             tally->unsized_copies == tally->deleted_copies
+    text_add(line, "%d replica%s (%s)", tally->deleted_replicas,
+             text_plural(tally->deleted_replicas),
+             tally->unsized_replicas == tally->deleted_replicas
                  ? "size unknown"
-                 : TEXT_FORMAT("%s%s", tally->unsized_copies > 0 ? "at least " : "",
+                 : TEXT_FORMAT("%s%s", tally->unsized_replicas > 0 ? "at least " : "",
                                TEXT_SIZE(tally->deleted_bytes)));
     if (tally->reduced_partitions > 0) {
         text_add(line, "; %d partition%s will have fewer copies", tally->reduced_partitions,
@@ -136,14 +137,14 @@ static void describe_deletions(struct action_plan *plan, const struct tally *tal
     } else {
         text_add(line, "; no replication factor falls");
     }
-    consequences_add_figure(plan, "deleted_copies", tally->deleted_copies);
+    consequences_add_figure(plan, "deleted_copies", tally->deleted_replicas);
     consequences_add_figure(plan, "deleted_copy_bytes",
-                            tally->unsized_copies > 0 ? MODEL_UNKNOWN : tally->deleted_bytes);
+                            tally->unsized_replicas > 0 ? MODEL_UNKNOWN : tally->deleted_bytes);
 }
 
 static void describe_remainder(struct action_plan *plan, struct remainder r)
 {
-    int64_t spare = count_spare_copies(r);
+    int64_t spare = count_spare_replicas(r);
     text_add(consequences_add_line(plan, "remaining"),
              "%d of %d in sync at worst (%s-%d), min ISR %s%s", r.in_sync, r.copies,
              TEXT_SAFE(r.partition->topic->name), (int)r.partition->partition,
@@ -216,7 +217,7 @@ void replica_loss_review(struct action_plan *plan, const struct action_spec *spe
 {
     struct tally tally = count_copies(plan, m);
     review_unclean_setting(plan, spec, m);
-    if (tally.deleted_copies > 0) {
+    if (tally.deleted_replicas > 0) {
         describe_deletions(plan, &tally);
     }
     if (tally.weakest.partition != NULL) {

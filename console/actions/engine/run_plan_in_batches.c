@@ -195,7 +195,7 @@ static bool is_reassigned(const struct action_row *row, const struct model_parti
 /* Counts the batch's partitions that are still being reassigned, and marks the finished ones. */
 static void track_copies(struct action *a, const struct model *m)
 {
-    a->copy.moving = 0;
+    a->moves.moving = 0;
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
@@ -205,14 +205,14 @@ static void track_copies(struct action *a, const struct model *m)
         if (p == NULL) {
             row->state = ACTION_ROW_PENDING;
         } else if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
-            a->copy.moving += model_is_reassigning(p) || replica_dirs_copying(row, m);
+            a->moves.moving += model_is_reassigning(p) || replica_dirs_copying(row, m);
             if (is_reassigned(row, p, ACTION_PHASE_ORDER) && replica_dirs_reached(row, m, true) &&
                 (row->before == row->after || p->leader == row->after)) {
                 row->state = ACTION_ROW_DONE;
             }
         }
     }
-    a->copied_ms = a->copy.moving > 0 ? m->taken_ms : a->copied_ms;
+    a->copied_ms = a->moves.moving > 0 ? m->taken_ms : a->copied_ms;
 }
 
 /* Returns true if cluster state `m` shows the requested leader or replicas for every partition in
@@ -391,7 +391,7 @@ static enum model_health compare_health(const struct action *a, const struct mod
 static enum batch_step check_health(struct action *a, const struct model *m, bool between_batches,
                                     char why[TEXT_MAX])
 {
-    struct action_copy *c = &a->copy;
+    struct action_moves *c = &a->moves;
     enum model_health change = compare_health(a, m, c->pause_reason);
     if (change != MODEL_HEALTH_OK && a->plan.copies_data) {
         const struct model *others = without_own_copies(a, m);
@@ -452,7 +452,7 @@ static int find_conflicting_row(const struct action *a, const struct model *m)
 static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
 {
     struct action_row *row = &a->plan.rows[index];
-    a->copy.moving -= a->copy.moving > 0;
+    a->moves.moving -= a->moves.moving > 0;
     row->state = ACTION_ROW_FAILED;
     text_add(why, "partition %s-%d changed after it was previewed", TEXT_SAFE(row->topic),
              (int)row->partition);

@@ -50,7 +50,7 @@ void throttle_observe(struct action *a, const struct model *m)
 bool throttle_wants_rates(const struct action *a)
 {
     return a->plan.copies_data && !a->intent.is_stored &&
-           (a->copy.moving == 0 || a->throttle.rates_due);
+           (a->moves.moving == 0 || a->throttle.rates_due);
 }
 
 bool throttle_awaits_rates(const struct action *a, const struct model *m, int64_t since_ms)

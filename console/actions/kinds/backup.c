@@ -373,7 +373,7 @@ static void send_steps(struct admin_request *r, const struct action *a)
 
 static enum batch_step follow(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
-    char *problem = a->copy.wait_reason;
+    char *problem = a->moves.wait_reason;
     const char *missing = NULL;
     int index = 0; /* Of the row within its topic. */
     problem[0] = '\0';

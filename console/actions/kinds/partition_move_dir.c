@@ -227,7 +227,7 @@ static bool has_arrived(const struct action_row *row, struct replica_location at
 static enum batch_step track_moves(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
-    a->copy.moving = 0;
+    a->moves.moving = 0;
     FOR_EACH_MUTABLE(row, a->plan.rows, a->plan.row_count) {
         struct replica_location at = dir_contents_locate(b, row->topic, row->partition);
         if (row->skip_reason != NULL || row->state != ACTION_ROW_PENDING) {
@@ -237,7 +237,7 @@ static enum batch_step track_moves(struct action *a, const struct model *m, char
             row->state = ACTION_ROW_DONE;
         } else if (at.dir != NULL && at.future != NULL &&
                    strcmp(at.future_dir->path, row->to_text) == 0) {
-            a->copy.moving++;
+            a->moves.moving++;
             a->copied_ms = b->dirs_read_ms;
             row->size_bytes = at.current->size_bytes;
             row->copied_bytes = model_sum(0, MIN(at.future->size_bytes, row->size_bytes));

@@ -50,7 +50,7 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
 }
 
 /* A held topic yields its space to producers, but has no other copy. */
-static bool may_be_last_copy(const struct set_aside_entry *item)
+static bool may_be_last_replica(const struct set_aside_entry *item)
 {
     return item->state != SET_ASIDE_ERASING &&
            (item->state != SET_ASIDE_RECLAIMABLE ||
@@ -98,7 +98,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
             }
             add_row(plan, r, item);
             PLAN_EFFECT(plan, EFFECT_ERASES_COPY, .records = MODEL_NONE, .bytes = item->size_bytes);
-            if (may_be_last_copy(item)) {
+            if (may_be_last_replica(item)) {
                 bool has_one_topic =
                     item->topic[0] != '\0' &&
                     (plan->confirm_name[0] == '\0' || str_equal(plan->confirm_name, item->topic));

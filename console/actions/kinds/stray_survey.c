@@ -17,11 +17,11 @@ static enum stray_role role_of(const char *name)
                                                         : STRAY_ROLE_TOPIC;
 }
 
-DEFINE_ORDER(by_topic, struct stray_copy, COMPARE(role_of(a->name), role_of(b->name)),
+DEFINE_ORDER(by_topic, struct surveyed_replica, COMPARE(role_of(a->name), role_of(b->name)),
              strcmp(a->name, b->name),
              memcmp(&a->is.topic_id, &b->is.topic_id, sizeof(struct uuid)))
 
-DEFINE_ORDER(by_replica, struct stray_copy, by_topic(a, b),
+DEFINE_ORDER(by_replica, struct surveyed_replica, by_topic(a, b),
              COMPARE(a->is.partition, b->is.partition), COMPARE(a->broker, b->broker))
 
 DEFINE_ORDER(by_producer, struct stray_transaction, COMPARE(a->is.producer_id, b->is.producer_id),
@@ -35,7 +35,7 @@ static void collect_copies(struct stray_survey *s, struct arena *arena)
     FOR_EACH_ITEM(broker, s->brokers) {
         for (int i = 0; broker->listing != NULL && i < broker->listing->strays.count; i++) {
             const struct list_adoptable_response_stray *stray = &broker->listing->strays.items[i];
-            s->copies.items[s->copies.count++] = (struct stray_copy){
+            s->copies.items[s->copies.count++] = (struct surveyed_replica){
                 *stray, wire_str_dup(arena, stray->topic), .broker = broker->id};
         }
     }
@@ -48,7 +48,7 @@ static void group_copies(struct stray_survey *s, struct arena *arena)
     s->logs = arena_array(arena, (size_t)s->copies.count, sizeof *s->logs);
     ITEMS_RESERVE(arena, s->topics, s->copies.count);
     for (int i = 0; i < s->copies.count; i++) {
-        struct stray_copy *copy = &s->copies.items[i];
+        struct surveyed_replica *copy = &s->copies.items[i];
         bool begins_topic = i == 0 || by_topic(copy - 1, copy) != 0;
         if (begins_topic) {
             s->topics.items[s->topics.count++] =
@@ -154,7 +154,7 @@ static bool inspect_next(struct action_query *q, struct stray_broker *broker)
 {
     struct stray_survey *s = q->data;
     for (; broker->position < s->copies.count; broker->position++) {
-        struct stray_copy *copy = &s->copies.items[broker->position];
+        struct surveyed_replica *copy = &s->copies.items[broker->position];
         if (copy->is_due && copy->broker == broker->id) {
             struct inspect_stray_request *body = arena_dup(&q->arena, &s->request, sizeof *body);
             body->topic_id = copy->is.topic_id;

@@ -18,7 +18,7 @@ struct stray_names {
     int count;
 };
 
-struct stray_copy {
+struct surveyed_replica {
     struct list_adoptable_response_stray is;
     const char *name;
     int32_t broker;
@@ -26,14 +26,14 @@ struct stray_copy {
 };
 
 struct stray_partition {
-    struct stray_copy *copies;
+    struct surveyed_replica *copies;
     struct inspect_stray_response *logs; /* one for each copy; filled if the topic is selected */
     int count;
     int leader; /* an index in both arrays */
 };
 
 struct stray_topic {
-    const struct stray_copy *first;
+    const struct surveyed_replica *first;
     enum stray_role role;
     bool is_selected;
     bool is_ambiguous; /* Another selected topic has the name. */
@@ -44,7 +44,7 @@ struct stray_topic {
 };
 
 struct stray_transaction {
-    const struct stray_copy *copy;
+    const struct surveyed_replica *copy;
     struct inspect_stray_response_transaction is;
     enum adoption_outcome outcome;
     const char *transactional_id; /* NULL if unknown */
@@ -73,7 +73,7 @@ struct stray_survey {
     } transactions;
     /* The remaining fields are private. */
     struct {
-        struct stray_copy *items;
+        struct surveyed_replica *items;
         int count;
     } copies;
     struct inspect_stray_response *logs;

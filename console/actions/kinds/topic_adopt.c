@@ -90,7 +90,7 @@ static char *describe_topic(const struct stray_topic *topic, const struct adopt_
 }
 
 /* Such a row has no request, and shares the result of its topic. */
-static void add_partition_row(struct action_plan *plan, const struct stray_copy *copy,
+static void add_partition_row(struct action_plan *plan, const struct surveyed_replica *copy,
                               const char *text)
 {
     action_resource_row(plan, TEXT_FORMAT("%s-%d", copy->name, (int)copy->is.partition), NULL,

@@ -161,12 +161,12 @@ static enum batch_step await_brokers(struct action *a, const struct model *m, ch
         return BATCH_STEP_END;
     }
     if (find_unfinished(a) != NULL) {
-        text_format(a->copy.wait_reason, "%s", why);
+        text_format(a->moves.wait_reason, "%s", why);
         if (!a->stop && m->taken_ms - a->response_ms < timeout_ms) {
             return BATCH_STEP_WAIT;
         }
         text_format(why, "the purge is not confirmed: %s. Repeat the command to wait again",
-                    a->copy.wait_reason);
+                    a->moves.wait_reason);
     }
     FOR_EACH_MUTABLE(row, a->plan.rows, a->plan.row_count) {
         row->state = ACTION_ROW_FAILED; /* The accepted request has marked it as done. */

@@ -73,7 +73,7 @@ static void test_own_copies_do_not_degrade_health(void **state)
     keep_copying(0, false);
     poll_after(500);
     assert_int_equal(action.state, ACTION_VERIFYING);
-    assert_string_equal(action.copy.pause_reason, "");
+    assert_string_equal(action.moves.pause_reason, "");
 }
 
 /* A Barnabas 0.1.0 leader that a reassignment removes briefly reports LEADER_NOT_AVAILABLE. */
@@ -131,7 +131,7 @@ static void test_destination_goes_down(void **state)
     assert_true(panel_contains(&action, "ETA unknown"));
     cluster.down = 0;
     poll_after(500);
-    assert_string_equal(action.copy.wait_reason, "");
+    assert_string_equal(action.moves.wait_reason, "");
 }
 
 static void test_other_throttled_replicas_are_kept(void **state)

@@ -77,9 +77,9 @@ static const char *describe(struct placement_goal goal)
     const char *text = "";
     for (const struct placement_change *c = plan.changes; c < plan.changes + plan.count; c++) {
         text = arena_printf(&f.arena, "%s %d:%s>", text, c->partition,
-                            c->deferred        ? "later"
-                            : c->restores_copy ? "restore"
-                                               : kinds[goal.kind]);
+                            c->deferred           ? "later"
+                            : c->restores_replica ? "restore"
+                                                  : kinds[goal.kind]);
         for (int b = 0; b < f.cluster.broker_count; b++) {
             if (contains(c->replicas, c->replica_count, b)) {
                 text = arena_printf(&f.arena, "%s%d", text, b);
@@ -310,7 +310,7 @@ static struct placement_replica create_replica(struct placement_goal goal,
     CHECK(contains(goal.brokers, goal.broker_count, broker) == (goal.kind == PLACEMENT_FILL));
     int16_t dir = (int16_t)between(0, f.brokers[broker].dir_count - 1);
     struct placement_dir *d = &f.dirs[broker][dir];
-    int limit = c->restores_copy               ? 100 - RESERVE
+    int limit = c->restores_replica            ? 100 - RESERVE
                 : goal.kind <= PLACEMENT_RACKS ? THRESHOLD
                                                : THRESHOLD - PLACEMENT_HYSTERESIS_PERCENT;
     d->account.free_bytes -= p->size_bytes;

@@ -222,8 +222,8 @@ static void upload_segments(void)
             .indexes[REMOTE_INDEX_LEADER_EPOCH] = {NULL, (const uint8_t *)"0\n1\n0 0\n", 8},
             .end_offset = segment->end_offset};
         bool file_failed = false;
-        assert_int_equal(remote_objects_copy(&(struct remote_call){CALL.objects, &SOURCE}, &upload,
-                                             &file_failed, &text),
+        assert_int_equal(remote_objects_upload(&(struct remote_call){CALL.objects, &SOURCE},
+                                               &upload, &file_failed, &text),
                          ERR_NONE);
         partition.end_offset = segment->valid_end;
     }

@@ -203,7 +203,7 @@ static enum err copy(struct fixture *f)
         upload.indexes[i] = (struct slice){NULL, (const uint8_t *)INDEXES[i], strlen(INDEXES[i])};
     }
     enum err e = env_fs_open(f->call.objects.fs, SEGMENT_FILE, ENV_OPEN_READ, &upload.file, NULL);
-    e = e == ERR_NONE ? remote_objects_copy(&f->call, &upload, &f->file_failed, &f->text) : e;
+    e = e == ERR_NONE ? remote_objects_upload(&f->call, &upload, &f->file_failed, &f->text) : e;
     env_file_unref(upload.file);
     return e;
 }

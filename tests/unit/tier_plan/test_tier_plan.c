@@ -27,7 +27,7 @@ enum {
     BORROWED = 1 << 7,
     DESCRIBED = 1 << 8, /* The stored chain has it. */
     OUTDATED = 1 << 9,  /* It was uploaded before the compaction. */
-    RECENT = 1 << 10,   /* The unfinished copy has only just been noticed. */
+    RECENT = 1 << 10,   /* The unfinished upload has only just been noticed. */
     UNRECORDED = 1 << 11,
     NEEDED = 1 << 12, /* An earlier recovery point has it. */
     LENT = 1 << 13
@@ -56,7 +56,7 @@ struct situation {
     int64_t retention_ms;
     int64_t retention_bytes;
     int64_t copy_lag_ms;
-    int64_t copy_offset;
+    int64_t upload_offset;
     int64_t min_end_offset;
     int64_t undescribed_ms; /* For how long the description has lacked the log start offset. */
     struct log_damage damage;
@@ -67,14 +67,14 @@ struct situation {
     bool has_target;
     bool is_copy_disabled;
     bool is_taking_over;
-    bool is_copying;
+    bool is_uploading;
     bool is_disk_full;
     bool is_under_min_isr;
     bool lacks_transactions;
     bool may_lack_segments;
     bool has_too_many_segments;
     bool has_waited_for_leader;
-    bool has_committed_since; /* This broker has committed a record after its unfinished copies. */
+    bool has_committed_since; /* This broker has committed a record after its unfinished uploads. */
 };
 
 struct world {
@@ -85,7 +85,7 @@ struct world {
     struct epoch_entry segment_epochs[REMOTE_MAX];
     struct chain_link links[REMOTE_MAX];
     struct backup_partition_reference needed[REMOTE_MAX];
-    struct unfinished_copy unfinished[REMOTE_MAX];
+    struct unfinished_upload unfinished[REMOTE_MAX];
     struct epoch_entry epoch;
     struct epochs epochs;
     struct log_config config;
@@ -143,7 +143,7 @@ static void add_remote_segment(const struct situation *in, const struct remote_r
         segment->custom_metadata = (struct wire_bytes){key.data, (int32_t)key.size};
     }
     if (flags & UNFINISHED) {
-        world.unfinished[view->unfinished_count++] = (struct unfinished_copy){
+        world.unfinished[view->unfinished_count++] = (struct unfinished_upload){
             segment->id, NOW_MS - TIER_TRANSIT_MS + ((flags & RECENT) != 0)};
     }
     if (flags & NEEDED) {
@@ -218,8 +218,8 @@ static void build_replica(const struct situation *in, struct tier_view *view)
     view->backup.is_in_doubt = in->is_in_doubt;
     view->backup.min_end_offset = in->min_end_offset;
     view->backup.current_ms = NOW_MS - in->undescribed_ms;
-    view->backup.copy_offset = in->copy_offset;
-    view->is_copying = in->is_copying;
+    view->backup.upload_offset = in->upload_offset;
+    view->is_uploading = in->is_uploading;
     view->is_taking_over = in->is_taking_over;
     view->has_too_many_segments = in->has_too_many_segments;
     view->may_write = true;
@@ -378,9 +378,9 @@ static const struct row PLANS[] = {
     {"a backup has no such recovery", {BACKUP, .may_lack_segments = true}, "upload 0"},
     {"too many segments", {.has_too_many_segments = true}, "upload 0 with more memory"},
     {"a mirror follows its chain",
-     {.remote = {{0, 30, 0}}, BACKUP, .copy_offset = 10},
+     {.remote = {{0, 30, 0}}, BACKUP, .upload_offset = 10},
      "upload 10"},
-    {"a complete mirror", {BACKUP, .copy_offset = -1}, ""},
+    {"a complete mirror", {BACKUP, .upload_offset = -1}, ""},
     {"damage ignores the lag",
      {.remote = {{0, 10, DAMAGED}}, REPAIRABLE(0, 10), .copy_lag_ms = -1},
      "upload 0"},
@@ -408,7 +408,7 @@ static const struct row PLANS[] = {
      {.remote = {{0, 10, DAMAGED}}, LOST(0, 10), .local_start = 10},
      "rebuild a, upload 10"},
     {"one copy at a time",
-     {.remote = {{0, 30, DAMAGED}}, LOST(0, 30), .local_start = 30, .is_copying = true},
+     {.remote = {{0, 30, DAMAGED}}, LOST(0, 30), .local_start = 30, .is_uploading = true},
      ""},
     {"a follower rebuilds nothing",
      {.remote = {{0, 30, DAMAGED}}, LOST(0, 30), .local_start = 30, .is_follower = true},
@@ -625,8 +625,8 @@ static const char *describe_chain(const struct tier_view *view)
     mem_free(plan.chain.items);
     const char *text = "";
     APPEND(text, "%d [%s] %d", (int)plan.chain.start_offset, names, (int)plan.chain.end_offset);
-    if (plan.copy_offset >= 0) {
-        APPEND(text, "copy %d", (int)plan.copy_offset);
+    if (plan.upload_offset >= 0) {
+        APPEND(text, "copy %d", (int)plan.upload_offset);
     }
     if (plan.rolls_log) {
         APPEND(text, "%s", "roll");
