@@ -95,7 +95,7 @@ static bool reject_duplicate(struct request *request, struct api_seen **seen, co
     return true;
 }
 
-struct description {
+struct describe_operation {
     struct describe_configs_response *response;
     struct api_seen *seen;
     /* For each resource type, the first result that has all keys and no overrides, or NULL. */
@@ -106,7 +106,7 @@ struct description {
 
 /* Describes a topic, a group or a subscription. All those of a type without overrides have
  * identical entries, so they share one array to save memory. */
-static void describe_overridable(struct description *state, const char *name,
+static void describe_overridable(struct describe_operation *state, const char *name,
                                  struct describe_configs_response_result *result,
                                  const struct config_visitor *visitor)
 {
@@ -128,7 +128,7 @@ static void describe_overridable(struct description *state, const char *name,
         ->describe(request->api->settings, override_of, &from, visitor);
 }
 
-static void describe_topic(struct request *request, struct description *state,
+static void describe_topic(struct request *request, struct describe_operation *state,
                            struct describe_configs_response_result *result,
                            const struct config_visitor *visitor)
 {
@@ -144,7 +144,7 @@ static void describe_topic(struct request *request, struct description *state,
 }
 
 /* A group or a subscription has configs even if it does not exist, so their number is limited. */
-static void describe_named(struct request *request, struct description *state, int32_t index,
+static void describe_named(struct request *request, struct describe_operation *state, int32_t index,
                            const struct config_visitor *visitor)
 {
     struct describe_configs_response_result *result = &state->response->results.items[index];
@@ -208,7 +208,8 @@ static void describe_broker(struct request *request, struct api_seen **seen,
     }
 }
 
-static void describe_resource(struct request *request, struct description *state, int32_t index)
+static void describe_resource(struct request *request, struct describe_operation *state,
+                              int32_t index)
 {
     const struct describe_configs_request *body = request->body;
     const struct describe_configs_request_resource *requested = &body->resources.items[index];
@@ -248,14 +249,14 @@ static void describe_resource(struct request *request, struct description *state
 
 static void free_state(struct request *request)
 {
-    struct description *state = request->state;
+    struct describe_operation *state = request->state;
     mem_free(state->collector.entries);
     api_seen_free(&state->seen);
 }
 
 static bool step(struct request *request)
 {
-    struct description *state = request->state;
+    struct describe_operation *state = request->state;
     if (state->next < state->response->results.count) {
         describe_resource(request, state, state->next++);
         return true;
@@ -268,7 +269,7 @@ static bool step(struct request *request)
 void api_describe_configs(struct request *request)
 {
     const struct describe_configs_request *body = request->body;
-    struct description *state = arena_alloc(&request->arena, sizeof *state);
+    struct describe_operation *state = arena_alloc(&request->arena, sizeof *state);
     state->response = api_response(request);
     state->collector.request = request;
     API_ARRAY(request, state->response->results,

@@ -6,7 +6,7 @@
 
 enum { PRODUCERS_PER_STEP = 128 };
 
-struct description {
+struct describe_operation {
     struct describe_producers_response *response;
     int32_t topic;
     int32_t partition;
@@ -17,7 +17,7 @@ struct description {
     struct describe_producers_response_partition *out;
 };
 
-static void add_producers(struct description *state)
+static void add_producers(struct describe_operation *state)
 {
     struct describe_producers_response_partition *out = state->out;
     for (int i = 0; i < PRODUCERS_PER_STEP && state->producer_count > 0; i++) {
@@ -40,7 +40,7 @@ static void add_producers(struct description *state)
 static void describe_partition(struct request *request, struct wire_str name,
                                struct describe_producers_response_partition *out)
 {
-    struct description *state = request->state;
+    struct describe_operation *state = request->state;
     const struct image_topic *topic = api_topic(request_image(request), name, NULL);
     out->error_message = WIRE_STR_NULL;
     struct replica *replica =
@@ -63,7 +63,7 @@ static void describe_partition(struct request *request, struct wire_str name,
 
 static void free_state(struct request *request)
 {
-    struct description *state = request->state;
+    struct describe_operation *state = request->state;
     api_seen_free(&state->seen);
     RELEASE_AND_NULL(producer_list_free, state->producers);
 }
@@ -71,7 +71,7 @@ static void free_state(struct request *request)
 static bool step(struct request *request)
 {
     const struct describe_producers_request *body = request->body;
-    struct description *state = request->state;
+    struct describe_operation *state = request->state;
     if (state->producers != NULL) {
         add_producers(state);
         return true;
@@ -101,7 +101,7 @@ static bool step(struct request *request)
 void api_describe_producers(struct request *request)
 {
     const struct describe_producers_request *body = request->body;
-    struct description *state = arena_alloc(&request->arena, sizeof *state);
+    struct describe_operation *state = arena_alloc(&request->arena, sizeof *state);
     state->response = api_response(request);
     API_ARRAY(request, state->response->topics, body->topics.count);
     request->state = state;

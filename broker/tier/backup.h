@@ -36,7 +36,7 @@ struct description_check {
 };
 
 /* A leader's knowledge of its partition's description, for one leader epoch. */
-struct description {
+struct description_state {
     struct list node; /* In tier->descriptions.waiting. */
     struct tiered_partition *partition;
     int32_t leader_epoch;

@@ -23,7 +23,7 @@ enum description_step { STEP_NONE, STEP_LOAD, STEP_REPLAY, STEP_WRITE, STEP_DELE
 
 struct description_task {
     struct env_task task;
-    struct description *description;
+    struct description_state *description;
     enum description_step step;
     bool is_load_optional; /* Tiering must work without the right to list objects. */
     struct chain chain;
@@ -40,7 +40,7 @@ struct description_task {
 
 void description_free(struct tiered_partition *partition)
 {
-    struct description *description = partition->description;
+    struct description_state *description = partition->description;
     if (description != NULL) {
         partition->description = NULL;
         list_remove(&description->node);
@@ -90,7 +90,7 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
                              int64_t clean_offset, const struct log_export *files,
                              struct open_transactions *open)
 {
-    struct description *description = tiered_partition_description(partition);
+    struct description_state *description = tiered_partition_description(partition);
     if (description == NULL) {
         return;
     }
@@ -122,7 +122,7 @@ static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset UN
 
 /* A transaction that has ended was committed, unless the log has its abort marker. That proves
  * nothing if the marker may have been deleted or compacted away, or if damage hides the batches. */
-static void find_outcomes(struct description *description)
+static void find_outcomes(struct description_state *description)
 {
     const struct log *log = description->partition->log;
     struct open_transactions *open = &description->at_end;
@@ -151,7 +151,7 @@ static bool is_suffix(const struct chain *chain, const struct chain *stored)
 }
 
 /* Returns the monotonic time at which `chain` is to be written, or INT64_MAX. */
-static int64_t write_due_ms(const struct description *description, const struct chain *chain)
+static int64_t write_due_ms(const struct description_state *description, const struct chain *chain)
 {
     const struct tiered_partition *partition = description->partition;
     struct history_policy policy = references_history_policy(partition);
@@ -174,7 +174,7 @@ static int64_t write_due_ms(const struct description *description, const struct 
 }
 
 /* If all remote log metadata was lost, only the stored description can still locate the records. */
-static bool is_last_trace(const struct description *description)
+static bool is_last_trace(const struct description_state *description)
 {
     const struct tiered_partition *partition = description->partition;
     FOR_EACH_ITEM(link, description->stored) {
@@ -198,7 +198,7 @@ static bool may_describe(const struct tiered_partition *partition)
 }
 
 /* Plans the chain, and does what its completion needs. Returns true if it may be described. */
-static bool prepare_chain(struct description *description, struct chain *chain)
+static bool prepare_chain(struct description_state *description, struct chain *chain)
 {
     struct tiered_partition *partition = description->partition;
     struct tier_view view = tiered_partition_view(partition);
@@ -223,7 +223,7 @@ static bool prepare_chain(struct description *description, struct chain *chain)
 }
 
 /* Returns STEP_WRITE if the transactions at the end of the chain are known, or else STEP_REPLAY. */
-static enum description_step prepare_transactions(struct description *description,
+static enum description_step prepare_transactions(struct description_state *description,
                                                   const struct chain *chain)
 {
     if (description->at_end.offset != chain->end_offset &&
@@ -236,7 +236,8 @@ static enum description_step prepare_transactions(struct description *descriptio
 }
 
 /* Returns the step that is due. The caller zeroes `chain`, and frees its items. */
-static enum description_step prepare_step(struct description *description, struct chain *chain)
+static enum description_step prepare_step(struct description_state *description,
+                                          struct chain *chain)
 {
     struct tiered_partition *partition = description->partition;
     description->upload_offset = -1;
@@ -276,7 +277,7 @@ static enum description_step prepare_step(struct description *description, struc
 
 void description_review(struct tiered_partition *partition)
 {
-    struct description *description = partition->description;
+    struct description_state *description = partition->description;
     struct chain chain = {0};
     if (description != NULL && prepare_step(description, &chain) != STEP_NONE &&
         !description->is_running && list_empty(&description->node)) {
@@ -287,7 +288,7 @@ void description_review(struct tiered_partition *partition)
 
 void description_update_role(struct tiered_partition *partition)
 {
-    struct description *description = partition->description;
+    struct description_state *description = partition->description;
     if (description != NULL && tiered_partition_description(partition) == NULL) {
         description->is_retired = true;
         description->is_to_be_deleted &= partition->log == NULL;
@@ -316,7 +317,7 @@ void description_update_role(struct tiered_partition *partition)
     }
 }
 
-static void end_step(struct description *description, enum err error, struct err_text *text)
+static void end_step(struct description_state *description, enum err error, struct err_text *text)
 {
     struct tiered_partition *partition = description->partition;
     ASSERT(description->is_running && partition->tier->descriptions.running_count > 0);
@@ -333,7 +334,7 @@ static void end_step(struct description *description, enum err error, struct err
 
 static void on_producers_replayed(struct remote_replay *replay)
 {
-    struct description *description = replay->partition->description;
+    struct description_state *description = replay->partition->description;
     if (replay->files.error == ERR_NONE) {
         description->at_end.count = 0;
         description_parse_snapshot(&replay->files.producer_snapshot, replay->offset,
@@ -484,7 +485,7 @@ static void begin_history(struct description_task *task)
     }
 }
 
-static void set_needed(struct description *description, struct history_segments needed)
+static void set_needed(struct description_state *description, struct history_segments needed)
 {
     mem_free(description->needed.items);
     description->needed.items =
@@ -492,7 +493,7 @@ static void set_needed(struct description *description, struct history_segments 
     description->needed.count = needed.count;
 }
 
-static void set_content(struct description *description, struct description_task *task)
+static void set_content(struct description_state *description, struct description_task *task)
 {
     arena_free(&description->content_arena);
     description->content = task->content;
@@ -528,7 +529,7 @@ static bool shares_last_epoch(const struct tiered_partition *partition,
                          (*segment)->epochs[(*segment)->epoch_count - 1].epoch == epoch);
 }
 
-static void adopt_content(struct description *description, struct description_task *task,
+static void adopt_content(struct description_state *description, struct description_task *task,
                           bool is_foreign)
 {
     struct backup_partition *content = &task->content;
@@ -572,7 +573,7 @@ static void adopt_content(struct description *description, struct description_ta
     set_content(description, task);
 }
 
-static enum stamp_verdict judge_content(struct description *description,
+static enum stamp_verdict judge_content(struct description_state *description,
                                         const struct backup_partition *content)
 {
     struct tiered_partition *partition = description->partition;
@@ -586,7 +587,7 @@ static enum stamp_verdict judge_content(struct description *description,
                : verdict;
 }
 
-static void finish_load(struct description *description, struct description_task *task)
+static void finish_load(struct description_state *description, struct description_task *task)
 {
     enum stamp_verdict verdict = judge_content(description, &task->content);
     if (verdict == STAMP_AHEAD ||
@@ -599,7 +600,7 @@ static void finish_load(struct description *description, struct description_task
     }
 }
 
-static void warn_of_loss(const struct description *description, struct description_task *task)
+static void warn_of_loss(const struct description_state *description, struct description_task *task)
 {
     const struct backup_partition *old = &description->content;
     if (ARRAY_ANY(archive, task->content.archives.items, task->content.archives.count,
@@ -614,7 +615,7 @@ static void warn_of_loss(const struct description *description, struct descripti
     }
 }
 
-static void finish_write(struct description *description, struct description_task *task)
+static void finish_write(struct description_state *description, struct description_task *task)
 {
     int64_t now_ms = env_now_ms(description->partition->tier->env);
     ASSERT(description->is_in_doubt); /* That has protected the segments during the write. */
@@ -642,7 +643,7 @@ static void finish_write(struct description *description, struct description_tas
 static void description_finished(void *ctx)
 {
     struct description_task *task = ctx;
-    struct description *description = task->description;
+    struct description_state *description = task->description;
     if (task->error != ERR_NONE) {
         tier_note_store_error(description->partition->tier);
     }
@@ -742,7 +743,7 @@ static void describe_partition(struct description_task *task)
     }
 }
 
-static void start_step(struct description *description)
+static void start_step(struct description_state *description)
 {
     static const struct env_task_ops ops = {description_run, description_finished,
                                             description_release};
@@ -786,6 +787,6 @@ void description_dispatch(struct tier *tier)
     int32_t limit = tier->check.backoff.message != NULL ? 1 : tier->verifications.limit;
     while (slots->running_count < limit && !list_empty(&slots->waiting) &&
            ownership_permits(tier)) {
-        start_step(CONTAINER_OF(list_pop(&slots->waiting), struct description, node));
+        start_step(CONTAINER_OF(list_pop(&slots->waiting), struct description_state, node));
     }
 }

@@ -22,7 +22,7 @@ enum {
 
 struct scrub_task {
     struct env_task task;
-    struct description *description;
+    struct description_state *description;
     bool is_probe;
     bool probes_description; /* No write since the last check has shown that it exists. */
     struct backup_scrub scrub;
@@ -42,7 +42,7 @@ static int64_t periods_ms(const struct tiered_partition *partition, int64_t coun
                CHECK_PAUSE_MIN_MS);
 }
 
-static int64_t check_due_ms(const struct description *description)
+static int64_t check_due_ms(const struct description_state *description)
 {
     const struct description_check *check = &description->check;
     if (check->backoff.message != NULL && !check->is_denied) {
@@ -57,7 +57,7 @@ static int64_t check_due_ms(const struct description *description)
            (may_be_repaired ? CHECK_PAUSE_MIN_MS : periods_ms(description->partition, 1));
 }
 
-static bool needs_complete_check(const struct description *description)
+static bool needs_complete_check(const struct description_state *description)
 {
     const struct description_check *check = &description->check;
     const struct tiered_partition *partition = description->partition;
@@ -73,14 +73,14 @@ static bool needs_complete_check(const struct description *description)
 }
 
 /* Returns true if the store should have exactly description->content, and no job uses that. */
-static bool is_at_rest(const struct description *description)
+static bool is_at_rest(const struct description_state *description)
 {
     return tiered_partition_description(description->partition) == description &&
            tiered_partition_may_delete(description->partition) && description->is_written &&
            !description->is_in_doubt && !description->is_running && list_empty(&description->node);
 }
 
-static void request_rewrite(struct description *description)
+static void request_rewrite(struct description_state *description)
 {
     ASSERT(!description->is_running);
     backup_replace_versions(&description->cursor);
@@ -89,7 +89,7 @@ static void request_rewrite(struct description *description)
 
 void backup_scrubber_review(struct tiered_partition *partition)
 {
-    struct description *description = tiered_partition_description(partition);
+    struct description_state *description = tiered_partition_description(partition);
     if (description == NULL) {
         return;
     }
@@ -140,7 +140,7 @@ static void scrub_task_run(void *ctx, struct env_fs *fs)
                                  : backup_scrub_run(&call, &task->scrub, &task->text);
 }
 
-static void apply_scrub(struct description *description, const struct backup_scrub *scrub)
+static void apply_scrub(struct description_state *description, const struct backup_scrub *scrub)
 {
     struct description_check *check = &description->check;
     struct tiered_partition *partition = description->partition;
@@ -178,7 +178,7 @@ static void apply_scrub(struct description *description, const struct backup_scr
 static void scrub_task_finished(void *ctx)
 {
     struct scrub_task *task = ctx;
-    struct description *description = task->description;
+    struct description_state *description = task->description;
     struct description_check *check = &description->check;
     struct tier *tier = description->partition->tier;
     ASSERT(description->is_running && !description->is_in_doubt);
@@ -216,7 +216,7 @@ static void copy_known_segments(struct backup_scrub *scrub, const struct remote_
     }
 }
 
-static void start_scrub(struct description *description)
+static void start_scrub(struct description_state *description)
 {
     static const struct env_task_ops ops = {scrub_task_run, scrub_task_finished,
                                             scrub_task_release};
@@ -248,15 +248,15 @@ void backup_scrubber_dispatch(struct tier *tier)
     struct job_slots *slots = &tier->backup_checks;
     while (slots->running_count < slots->limit && !list_empty(&slots->waiting) &&
            ownership_permits(tier)) {
-        struct description *description =
-            CONTAINER_OF(list_pop(&slots->waiting), struct description, check.node);
+        struct description_state *description =
+            CONTAINER_OF(list_pop(&slots->waiting), struct description_state, check.node);
         if (is_at_rest(description)) { /* Otherwise the review after the write queues it again. */
             start_scrub(description);
         }
     }
 }
 
-static enum backup_check_state check_state_of(const struct description *description)
+static enum backup_check_state check_state_of(const struct description_state *description)
 {
     const struct description_check *check = &description->check;
     int64_t period_ms = periods_ms(description->partition, 1);
@@ -272,7 +272,7 @@ static enum backup_check_state check_state_of(const struct description *descript
 
 struct backup_health tiered_partition_backup_health(const struct tiered_partition *partition)
 {
-    const struct description *description =
+    const struct description_state *description =
         partition != NULL ? tiered_partition_description(partition) : NULL;
     if (description == NULL) {
         return (struct backup_health){BACKUP_STATE_PENDING, .checked_ms = -1};

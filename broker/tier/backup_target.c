@@ -89,7 +89,7 @@ void backup_target_review(struct tiered_partition *partition)
 
 struct backup_status tiered_partition_backup(const struct tiered_partition *partition)
 {
-    const struct description *description = tiered_partition_description(partition);
+    const struct description_state *description = tiered_partition_description(partition);
     struct env *env = partition->tier->env;
     bool is_written = description != NULL && description->is_written;
     struct backup_status status = {.end_offset = is_written ? description->stored.end_offset : -1,
@@ -189,7 +189,7 @@ static bool expects_take_over(const struct tiered_partition *partition, int64_t 
 static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partition,
                                          int64_t target_ms, int64_t limit)
 {
-    const struct description *description = tiered_partition_description(partition);
+    const struct description_state *description = tiered_partition_description(partition);
     const struct remote_log *remote = partition->remote;
     if (!remote->may_borrow || description == NULL) {
         return limit;

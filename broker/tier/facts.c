@@ -71,7 +71,7 @@ static struct local_facts gather_log(const struct tiered_partition *partition,
                                 .describe = describe_local_segment};
 }
 
-static struct backup_facts gather_backup(const struct description *description)
+static struct backup_facts gather_backup(const struct description_state *description)
 {
     if (description == NULL) {
         return (struct backup_facts){0};

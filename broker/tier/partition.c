@@ -109,9 +109,9 @@ bool tiered_partition_is_discarding(const struct tiered_partition *partition)
     return env_now_ms(partition->tier->env) < partition->discard.until_ms;
 }
 
-struct description *tiered_partition_description(const struct tiered_partition *partition)
+struct description_state *tiered_partition_description(const struct tiered_partition *partition)
 {
-    struct description *description = partition->description;
+    struct description_state *description = partition->description;
     if (description == NULL || description->is_retired) {
         return NULL;
     }

@@ -72,7 +72,7 @@ bool tiered_partition_describe_compaction(const struct tiered_partition *partiti
                                           const struct remote_segment *segment,
                                           struct remote_compaction *out)
 {
-    const struct description *description = tiered_partition_description(partition);
+    const struct description_state *description = tiered_partition_description(partition);
     if (description == NULL) {
         return false;
     }
@@ -83,7 +83,7 @@ bool tiered_partition_describe_compaction(const struct tiered_partition *partiti
 
 int64_t tiered_partition_described_start(const struct tiered_partition *partition)
 {
-    const struct description *description = tiered_partition_description(partition);
+    const struct description_state *description = tiered_partition_description(partition);
     return description != NULL && description->is_loaded && !description->has_loss
                ? description->content.log_start_offset
                : -1;

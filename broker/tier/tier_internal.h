@@ -104,8 +104,8 @@ struct tiered_partition {
     struct segment_upload *upload; /* NULL unless an upload is running or waiting for a slot. */
     struct segment_deletion *deletion;
     struct verification *verification;
-    struct description *description; /* NULL unless the replica leads, or just did. */
-    int64_t roll_ms;                 /* When the log was last rolled for its backup target, or 0. */
+    struct description_state *description; /* NULL unless the replica leads, or just did. */
+    int64_t roll_ms; /* When the log was last rolled for its backup target, or 0. */
     struct token_bucket forced_rolls;
     struct exposure exposure;
     /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
@@ -311,7 +311,7 @@ struct remote_lineage tier_lineage(const struct tiered_partition *partition);
 /* Returns true while a follower waits for verification_may_discard(). */
 bool tiered_partition_is_discarding(const struct tiered_partition *partition);
 /* Returns the description if the replica leads in its epoch, and otherwise NULL. */
-struct description *tiered_partition_description(const struct tiered_partition *partition);
+struct description_state *tiered_partition_description(const struct tiered_partition *partition);
 /* The result borrows from both arguments. */
 struct remote_location tier_locate(const struct remote_log *log,
                                    const struct remote_segment *segment);

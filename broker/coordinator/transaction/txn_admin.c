@@ -13,13 +13,13 @@ static const char *const status_names[] = {"Empty",        "Ongoing",          "
                                            "PrepareAbort", "CompleteCommit",   "CompleteAbort",
                                            "Dead",         "PrepareEpochFence"};
 
-struct description {
+struct describe_operation {
     struct transactions *service;
     int32_t next;
     struct string_set described;
 };
 
-static enum kafka_error describe_one(struct description *d, struct coordinator_call *call,
+static enum kafka_error describe_one(struct describe_operation *d, struct coordinator_call *call,
                                      struct describe_transactions_response_transaction_state *out)
 {
     struct arena *arena = call->arena;
@@ -55,28 +55,28 @@ static enum kafka_error describe_one(struct description *d, struct coordinator_c
     return KAFKA_NONE;
 }
 
-static void free_description(struct coordinator_call *call)
+static void free_describe(struct coordinator_call *call)
 {
-    struct description *d = call->state;
+    struct describe_operation *d = call->state;
     string_set_free(&d->described);
 }
 
-static void continue_description(struct coordinator_call *call)
+static void continue_describe(struct coordinator_call *call)
 {
     const struct describe_transactions_request *request = call->request;
     struct describe_transactions_response *response = call->response;
-    struct description *d = call->state;
+    struct describe_operation *d = call->state;
     while (d->next < request->transactional_ids.count) {
         struct describe_transactions_response_transaction_state *out =
             &response->transaction_states.items[d->next];
         out->transactional_id = request->transactional_ids.items[d->next++];
         out->error_code = describe_one(d, call, out);
         if (d->next < request->transactional_ids.count && scheduler_turn_is_over(d->service->env)) {
-            coordinator_call_yield(call, d->service->env, continue_description);
+            coordinator_call_yield(call, d->service->env, continue_describe);
             return;
         }
     }
-    free_description(call);
+    free_describe(call);
     coordinator_call_done(call);
 }
 
@@ -84,12 +84,12 @@ void txn_describe(struct transactions *service, struct coordinator_call *call)
 {
     const struct describe_transactions_request *request = call->request;
     struct describe_transactions_response *response = call->response;
-    struct description *d = arena_alloc(call->arena, sizeof *d);
+    struct describe_operation *d = arena_alloc(call->arena, sizeof *d);
     d->service = service;
     call->state = d;
-    call->cancel = free_description;
+    call->cancel = free_describe;
     ALLOC_ITEMS(call->arena, response->transaction_states, request->transactional_ids.count);
-    continue_description(call);
+    continue_describe(call);
 }
 
 struct txn_listing {

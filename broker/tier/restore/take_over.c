@@ -9,7 +9,7 @@
 const char *take_over_update(struct tiered_partition *partition, bool is_requested,
                              int32_t *borrowed_count)
 {
-    const struct description *description = tiered_partition_description(partition);
+    const struct description_state *description = tiered_partition_description(partition);
     int32_t history_count = 0;
     *borrowed_count = 0;
     FOR_EACH(segment, partition->remote->segments, partition->remote->segment_count) {

@@ -226,13 +226,13 @@ struct field_table backup_fields = TABLE(
 #define OWNER struct model_cause
 GETTER(get_cause_key, health_condition_of(it->reason)->key)
 GETTER(get_cause_severity, model_severity_name(it->severity))
-GETTER(get_cause_description, it->what)
+GETTER(get_cause_explanation, it->what)
 GETTER(get_cause_symptoms, it->symptoms)
 GETTER(get_cause_remedy, it->remedy)
 static struct field_table cause_fields = TABLE(
     {DERIVED(get_cause_key), JSON("key", TEXT, "The key of the underlying condition")},
     {DERIVED(get_cause_severity), JSON("severity", TEXT, "That of the worst finding")},
-    {DERIVED(get_cause_description), JSON("description", TEXT, "The cause")},
+    {DERIVED(get_cause_explanation), JSON("description", TEXT, "The cause")},
     {DERIVED(get_cause_symptoms), JSON("symptoms", TEXT, "Its effects")},
     {DERIVED(get_cause_remedy), JSON("remedy", TEXT, "A suggested action")},
     {DERIVED(list_commands), JSON("commands", VALUES,

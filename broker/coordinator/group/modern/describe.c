@@ -45,7 +45,7 @@ bool modern_describe_partitions(struct coordinator_call *call, const struct imag
     return true;
 }
 
-struct description {
+struct describe_operation {
     struct group_loop loop;
     const struct modern_describer *describer;
     struct wire_value group_ids;
@@ -66,7 +66,7 @@ static enum kafka_error deny(struct wire_str *message)
     return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 }
 
-static bool add_member(const struct description *d, struct coordinator_call *call,
+static bool add_member(const struct describe_operation *d, struct coordinator_call *call,
                        const struct modern_member *member)
 {
     const struct wire_message *schema = member->group->protocol->member_record.schema;
@@ -79,7 +79,7 @@ static bool add_member(const struct description *d, struct coordinator_call *cal
     return d->describer->fill_member(call, out, member);
 }
 
-static void begin_group(struct description *d, struct coordinator_call *call,
+static void begin_group(struct describe_operation *d, struct coordinator_call *call,
                         const struct modern_group *group)
 {
     struct wire_value out = wire_value_item(d->groups, d->loop.index);
@@ -91,7 +91,8 @@ static void begin_group(struct description *d, struct coordinator_call *call,
     d->describer->fill_group(call, out, group);
 }
 
-static enum kafka_error describe_members(struct description *d, struct coordinator_call *call,
+static enum kafka_error describe_members(struct describe_operation *d,
+                                         struct coordinator_call *call,
                                          const struct modern_group *group, struct wire_str *message)
 {
     struct arena *arena = call->arena;
@@ -114,7 +115,7 @@ static enum kafka_error describe_members(struct description *d, struct coordinat
     return KAFKA_NONE;
 }
 
-static enum kafka_error describe_group(struct description *d, struct coordinator_call *call,
+static enum kafka_error describe_group(struct describe_operation *d, struct coordinator_call *call,
                                        struct wire_str id, struct wire_str *message)
 {
     const struct modern_protocol *protocol = d->describer->protocol;
@@ -151,7 +152,7 @@ static enum kafka_error describe_group(struct description *d, struct coordinator
 
 static bool describe_entry(struct coordinator_call *call)
 {
-    struct description *d = call->state;
+    struct describe_operation *d = call->state;
     struct wire_str message;
     struct wire_str id = wire_value_name(wire_value_item(d->group_ids, d->loop.index));
     enum kafka_error error = describe_group(d, call, id, &message);
@@ -179,7 +180,7 @@ void modern_describe(struct groups *service, struct coordinator_call *call,
     struct wire_value response = wire_value_of(api->response, call->api_version, call->response);
     struct wire_value group_ids = wire_value_field(request, "group_ids");
     int32_t count = wire_value_count(group_ids);
-    struct description *d = group_loop_new(service, call, sizeof *d, count, describe_entry);
+    struct describe_operation *d = group_loop_new(service, call, sizeof *d, count, describe_entry);
     d->describer = describer;
     d->group_ids = group_ids;
     d->groups = wire_value_field(response, "groups");

@@ -25,7 +25,7 @@ struct lookup {
     int64_t completed_until; /* The start offset plus the number of completed deliveries. */
 };
 
-struct offset_description {
+struct describe_operation {
     struct group_loop loop;
     struct coordinator_call *call;
     int64_t deadline_ms;
@@ -50,7 +50,7 @@ static void set_error(offset_entry *out, enum kafka_error error, const char *mes
     out->error_message = wire_str(message);
 }
 
-static void end_round(struct offset_description *d)
+static void end_round(struct describe_operation *d)
 {
     d->next_lookup += d->summaries.partition_count;
     coordinator_call_yield(d->call, d->loop.service->env, group_loop_run);
@@ -107,7 +107,7 @@ static bool should_retry(struct rpc_entry *entry, const void *response)
 
 static void on_watermark(struct rpc_entry *entry, const struct client_result *result)
 {
-    struct offset_description *d = entry->ctx;
+    struct describe_operation *d = entry->ctx;
     struct lookup *lookup = ((struct watermark_entry *)entry)->lookup;
     const struct list_offsets_response_partition *found = find_result(entry, result->response);
     if (found != NULL && found->error_code == KAFKA_NONE) {
@@ -121,7 +121,7 @@ static void on_watermark(struct rpc_entry *entry, const struct client_result *re
     }
 }
 
-static void request_watermark(struct offset_description *d, struct lookup *lookup)
+static void request_watermark(struct describe_operation *d, struct lookup *lookup)
 {
     static const struct rpc_entry_type type = {.api_key = WIRE_LIST_OFFSETS,
                                                .min_version = 1,
@@ -144,7 +144,7 @@ static void request_watermark(struct offset_description *d, struct lookup *looku
 
 static void on_summaries(struct persister_call *call)
 {
-    struct offset_description *d = call->ctx;
+    struct describe_operation *d = call->ctx;
     for (int32_t i = 0; i < call->partition_count; i++) {
         const struct share_state *state = &call->partitions[i];
         struct lookup *lookup = &d->lookups.items[d->next_lookup + i];
@@ -166,7 +166,7 @@ static void on_summaries(struct persister_call *call)
     }
 }
 
-static void begin_round(struct offset_description *d)
+static void begin_round(struct describe_operation *d)
 {
     struct groups *service = d->loop.service;
     int32_t left = d->lookups.count - d->next_lookup;
@@ -185,7 +185,7 @@ static void begin_round(struct offset_description *d)
 }
 
 /* `topic` is NULL if it does not exist, or if the client may not know. */
-static void add_topic(struct offset_description *d, topic_entry *out,
+static void add_topic(struct describe_operation *d, topic_entry *out,
                       const struct image_topic *topic, const int32_t *partitions, int32_t count,
                       enum kafka_error error)
 {
@@ -204,7 +204,7 @@ static void add_topic(struct offset_description *d, topic_entry *out,
 }
 
 /* As in Kafka, any broker answers this, because it does not need the group. */
-static void list_requested(struct offset_description *d,
+static void list_requested(struct describe_operation *d,
                            const struct describe_share_group_offsets_request_group *in,
                            group_entry *out)
 {
@@ -223,7 +223,7 @@ static void list_requested(struct offset_description *d,
     }
 }
 
-static void list_initialized(struct offset_description *d, const struct modern_group *group,
+static void list_initialized(struct describe_operation *d, const struct modern_group *group,
                              group_entry *out)
 {
     struct coordinator_call *call = d->call;
@@ -242,7 +242,7 @@ static void list_initialized(struct offset_description *d, const struct modern_g
     }
 }
 
-static enum kafka_error list_partitions(struct offset_description *d,
+static enum kafka_error list_partitions(struct describe_operation *d,
                                         const struct describe_share_group_offsets_request_group *in,
                                         group_entry *out)
 {
@@ -276,7 +276,7 @@ static bool describe_entry(struct coordinator_call *call)
 {
     const struct describe_share_group_offsets_request *request = call->request;
     struct describe_share_group_offsets_response *response = call->response;
-    struct offset_description *d = call->state;
+    struct describe_operation *d = call->state;
     if (d->next_lookup == 0) {
         group_entry *out = &response->groups.items[d->loop.index];
         out->error_code = list_partitions(d, &request->groups.items[d->loop.index], out);
@@ -291,9 +291,9 @@ static bool describe_entry(struct coordinator_call *call)
     return !d->loop.is_suspended;
 }
 
-static void end_description(struct coordinator_call *call)
+static void end_describe(struct coordinator_call *call)
 {
-    struct offset_description *d = call->state;
+    struct describe_operation *d = call->state;
     persister_cancel(&d->summaries);
     rpc_cancel_entries(&d->watermarks);
     mem_free(d->summaries.partitions);
@@ -305,13 +305,13 @@ void share_group_describe_offsets(struct groups *service, struct coordinator_cal
     const struct describe_share_group_offsets_request *request = call->request;
     struct describe_share_group_offsets_response *response = call->response;
     ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
-    struct offset_description *d =
+    struct describe_operation *d =
         group_loop_new(service, call, sizeof *d, request->groups.count, describe_entry);
     d->call = call;
     d->deadline_ms = env_now_ms(service->env) + REQUEST_TIMEOUT_MS;
     d->summaries = (struct persister_call){
         .api_key = WIRE_READ_SHARE_GROUP_STATE_SUMMARY, .done = on_summaries, .ctx = d};
     list_init(&d->watermarks);
-    call->cancel = end_description;
+    call->cancel = end_describe;
     group_loop_run(call);
 }

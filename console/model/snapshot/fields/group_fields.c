@@ -227,14 +227,14 @@ static struct field_table topology_fields = TABLE(
 #define OWNER struct group_obstacle
 GETTER(get_obstacle_reason, group_obstacle_name(it))
 GETTER(get_obstacle_topic, it->topic[0] != '\0' ? it->topic : NULL)
-GETTER(get_obstacle_description, group_obstacle_describe(it, arena_alloc(at->arena, TEXT_MAX)))
+GETTER(get_obstacle_explanation, group_obstacle_describe(it, arena_alloc(at->arena, TEXT_MAX)))
 GETTER(get_obstacle_remedy, group_obstacle_remedy(it))
 static struct field_table obstacle_fields = TABLE(
     {1, AT(kind), FIELD_BOUNDED, .max = OBSTACLE_KIND_COUNT - 1, .get = get_obstacle_reason,
         JSON("reason", TEXT, "The kind of obstacle")},
     {2, AT(topic), FIELD_NAME, TOPIC, .get = get_obstacle_topic,
         JSON("topic", TEXT, "The topic, if any")},
-    {DERIVED(get_obstacle_description), JSON("description", TEXT, "The problem")},
+    {DERIVED(get_obstacle_explanation), JSON("description", TEXT, "The problem")},
     {DERIVED(get_obstacle_remedy), JSON("remedy", TEXT, "A suggested action")},
     {3, AT(topic_count), FIELD_BOUNDED, .max = INT32_MAX},
     {4, AT(partitions), FIELD_BOUNDED, .max = INT32_MAX},
@@ -245,7 +245,7 @@ static struct field_table obstacle_fields = TABLE(
 
 #define OWNER struct group_diagnosis /* Its parent is a model_group. */
 GETTER(get_diagnosis_cause, group_diagnosis_name(it->cause))
-GETTER(get_diagnosis_description, explain(at)->what)
+GETTER(get_diagnosis_explanation, explain(at)->what)
 GETTER(get_diagnosis_remedy, explain(at)->remedy)
 GETTER(get_diagnosis_client_id, group_diagnosis_client_id(at->parent))
 GETTER(get_diagnosis_topic, it->offset < 0 ? NULL : group_diagnosis_offset(at->parent)->topic)
@@ -254,7 +254,7 @@ GETTER(get_diagnosis_partition,
 static struct field_table diagnosis_fields = TABLE(
     {0, AT(cause), FIELD_NUMBER, .get = get_diagnosis_cause,
         JSON("cause", TEXT, "One of [these causes](consumer-lag.md#causes)")},
-    {DERIVED(get_diagnosis_description), JSON("description", TEXT, "The cause with its evidence")},
+    {DERIVED(get_diagnosis_explanation), JSON("description", TEXT, "The cause with its evidence")},
     {DERIVED(get_diagnosis_remedy), JSON("remedy", TEXT, "A suggested action")},
     {DERIVED(get_diagnosis_client_id), JSON("client_id", TEXT, "The member at fault, if any")},
     {DERIVED(get_diagnosis_topic), JSON("topic", TEXT, "The topic of the worst partition, if any")},
