@@ -118,6 +118,18 @@ int64_t quorum_absent_since_ms(const struct quorum *quorum, int32_t id, int64_t 
                : -1;
 }
 
+static int32_t count_grants_of_old_copies(const struct quorum *quorum)
+{
+    int32_t count = 0;
+    FOR_EACH_VOTER(quorum, i) {
+        const struct quorum_peer *peer = &quorum->peers[i];
+        bool is_self = peer->voter.id == quorum->config.node_id;
+        count += peer->ballot == BALLOT_GRANTED &&
+                 (is_self ? quorum->old_copy.is_detected : peer->is_old_copy);
+    }
+    return count;
+}
+
 void quorum_count_votes(struct quorum *quorum)
 {
     int32_t granted = 0;
@@ -139,6 +151,10 @@ void quorum_count_votes(struct quorum *quorum)
      * timeout. */
     if (quorum->role == QUORUM_CANDIDATE && denied > 0) {
         denied += offline;
+    }
+    /* A candidate whom all voters accept has every record that still exists. */
+    if (quorum->role == QUORUM_PROSPECTIVE && granted < quorum->voter_count) {
+        granted -= count_grants_of_old_copies(quorum);
     }
     if (granted >= majority && quorum->role == QUORUM_PROSPECTIVE) {
         if (quorum->voting_enabled) {

@@ -9,6 +9,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/quorum/history_check.h"
 #include "broker/quorum/peer_table.h"
+#include "broker/quorum/old_copy.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "common/wire/kafka_error.h"
@@ -221,6 +222,9 @@ void quorum_follower_update_watermark(struct quorum *quorum)
         (!quorum_self_is_voter(quorum) || quorum_all_epochs_known(quorum))) {
         quorum_enable_voting(quorum, "this node has replicated all committed records");
     }
+    if (durable >= quorum->follower.leader_watermark) {
+        old_copy_on_caught_up(quorum);
+    }
     int64_t end = MIN(quorum->follower.leader_watermark, durable);
     if (end > quorum->high_watermark) {
         quorum->high_watermark = end;
@@ -241,6 +245,9 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
     }
     quorum->follower.tried_fast_election = false;
     quorum_end_restart_wait(quorum);
+    if (quorum->old_copy.is_detected && !quorum_state_is_durable(quorum)) {
+        return; /* After a crash, a longer log would no longer show that the disk is an old copy. */
+    }
     if (partition->diverging_epoch.epoch >= 0) {
         int64_t before = log_assigned_end(quorum->log);
         truncate_diverged_log(quorum, peer, partition->diverging_epoch.epoch,

@@ -13,6 +13,7 @@
  *
  * A request that repairs damage (repair_fetch.c) is served in any role, and never waits. */
 #include "broker/quorum/peer_table.h"
+#include "broker/quorum/old_copy.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
@@ -327,6 +328,9 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     int32_t replica_id =
         pending->call->version >= 15 ? request->replica_state.replica_id : request->replica_id;
     pending->repair = replica_id == QUORUM_REPAIR_REPLICA_ID;
+    if (replica_id == -1) {
+        old_copy_on_wiped_peer(quorum);
+    }
     pending->fetch_offset = requested->fetch_offset;
     pending->last_fetched_epoch = requested->last_fetched_epoch;
     pending->known_high_watermark = requested->high_watermark;

@@ -1,5 +1,6 @@
 #include "broker/quorum/history_check.h"
 
+#include "broker/quorum/old_copy.h"
 #include "common/base/runbooks.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/begin_quorum_epoch.h"
@@ -49,6 +50,8 @@ static struct wire_bytes encode_mark(struct quorum *quorum, struct history_mark 
                                         .unlisted_offset = mark.unlisted.offset,
                                         .unlisted_crc = mark.unlisted.crc,
                                         .is_refusal = is_refusal};
+    int32_t voter_ids[QUORUM_VOTERS_MAX];
+    old_copy_fill_mark(quorum, &field, voter_ids);
     struct wire_out *out = &quorum->history_check.encoded;
     out->bytes.size = 0;
     enum err error = wire_encode(&wire_quorum_history_mark, 0, &field, out);
@@ -57,13 +60,12 @@ static struct wire_bytes encode_mark(struct quorum *quorum, struct history_mark 
 }
 
 /* An absent or invalid field says nothing. */
-static struct quorum_history_mark decode_mark(struct wire_bytes field)
+static struct quorum_history_mark decode_mark(struct arena *arena, struct wire_bytes field)
 {
-    LOCAL_ARENA(arena);
     struct quorum_history_mark mark;
     struct wire_in in = wire_in_of(field.data, field.size > 0 ? (size_t)field.size : 0);
     bool is_valid =
-        field.size > 0 && wire_decode(&wire_quorum_history_mark, 0, &in, &mark, &arena) == ERR_NONE;
+        field.size > 0 && wire_decode(&wire_quorum_history_mark, 0, &in, &mark, arena) == ERR_NONE;
     return is_valid ? mark : (struct quorum_history_mark){0};
 }
 
@@ -99,7 +101,8 @@ struct wire_bytes history_check_field(struct quorum *quorum, struct history_mark
 bool history_check_contradicts(const struct quorum *quorum, struct history_mark own,
                                struct wire_bytes field)
 {
-    struct quorum_history_mark theirs = decode_mark(field);
+    LOCAL_ARENA(arena);
+    struct quorum_history_mark theirs = decode_mark(&arena, field);
     return is_contradicted(quorum, own, &theirs);
 }
 
@@ -119,8 +122,9 @@ bool history_check_request(struct quorum *quorum, struct history_mark own, struc
                      quorum->config.cluster_id)) {
         return true;
     }
+    LOCAL_ARENA(arena);
     struct quorum_history_mark theirs =
-        decode_mark(CONST_FIELD_AT(struct wire_bytes, call->request, api->request_history));
+        decode_mark(&arena, CONST_FIELD_AT(struct wire_bytes, call->request, api->request_history));
     if (!is_contradicted(quorum, own, &theirs)) {
         return true;
     }
@@ -150,8 +154,9 @@ void history_check_add_mark(struct quorum *quorum, struct history_mark own, stru
 bool quorum_is_history_refusal(int16_t api_key, const void *response)
 {
     const struct marked_api *api = find_api(api_key);
+    LOCAL_ARENA(arena);
     return api != NULL &&
-           decode_mark(CONST_FIELD_AT(struct wire_bytes, response, api->response_history))
+           decode_mark(&arena, CONST_FIELD_AT(struct wire_bytes, response, api->response_history))
                .is_refusal;
 }
 
@@ -162,9 +167,11 @@ bool history_check_response(struct quorum *quorum, struct history_mark own,
     if (api == NULL) {
         return true;
     }
+    LOCAL_ARENA(arena);
     struct quorum_history_mark theirs =
-        decode_mark(CONST_FIELD_AT(struct wire_bytes, response, api->response_history));
+        decode_mark(&arena, CONST_FIELD_AT(struct wire_bytes, response, api->response_history));
     if (!theirs.is_refusal && !is_contradicted(quorum, own, &theirs)) {
+        old_copy_on_response(quorum, peer, &theirs);
         return true;
     }
     history_check_report(quorum, peer, compare_marks(own, &theirs).text);

@@ -4,6 +4,7 @@
 #include "broker/quorum/handle_voter_change.h"
 #include "broker/quorum/history_check.h"
 #include "broker/quorum/peer_table.h"
+#include "broker/quorum/old_copy.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "broker/quorum/voter_set.h"
@@ -212,6 +213,7 @@ void quorum_leader_update_watermark(struct quorum *quorum)
     }
     ASSERT(count > 0 && count == quorum->voter_count);
     qsort(ends, (size_t)count, sizeof ends[0], descending);
+    old_copy_on_replicated(quorum, MIN(ends[count - 1], quorum->high_watermark));
     int64_t end = ends[count / 2]; /* a majority has all records below this offset */
     int64_t written = log_end(quorum->log);
     end = round_down_to_batch(quorum, end < written ? end : written);

@@ -26,9 +26,10 @@
  * empty, it follows a leader but does not help to create a cluster: it sends no Vote request, which
  * would report the empty log, and grants none to an empty candidate. A sole voter fails.
  *
- * Restored disks: an old copy of a voter's files cannot be recognized, but may lack records that
- * the voter has acknowledged. After a restart, and until it hears from a leader, a voter therefore
- * becomes a candidate only with the pre-votes of all voters, for up to restart_wait_ms.
+ * Restored disks: an old copy of a voter's files may lack records that the voter has acknowledged.
+ * The other voters recognize it unless it is newer than what they know (old_copy.h). After a
+ * restart, and until it hears from a leader, a voter therefore also becomes a candidate only with
+ * the pre-votes of all voters, for up to restart_wait_ms.
  *
  * Other histories: controllers that all start empty or from old copies are another cluster, even
  * with the same cluster id. A node neither follows them nor counts their votes (history_check.h).

@@ -35,6 +35,12 @@ struct quorum_history_check {
     struct logger_limit response_error;
 };
 
+/* The state of old_copy.c that is stored in quorum-state. */
+struct quorum_old_copy {
+    int64_t replicated_end; /* The logs of all voters have reached this offset. */
+    bool is_detected;       /* This node's disk is an old copy, and has not caught up. */
+};
+
 enum quorum_epoch_source { EPOCH_IN_REQUEST, EPOCH_IN_RESPONSE };
 
 struct quorum {
@@ -63,8 +69,10 @@ struct quorum {
     /* False while a node that started with an empty disk or an unreadable quorum-state file is not
      * yet allowed to vote. See "Wiped disks" in quorum.h. */
     bool voting_enabled;
-    int64_t high_watermark; /* -1 if unknown */
-    int64_t deadline_ms;    /* when the current role times out; INT64_MAX for never */
+    struct quorum_old_copy old_copy;
+    int64_t old_copy_store_at_ms; /* the earliest monotonic time at which it is stored again */
+    int64_t high_watermark;       /* -1 if unknown */
+    int64_t deadline_ms;          /* when the current role times out; INT64_MAX for never */
     struct env_timer timer;
     int32_t min_timeout_ms; /* see quorum_set_min_timeout() */
     struct quorum_candidate candidate;
@@ -397,6 +405,8 @@ void quorum_state_file_open(struct quorum *quorum);
 void quorum_state_file_write(struct quorum *quorum); /* starts persisting quorum->election */
 /* Rereads the file, and rewrites it if it has changed. Does nothing during a write. */
 void quorum_state_file_recheck(struct quorum *quorum);
+/* Like quorum_state_file_write(), but no request or response waits for it. */
+void quorum_state_file_refresh(struct quorum *quorum);
 void quorum_state_file_close(struct quorum *quorum);
 
 /* Adds one control record to the batch, and resets `value`. */

@@ -5,7 +5,8 @@
  *
  * Kafka's fields have no checksum, so a flipped bit could change the epoch or the vote unnoticed.
  * The file therefore also holds two checksummed copies of the state, in a field that Kafka ignores.
- * Kafka's fields are read only from a file without that field.
+ * Kafka's fields are read only from a file without that field. The field also holds the state of
+ * old_copy.h, twice.
  *
  * Failure modes: a file that differs from the known state is written again. If startup cannot
  * recover the state, the node does not vote until it knows an epoch in which it cannot have voted
@@ -19,6 +20,7 @@
 
 static const char copies_field[] = "barnabasCopies";
 static const char copy_prefix[] = "state/";
+static const char old_copy_prefix[] = "replicated/";
 
 /* Appends "state/EPOCH/LEADER/VOTED/DIRECTORY/CRC". The CRC-32C covers the text before it. */
 static void format_copy(const struct quorum_election *state, struct bytes *out)
@@ -66,6 +68,37 @@ static bool find_intact_copy(const struct bytes *content, struct quorum_election
     return false;
 }
 
+/* Appends "replicated/OFFSET/DETECTED/CRC". */
+static void format_old_copy(const struct quorum_old_copy *state, struct bytes *out)
+{
+    size_t start = out->size;
+    bytes_printf(out, "%s%" PRId64 "/%d/", old_copy_prefix, state->replicated_end,
+                 state->is_detected);
+    bytes_printf(out, "%08" PRIx32, crc32c(out->data + start, out->size - start));
+}
+
+/* Returns the first intact value, or the state of a node that knows nothing. */
+static struct quorum_old_copy parse_old_copy(const struct bytes *content)
+{
+    for (size_t at = 0; at < content->size; at++) {
+        char text[64] = "";
+        memcpy(text, content->data + at, MIN(content->size - at, sizeof text - 1));
+        if (strncmp(text, old_copy_prefix, strlen(old_copy_prefix)) != 0) {
+            continue;
+        }
+        char *end = NULL;
+        struct quorum_old_copy state = {.replicated_end =
+                                            strtoll(text + strlen(old_copy_prefix), &end, 10)};
+        state.is_detected = strncmp(end, "/1", 2) == 0;
+        LOCAL_BYTES(expected);
+        format_old_copy(&state, &expected);
+        if (strncmp(text, (const char *)expected.data, expected.size) == 0) {
+            return state;
+        }
+    }
+    return (struct quorum_old_copy){0};
+}
+
 static void format_kafka_fields(const struct quorum *quorum, const struct quorum_election *state,
                                 struct bytes *out)
 {
@@ -98,6 +131,11 @@ static void format_state(const struct quorum *quorum, const struct quorum_electi
     format_copy(state, out);
     bytes_printf(out, "\",\"");
     format_copy(state, out);
+    bool has_old_copy_state = quorum->old_copy.replicated_end > 0 || quorum->old_copy.is_detected;
+    for (int i = 0; has_old_copy_state && i < 2; i++) {
+        bytes_printf(out, "\",\"");
+        format_old_copy(&quorum->old_copy, out);
+    }
     bytes_printf(out, "\"]}");
 }
 
@@ -197,6 +235,7 @@ static void on_read_done(struct quorum *quorum)
     struct quorum_state_file *file = &quorum->state_file;
     struct quorum_election found;
     if (file->error == ERR_NONE) {
+        quorum->old_copy = parse_old_copy(&file->content);
         file->error = parse_state(&file->content, &found, &file->text);
         err_wrap(&file->text, "%s", file->path);
     }
@@ -337,8 +376,13 @@ void quorum_state_file_open(struct quorum *quorum)
 
 void quorum_state_file_write(struct quorum *quorum)
 {
+    quorum->state_file.latest_sequence++;
+    quorum_state_file_refresh(quorum);
+}
+
+void quorum_state_file_refresh(struct quorum *quorum)
+{
     struct quorum_state_file *file = &quorum->state_file;
-    file->latest_sequence++;
     if (!quorum->voting_enabled) {
         /* This node has lost its earlier votes and may not vote yet. Do not write the file,
          * because after a restart a valid file would allow the node to vote. */

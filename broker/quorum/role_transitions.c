@@ -17,6 +17,7 @@
 #include "broker/quorum/handle_voter_change.h"
 #include "broker/quorum/kraft_version.h"
 #include "broker/quorum/peer_table.h"
+#include "broker/quorum/old_copy.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
 
@@ -261,6 +262,7 @@ void quorum_become_leader(struct quorum *quorum)
     ASSERT(quorum->state_file.durable.leader_id == quorum->config.node_id);
     enter_role(quorum, QUORUM_LEADER);
     quorum_end_restart_wait(quorum);
+    old_copy_on_caught_up(quorum);
     quorum->candidate.attempts = 0;
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
@@ -309,6 +311,7 @@ void quorum_become_sole_leader(struct quorum *quorum)
     struct quorum_peer *self = quorum_find_voter(quorum, id);
     ASSERT(self != NULL);
     self->ballot = BALLOT_GRANTED;
+    old_copy_on_caught_up(quorum);
     env_info(quorum->env, "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter",
              id, quorum->election.epoch);
     quorum_state_file_write(quorum);

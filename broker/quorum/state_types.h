@@ -182,6 +182,7 @@ struct quorum_peer {
     enum quorum_ballot ballot;
     bool connection_refused; /* the peer refused the connection for a Vote request */
     bool has_empty_log;      /* the peer's last Vote message showed that its log is empty */
+    bool is_old_copy;        /* the peer's last response showed it (old_copy.h) */
     /* The peer has reported its epoch. A node with a wiped disk needs every voter's epoch before it
      * may vote (see quorum.h). */
     bool epoch_known;

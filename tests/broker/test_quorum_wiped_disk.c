@@ -61,8 +61,16 @@ static void copy_file(void *ctx, const char *path, const uint8_t *data, size_t s
     copy->count++;
 }
 
-/* As above, but B's disk is restored from a copy, so B does not know that it has lost records. B
- * and C wait for A, though not for ever. */
+static void restore_copy(struct member *member, struct disk_copy *copy)
+{
+    for (int i = 0; i < copy->count; i++) {
+        sim_disk_put(member->node, copy->paths[i], copy->contents[i].data, copy->contents[i].size);
+        bytes_free(&copy->contents[i]);
+    }
+}
+
+/* As above, but B's disk is restored from a copy that is as new as C's log, so neither knows that B
+ * has lost records. B and C wait for A, though not for ever. */
 static void restored_voter_does_not_elect_a_lagging_node(void **state)
 {
     (void)state;
@@ -79,10 +87,7 @@ static void restored_voter_does_not_elect_a_lagging_node(void **state)
     cluster_expect_progress(&cluster, 10000);
     member_crash(restored, SIM_POWER);
     member_crash(leader, SIM_POWER);
-    for (int i = 0; i < copy.count; i++) {
-        sim_disk_put(restored->node, copy.paths[i], copy.contents[i].data, copy.contents[i].size);
-        bytes_free(&copy.contents[i]);
-    }
+    restore_copy(restored, &copy);
     member_start(restored);
     member_start(behind);
     assert_false(cluster_run(&cluster, cluster_has_leader, 6000));
@@ -94,6 +99,96 @@ static void restored_voter_does_not_elect_a_lagging_node(void **state)
     member_start(restored);
     member_start(behind);
     cluster_expect_progress(&cluster, 20000);
+    cluster_destroy(&cluster);
+}
+
+enum { HAD_OTHER_DISK = 1, MEETS_LEADER = 2, OLD_COPY_VARIANTS = 4 };
+
+/* Lets the voter fetch past `offset`, but not up to the leader's high watermark. */
+static void catch_up_partly(struct member *member, int64_t offset)
+{
+    member_start(member);
+    for (int ms = 0; member->quorum == NULL || quorum_role(member->quorum) != QUORUM_FOLLOWER ||
+                     log_durable_end(quorum_log(member->quorum)) <= offset;
+         ms++) {
+        assert_in_range(ms, 0, 10000);
+        cluster_run(&cluster, NULL, 1);
+    }
+    assert_true(log_assigned_end(quorum_log(member->quorum)) < cluster.committed_end);
+    member_crash(member, SIM_POWER);
+}
+
+/* A and B commit records that C lacks, and B returns with a disk that is older than C's log. B and
+ * C wait for A without a limit. With both variants, this is `sim --servers 3 --seed 4` of
+ * cef90e221. */
+static void voters_recognize_an_old_copy(void **state)
+{
+    (void)state;
+    for (unsigned variant = 0; variant < OLD_COPY_VARIANTS; variant++) {
+        cluster_init(&cluster, 70 + variant, 3, 0);
+        cluster.settings = "controller.quorum.fetch.max.bytes=100";
+        cluster_start(&cluster);
+        cluster_expect_progress(&cluster, 10000);
+        struct member *leader = cluster_leader(&cluster);
+        struct member *behind = cluster_other_voter(&cluster, leader, NULL);
+        struct member *restored = cluster_other_voter(&cluster, leader, behind);
+        struct disk_copy copy = {0};
+        sim_disk_walk(restored->node, "/data", copy_file, &copy);
+        if (variant & HAD_OTHER_DISK) {
+            member_crash(restored, SIM_POWER);
+            member_wipe(restored);
+            cluster_expect_progress(&cluster, 10000);
+            member_start(restored);
+        }
+        cluster_run(&cluster, NULL, variant & HAD_OTHER_DISK ? 2000 : 61000);
+        cluster_expect_progress(&cluster, 10000);
+        cluster_run(&cluster, NULL, 1000);
+        member_crash(behind, SIM_POWER);
+        int64_t behind_end = cluster.committed_end;
+        for (int i = 0; i < 20; i++) {
+            cluster_expect_progress(&cluster, 10000);
+        }
+        member_crash(restored, SIM_POWER);
+        restore_copy(restored, &copy);
+        if (variant & MEETS_LEADER) {
+            catch_up_partly(restored, behind_end);
+        }
+        member_crash(leader, SIM_POWER);
+        member_start(restored);
+        member_start(behind);
+        assert_false(cluster_run(&cluster, cluster_has_leader, 60000));
+        member_start(leader);
+        cluster_expect_progress(&cluster, 20000);
+        cluster_run(&cluster, NULL, 5000);
+        member_crash(leader, SIM_KILL);
+        cluster_expect_progress(&cluster, 20000); /* This election needs B's vote. */
+        cluster_destroy(&cluster);
+    }
+}
+
+/* The disks of a cluster are rarely copied at the same moment. */
+static void all_voters_elect_the_newest_copy(void **state)
+{
+    (void)state;
+    cluster_init(&cluster, 80, 3, 0);
+    cluster_start(&cluster);
+    cluster_expect_progress(&cluster, 10000);
+    struct disk_copy copies[2] = {0};
+    for (int i = 0; i < 2; i++) {
+        sim_disk_walk(cluster.members[i].node, "/data", copy_file, &copies[i]);
+    }
+    cluster_run(&cluster, NULL, 61000);
+    cluster_expect_progress(&cluster, 10000);
+    cluster_run(&cluster, NULL, 1000);
+    for (int i = 0; i < 3; i++) {
+        member_crash(&cluster.members[i], SIM_POWER);
+    }
+    for (int i = 0; i < 2; i++) {
+        restore_copy(&cluster.members[i], &copies[i]);
+    }
+    cluster_start(&cluster);
+    cluster_expect_progress(&cluster, 20000);
+    assert_ptr_equal(cluster_leader(&cluster), &cluster.members[2]);
     cluster_destroy(&cluster);
 }
 
@@ -226,6 +321,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node)),
         cmocka_unit_test(restored_voter_does_not_elect_a_lagging_node),
+        cmocka_unit_test(voters_recognize_an_old_copy),
+        cmocka_unit_test(all_voters_elect_the_newest_copy),
         SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader)),
         SLOW_TEST(cmocka_unit_test(a_new_cluster_outlives_its_first_leader)),
         cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),

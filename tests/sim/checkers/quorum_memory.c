@@ -64,6 +64,12 @@ void quorum_memory_check(struct quorum_memory *memory, const struct server *serv
                          "server %d may vote straight after the loss of its disk", server->id);
     }
     memory->was_wiped = false;
+    const struct simulation *run = server->simulation;
+    if (quorum->old_copy.is_detected && run->stats->restores + run->stats->false_quorums == 0) {
+        report_violation(&server->simulation->status,
+                         "server %d takes its disk for an old copy, but none was restored",
+                         server->id);
+    }
     check_vote(memory, server, quorum);
     if (quorum->role == QUORUM_LEADER && quorum->election.epoch != memory->led_epoch) {
         memory->led_epoch = quorum->election.epoch;

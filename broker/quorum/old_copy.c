@@ -1,0 +1,94 @@
+#include "broker/quorum/old_copy.h"
+
+#include "broker/quorum/peer_table.h"
+
+enum { STORE_INTERVAL_MS = 60000 };
+
+static void advance(struct quorum *quorum, int64_t end_offset)
+{
+    int64_t now_ms = env_now_ms(quorum->env);
+    if (end_offset <= quorum->old_copy.replicated_end) {
+        return;
+    }
+    quorum->old_copy.replicated_end = end_offset;
+    if (now_ms >= quorum->old_copy_store_at_ms) {
+        quorum->old_copy_store_at_ms = now_ms + STORE_INTERVAL_MS;
+        quorum_state_file_refresh(quorum);
+    }
+}
+
+void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset)
+{
+    ASSERT(quorum->role == QUORUM_LEADER && end_offset <= quorum->high_watermark);
+    const struct quorum_history *history = &quorum->history;
+    /* A removed voter returns if its removal is truncated. */
+    bool is_changing = history->voters_count > 0 &&
+                       history->voters[history->voters_count - 1]->offset >= quorum->high_watermark;
+    if (!is_changing && quorum_has_remote_voters(quorum)) {
+        advance(quorum, end_offset);
+    }
+}
+
+void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark *mark,
+                        int32_t voter_ids[QUORUM_VOTERS_MAX])
+{
+    mark->replicated_end = quorum->old_copy.replicated_end;
+    mark->is_old_copy = quorum->old_copy.is_detected;
+    mark->log_end = log_assigned_end(quorum->log);
+    mark->voter_ids.items = voter_ids;
+    mark->voter_ids.count = 0;
+    FOR_EACH_VOTER(quorum, i) {
+        ASSERT(mark->voter_ids.count < QUORUM_VOTERS_MAX);
+        voter_ids[mark->voter_ids.count++] = quorum->peers[i].voter.id;
+    }
+}
+
+void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
+                          const struct quorum_history_mark *mark)
+{
+    int64_t end_offset = mark->replicated_end;
+    peer->is_old_copy = mark->is_old_copy ||
+                        (mark->log_end >= 0 && mark->log_end < quorum->old_copy.replicated_end);
+    /* A node that lags may not know yet that it has been removed. */
+    bool is_voter =
+        quorum_self_is_voter(quorum) &&
+        ARRAY_ANY(id, mark->voter_ids.items, mark->voter_ids.count, *id == quorum->config.node_id);
+    bool has_won_pre_vote = quorum->role == QUORUM_CANDIDATE || quorum->role == QUORUM_LEADER;
+    if (!quorum->voting_enabled || !is_voter || has_won_pre_vote) {
+        return;
+    }
+    int64_t log_end_offset = log_assigned_end(quorum->log);
+    if (end_offset <= log_end_offset) {
+        advance(quorum, end_offset);
+        return;
+    }
+    if (quorum->old_copy.is_detected) {
+        return;
+    }
+    env_warn(quorum->env,
+             "quorum: the disk of node %" PRId32 " is an old copy: its metadata log ends at offset "
+             "%" PRId64 ", but had reached %" PRId64 ". Until the node has caught up with a "
+             "leader, its vote counts only if all voters are running. If there is no leader, "
+             "start the other controllers, or see " RUNBOOK_LOST_QUORUM,
+             quorum->config.node_id, log_end_offset, end_offset);
+    quorum->old_copy.is_detected = true;
+    quorum_state_file_write(quorum);
+}
+
+void old_copy_on_caught_up(struct quorum *quorum)
+{
+    struct quorum_old_copy *state = &quorum->old_copy;
+    /* The log is shorter if an operator has recovered the quorum from an earlier offset. */
+    state->replicated_end = MIN(state->replicated_end, log_assigned_end(quorum->log));
+    if (state->is_detected) {
+        env_info(quorum->env, "quorum: node %" PRId32 " has caught up, and its vote counts again",
+                 quorum->config.node_id);
+        state->is_detected = false;
+        quorum_state_file_refresh(quorum);
+    }
+}
+
+void old_copy_on_wiped_peer(struct quorum *quorum)
+{
+    quorum->old_copy_store_at_ms = 0;
+}
