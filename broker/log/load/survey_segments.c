@@ -20,7 +20,8 @@ struct segment_survey {
     struct log_facts *facts;
     struct epochs saved_epochs; /* those of the file, and the last one of the commit point */
     struct segment_facts *segment;
-    bool hides_end; /* A read has failed, so the end of the log is unknown. */
+    int64_t recovered_end; /* The leader epochs below this offset have been rebuilt. */
+    bool hides_end;        /* A read has failed, so the end of the log is unknown. */
 };
 
 static struct segment_context context_of(const struct segment_survey *s)
@@ -42,13 +43,32 @@ static struct segment_context context_of(const struct segment_survey *s)
         .read_errors_are_damage = traits->keeps_damage};
 }
 
+/* Notes that the log continues at `offset` in `epoch`. Compaction may have removed the batches with
+ * which this epoch and earlier ones began, so the file supplies the starts that lie in the gap. A
+ * file that is right about one offset is right about the earlier ones (KIP-101). */
+static void recover_epoch(const struct segment_survey *s, int32_t epoch, int64_t offset)
+{
+    struct epochs *epochs = &s->facts->epochs;
+    if (offset > s->recovered_end && epoch > epochs_last(epochs)) {
+        bool confirms_file = epochs_at(&s->saved_epochs, offset) == epoch;
+        int64_t trusted_end = confirms_file ? offset : MIN(offset, s->facts->saved_epochs_end);
+        FOR_EACH(saved, s->saved_epochs.entries, s->saved_epochs.count) {
+            if (saved->start_offset >= s->recovered_end && saved->start_offset < trusted_end &&
+                saved->epoch > epochs_last(epochs) && saved->epoch <= epoch) {
+                (void)epochs_assign(epochs, saved->epoch, saved->start_offset);
+            }
+        }
+    }
+    (void)epochs_assign(epochs, epoch, offset);
+}
+
 static void on_batch(void *ctx, const struct scanned_batch *found)
 {
-    const struct segment_survey *s = ctx;
+    struct segment_survey *s = ctx;
     const struct survey_observer *observer = s->survey->observer;
     if (s->segment->reading == SEGMENT_RECOVERED) {
-        epochs_assign(&s->facts->epochs, found->batch.partition_leader_epoch,
-                      found->batch.base_offset);
+        recover_epoch(s, found->batch.partition_leader_epoch, found->batch.base_offset);
+        s->recovered_end = batch_next_offset(&found->batch);
     }
     if (observer != NULL) {
         observer->advance(observer->ctx, found, found->batch.size);
@@ -170,7 +190,8 @@ static struct segment_checkpoint *resume_at_checkpoint(struct segment_survey *s)
                      facts->segment_checkpoints.count) {
         if (checkpoint->summary.base_offset == s->segment->summary.base_offset) {
             FOR_EACH(entry, checkpoint->epochs.entries, checkpoint->epochs.count) {
-                (void)epochs_assign(&facts->epochs, entry->epoch, entry->start_offset);
+                recover_epoch(s, entry->epoch, entry->start_offset);
+                s->recovered_end = checkpoint->summary.end_offset;
             }
             return checkpoint;
         }
@@ -353,7 +374,8 @@ enum err survey_segments(const struct survey *survey, struct log_facts *facts)
     if (!is_settled || facts->files.damage_files.count > 0 ||
         !survey_indexes_use_manifest(survey, facts)) {
         if (first_recovered < bases->count) {
-            (void)epochs_truncate_end(&facts->epochs, bases->items[first_recovered]);
+            s.recovered_end = bases->items[first_recovered];
+            (void)epochs_truncate_end(&facts->epochs, s.recovered_end);
             read_checkpoints(survey, facts, bases->items[first_recovered]);
         }
         e = read_segments(&s, first_recovered);

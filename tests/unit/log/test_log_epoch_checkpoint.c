@@ -81,11 +81,30 @@ static void test_epoch_starts_in_truncated_gap(void **state)
     fixture_free(fx);
 }
 
+/* Compaction has removed the batch with which epoch 0 began, and recovery reads that segment. */
+static void test_recovery_keeps_compacted_epoch_start(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(true);
+    log_begin_epoch(fx->log, 0);
+    assert_int_equal(put(fx, "a"), 0);
+    assert_int_equal(put(fx, "a"), 0);
+    roll_and_compact(fx);
+    assert_string_equal(describe_log(fx), "a1");
+    fixture_crash(fx, SIM_KILL);
+    fixture_restart(fx);
+    fx->config.verify = true;
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_epoch_at(fx->log, 0), 0);
+    fixture_free(fx);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_begun_while_others_are_saved),
         cmocka_unit_test(test_epoch_starts_in_truncated_gap),
+        cmocka_unit_test(test_recovery_keeps_compacted_epoch_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
