@@ -554,11 +554,111 @@ static void test_assignment_waits_for_commit(void **state)
     fixture_free(f);
 }
 
+static struct modern_member *find_member(struct fixture *f, const char *id)
+{
+    enum kafka_error error = KAFKA_NONE;
+    struct group_shard *shard = groups_find_shard(f->groups, wire_str("g"), &error);
+    return modern_member_find(modern_group_find(&consumer_protocol, shard, wire_str("g")),
+                              wire_str(id));
+}
+
+static void append_and_reload(struct fixture *f, struct modern_batch *batch)
+{
+    assert_int_equal(modern_append(batch), KAFKA_NONE);
+    fixture_run(f, 100);
+    reload_coordinator(f);
+}
+
+/* The static member "a" owns all partitions at epoch 2. */
+static struct fixture *fixture_with_static_member(void)
+{
+    struct fixture *f = fixture_with_jobs();
+    call_free(SEND(f, "a", .instance = "i"));
+    expect_targets(f, "2/2 a=4");
+    assert_int_equal(await_heartbeat(SEND(f, "a", .instance = "i", .epoch = 1)), KAFKA_NONE);
+    return f;
+}
+
+/* The batch in which "b" replaced "a" was skipped, and perhaps the one before or after it. */
+static void test_successor_rejoins_after_a_lost_replacement(void **state)
+{
+    (void)state;
+    static const struct {
+        bool has_leave, has_assignment;
+    } logs[] = {{true, true}, {false, true}, {true, false}};
+    FOR_EACH(log, logs, ARRAY_LENGTH(logs)) {
+        struct fixture *f = fixture_with_static_member();
+        if (log->has_leave) {
+            assert_int_equal(await_heartbeat(SEND(f, "a", .instance = "i", .epoch = -2)),
+                             KAFKA_NONE);
+        }
+        struct modern_batch batch = modern_batch_of(find_member(f, "a")->group);
+        if (log->has_assignment) {
+            modern_write_current(&batch, "b", &(struct current_assignment){.epoch = 2});
+        }
+        append_and_reload(f, &batch);
+        assert_int_equal(await_heartbeat(SEND(f, "older", .instance = "i", .epoch = 1)),
+                         KAFKA_FENCED_INSTANCE_ID);
+        assert_int_equal(await_heartbeat(SEND(f, "b", .instance = "i", .epoch = 2)),
+                         KAFKA_UNKNOWN_MEMBER_ID);
+        assert_int_equal(await_heartbeat(SEND(f, "b", .instance = "i")), KAFKA_NONE);
+        reload_coordinator(f);
+        assert_int_equal(await_heartbeat(SEND(f, "b", .instance = "i", .epoch = 2)), KAFKA_NONE);
+        fixture_free(f);
+    }
+}
+
+/* The removal of "a" was skipped, and "b" then joined with its instance ID. */
+static void test_former_static_member_loses_its_instance_id(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_static_member();
+    const struct modern_member *a = find_member(f, "a");
+    struct modern_batch batch = modern_batch_of(a->group);
+    modern_write_member(&batch, "b", a->metadata, &a->target, &a->current);
+    append_and_reload(f, &batch);
+    assert_int_equal(await_heartbeat(SEND(f, "b", .instance = "i", .epoch = -1)), KAFKA_NONE);
+    assert_int_equal(await_heartbeat(SEND(f, "c", .instance = "i")), KAFKA_NONE);
+    fixture_free(f);
+}
+
+/* The log has only an earlier, empty target of "a". */
+static void test_assignment_follows_a_lost_target(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_static_member();
+    const struct modern_member *a = find_member(f, "a");
+    struct modern_batch batch = modern_batch_of(a->group);
+    modern_write_member(&batch, "a", a->metadata, &(struct partition_set){0}, &a->current);
+    append_and_reload(f, &batch);
+    assert_int_equal(await_heartbeat(SEND(f, "a", .instance = "i", .epoch = 2)), KAFKA_NONE);
+    expect_targets(f, "3/3 a=4");
+    fixture_free(f);
+}
+
+/* Most heartbeats omit the subscription, so the member would stay without partitions. */
+static void test_member_rejoins_after_a_lost_subscription(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_static_member();
+    struct modern_batch batch = modern_batch_of(find_member(f, "a")->group);
+    modern_write_current(&batch, "b", &(struct current_assignment){.epoch = 2});
+    append_and_reload(f, &batch);
+    assert_int_equal(await_heartbeat(SEND(f, "b", .epoch = 2)), KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(await_heartbeat(SEND(f, "b")), KAFKA_NONE);
+    expect_targets(f, "3/3 a=2 b=2");
+    fixture_free(f);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_job_outlives_its_heartbeat),
         cmocka_unit_test(test_assignment_follows_a_lost_group_epoch),
+        cmocka_unit_test(test_successor_rejoins_after_a_lost_replacement),
+        cmocka_unit_test(test_former_static_member_loses_its_instance_id),
+        cmocka_unit_test(test_assignment_follows_a_lost_target),
+        cmocka_unit_test(test_member_rejoins_after_a_lost_subscription),
         cmocka_unit_test(test_member_joins_during_job),
         cmocka_unit_test(test_static_member_is_replaced_during_job),
         cmocka_unit_test(test_group_empties_during_job),

@@ -229,7 +229,7 @@ static bool fill_classic_members(const struct modern_group *group,
         ASSERT(subscription != NULL);
         value->members.items[value->members.count++] = (struct group_metadata_value_member){
             .member_id = wire_str(m->id),
-            .group_instance_id = consumer_metadata(m)->instance_id,
+            .group_instance_id = m->profile.instance_id,
             .client_id = consumer_metadata(m)->client_id,
             .client_host = consumer_metadata(m)->client_host,
             .rebalance_timeout = consumer_metadata(m)->rebalance_timeout_ms,

@@ -20,7 +20,10 @@ bool modern_field_is_blank(struct wire_str text)
 static enum kafka_error admit(struct modern_heartbeat *h, const struct modern_group *group)
 {
     struct modern_member *same_id = modern_member_find(group, h->member_id);
-    struct modern_member *same_instance = modern_member_find_static(group, h->instance_id);
+    /* A member whose record was lost takes its instance ID back from its predecessor. */
+    struct modern_member *same_instance = modern_member_lacks_metadata(same_id)
+                                              ? NULL
+                                              : modern_member_find_static(group, h->instance_id);
     h->member = same_instance != NULL ? same_instance : same_id;
     if (h->member == NULL && group != NULL && (int64_t)HASH_COUNT(group->members) >= h->max_size) {
         return modern_heartbeat_reject(
@@ -44,6 +47,14 @@ static enum kafka_error admit(struct modern_heartbeat *h, const struct modern_gr
                                  "the member id and the instance id belong to different members");
 }
 
+/* Returns true if the sender has replaced `holder` in records that were all lost before the load. A
+ * predecessor that still runs was removed from the group, and so has an older epoch. */
+static bool is_lost_successor(const struct modern_heartbeat *h, const struct modern_member *holder)
+{
+    return holder->joined_ms == 0 && holder->current.epoch == EPOCH_STATIC_LEAVE &&
+           h->member_epoch >= holder->group->assignment_epoch;
+}
+
 static enum kafka_error identify(struct modern_heartbeat *h, const struct modern_group *group)
 {
     if (group == NULL) {
@@ -55,6 +66,9 @@ static enum kafka_error identify(struct modern_heartbeat *h, const struct modern
     }
     enum kafka_error error =
         modern_member_identify(group, h->member_id, h->instance_id, &h->member);
+    if (error == KAFKA_FENCED_INSTANCE_ID && is_lost_successor(h, h->member)) {
+        error = KAFKA_UNKNOWN_MEMBER_ID;
+    }
     if (error != KAFKA_NONE) {
         return modern_heartbeat_reject(
             h, error,

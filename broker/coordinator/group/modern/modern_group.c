@@ -24,12 +24,18 @@ struct modern_member *modern_member_find_static(const struct modern_group *group
     return member;
 }
 
+bool modern_member_lacks_metadata(const struct modern_member *member)
+{
+    return member != NULL && member->metadata == member->group->protocol->blank_metadata;
+}
+
 enum kafka_error modern_member_identify(const struct modern_group *group, struct wire_str member_id,
                                         struct wire_str instance_id, struct modern_member **member)
 {
     *member = instance_id.size >= 0 ? modern_member_find_static(group, instance_id)
                                     : modern_member_find(group, member_id);
-    if (*member == NULL) {
+    /* A member repeats a lost subscription or instance ID only when it rejoins. */
+    if (*member == NULL || modern_member_lacks_metadata(modern_member_find(group, member_id))) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
     return wire_str_is(member_id, (*member)->id) ? KAFKA_NONE : KAFKA_FENCED_INSTANCE_ID;
@@ -129,6 +135,27 @@ void modern_group_start_timers(struct group *base)
             modern_member_start_rebalance_timer(m);
         }
     }
+}
+
+/* Returns true if the member has reached a target whose record was in a skipped range. */
+static bool has_lost_target(const struct modern_member *member)
+{
+    const struct current_assignment *current = &member->current;
+    return current->epoch >= member->group->assignment_epoch &&
+           partition_set_overlap(&current->assigned, &member->target) < current->assigned.count;
+}
+
+void modern_group_on_loaded(struct group *base)
+{
+    struct modern_group *group = base->membership;
+    for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
+        if (has_lost_target(m)) {
+            /* Some partitions may be in no target. The next heartbeat finds that the hash differs,
+             * and raises the epoch. */
+            group->metadata_hash = 0;
+        }
+    }
+    modern_group_start_timers(base);
 }
 
 struct group_timing modern_group_timing(const struct modern_group *group)

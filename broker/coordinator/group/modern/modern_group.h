@@ -216,6 +216,9 @@ struct modern_group *modern_group_find(const struct modern_protocol *protocol,
 struct modern_member *modern_member_find(const struct modern_group *group, struct wire_str id);
 struct modern_member *modern_member_find_static(const struct modern_group *group,
                                                 struct wire_str instance_id);
+/* Returns true if only its assignments show that the member exists, because its own record was in a
+ * skipped range of the log. `member` may be NULL. */
+bool modern_member_lacks_metadata(const struct modern_member *member);
 /* Finds the sender of a request. Errors: UNKNOWN_MEMBER_ID and FENCED_INSTANCE_ID. */
 enum kafka_error modern_member_identify(const struct modern_group *group, struct wire_str member_id,
                                         struct wire_str instance_id, struct modern_member **member);
@@ -234,6 +237,7 @@ enum kafka_error modern_group_check_fetch(struct group *base, struct wire_str me
                                           int32_t member_epoch);
 bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics);
 void modern_group_start_timers(struct group *base);
+void modern_group_on_loaded(struct group *base);
 void modern_group_report_awaited(const struct group *base, struct activity_report *report);
 /* Returns the broker's settings for the group's protocol, with the group's overrides. */
 struct group_timing modern_group_timing(const struct modern_group *group);

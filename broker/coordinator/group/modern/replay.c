@@ -24,6 +24,17 @@ void modern_index_topics(struct modern_group *group, struct name_list names, int
     }
 }
 
+/* Two members have one instance ID if the tombstone of the first was in a skipped range. The later
+ * record wins, and the former member remains as a dynamic one until its session expires. */
+static void release_instance_id(struct modern_group *group, struct wire_str instance_id)
+{
+    struct modern_member *former = modern_member_find_static(group, instance_id);
+    if (former != NULL) {
+        HASH_DELETE(hh_instance, group->static_members, former);
+        former->profile.instance_id = WIRE_STR_NULL;
+    }
+}
+
 /* The index_ functions add to the group's derived fields if `delta` is 1, and subtract if it is -1.
  */
 static void index_metadata(struct modern_member *member, int delta)
@@ -39,6 +50,7 @@ static void index_metadata(struct modern_member *member, int delta)
     }
     group->stored_bytes += delta * member->charged_bytes;
     if (instance_id.size >= 0 && delta > 0) {
+        release_instance_id(group, instance_id);
         HASH_ADD_KEYPTR(hh_instance, group->static_members, instance_id.data,
                         (unsigned)instance_id.size, member);
     } else if (instance_id.size >= 0) {

@@ -307,7 +307,7 @@ static bool list_subscriptions(const struct group *base, struct string_set *topi
 static void on_loaded(struct group *base)
 {
     struct streams_group *group = base->membership;
-    modern_group_start_timers(base);
+    modern_group_on_loaded(base);
     /* A member must not mistake this coordinator's endpoint epochs for those of the last one. */
     if (group->modern.members != NULL) {
         group->endpoint_epoch += (base->shard->base.epoch % 1000 + 1) * 1000000;
