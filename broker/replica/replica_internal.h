@@ -334,6 +334,9 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
 void replica_rename_to_stray(struct replica *replica, const char *reason);
 /* Does the same for a directory that lacks the replica's topic id. */
 void replica_rename_other_topic(struct replica *replica);
+/* Sets aside the directory that a dropped replica could not open, which may be another topic's.
+ * During a shutdown, this is left to the next start. */
+void replica_set_aside_unopened(const struct replica *replica);
 
 /* Stops following, closes the online replica's log, and reopens it empty. The directory is renamed
  * by compaction_set_aside. */

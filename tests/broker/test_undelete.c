@@ -445,6 +445,24 @@ static void test_a_hold_outlasts_the_absence_of_its_only_replica(void **state)
     assert_int_equal(read_from(0), 10);
 }
 
+static void test_a_log_that_cannot_be_opened_is_held_and_erased(void **state)
+{
+    (void)state;
+    char path[128];
+    start(ONE_BROKER);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", RETENTION, "10000");
+    brokers_produce(t, "t", 10);
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+    brokers_stop(t, 1);
+    brokers_empty_partition(t, 1, path);
+    brokers_start(t, 1);
+    brokers_await_leader(t, 1, "t", false);
+    delete_topic();
+    assert_non_null(held_dir(1));
+    brokers_run(t, 20000);
+    assert_null(held_dir(1));
+}
+
 static void test_a_missing_setting_shortens_no_hold(void **state)
 {
     (void)state;
@@ -1062,6 +1080,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_brings_back_records_configs_and_offsets, stop),
         cmocka_unit_test_teardown(test_a_hold_survives_an_unreadable_row, stop),
         cmocka_unit_test_teardown(test_a_hold_outlasts_the_absence_of_its_only_replica, stop),
+        cmocka_unit_test_teardown(test_a_log_that_cannot_be_opened_is_held_and_erased, stop),
         cmocka_unit_test_teardown(test_a_missing_setting_shortens_no_hold, stop),
         cmocka_unit_test_teardown(test_replaces_a_newer_topic, stop),
         cmocka_unit_test_teardown(test_an_unfinished_directory_does_not_replace_a_held_log, stop),

@@ -627,6 +627,7 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
 struct stray_search {
     struct replica_manager *manager;
     struct log_dir *dir;
+    const struct replica *dropped; /* NULL at startup */
 };
 
 static void on_stray(void *ctx, const char *topic, int32_t partition, const struct uuid *topic_id)
@@ -645,6 +646,39 @@ static void on_stray(void *ctx, const char *topic, int32_t partition, const stru
         log_dir_rename_stray(dir, topic, partition, reason, NULL, NULL);
     } else if (strcmp(topic, "__cluster_metadata") != 0) {
         log_dir_rename_unassigned(dir, topic, partition, NULL, reason, NULL, NULL);
+    }
+}
+
+static void on_unopened(void *ctx, const char *topic, int32_t partition,
+                        const struct uuid *topic_id)
+{
+    const struct stray_search *search = ctx;
+    const struct replica *dropped = search->dropped;
+    if (partition != dropped->key.partition || strcmp(topic, dropped->topic) != 0) {
+        return;
+    }
+    const struct image *image = search->manager->image;
+    const struct replica *owner = replicas_find(search->manager, topic_id, partition);
+    if (image != NULL && uuid_equal(topic_id, &dropped->key.topic_id) &&
+        (dropped->is_held || image_topic_by_id(image, topic_id) == NULL)) {
+        held_replicas_add_unopened(dropped, search->dir); /* Without a hold, a review erases it. */
+    } else if (owner == NULL || owner->dir != search->dir) {
+        on_stray(ctx, topic, partition, topic_id);
+    }
+}
+
+void replica_set_aside_unopened(const struct replica *replica)
+{
+    struct replica_manager *manager = replica->manager;
+    ASSERT(replica->log == NULL && replica->deleting);
+    for (int i = 0; manager->closed == NULL && i < manager->dir_count; i++) {
+        struct log_dir *dir = manager->dirs[i];
+        if (!log_dir_failed(dir) &&
+            (dir == replica->dir ||
+             log_dir_has_partition(dir, replica->topic, replica->key.partition,
+                                   &replica->key.topic_id))) {
+            log_dir_each_unopened(dir, on_unopened, &(struct stray_search){manager, dir, replica});
+        }
     }
 }
 
@@ -668,7 +702,7 @@ void replicas_rename_strays(struct replica_manager *manager)
     for (int i = 0; i < manager->dir_count; i++) {
         if (!log_dir_failed(manager->dirs[i])) {
             log_dir_each_unopened(manager->dirs[i], on_stray,
-                                  &(struct stray_search){manager, manager->dirs[i]});
+                                  &(struct stray_search){manager, manager->dirs[i], NULL});
             log_dir_prune_remnants(manager->dirs[i], is_hosted, manager);
             log_dir_prune_missing(manager->dirs[i], is_offline, manager);
         }

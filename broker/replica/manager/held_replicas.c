@@ -24,6 +24,12 @@ void held_replicas_add_closed(struct replica *replica)
     log_free(replica->log);
 }
 
+void held_replicas_add_unopened(const struct replica *replica, struct log_dir *dir)
+{
+    held_logs_add(dir, replica->topic, replica->key.partition, &replica->key.topic_id, -1,
+                  current_mark(replica->manager));
+}
+
 struct unopened_search {
     const struct replica_manager *manager;
     struct log_dir *dir;

@@ -26,6 +26,8 @@ struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, co
 void held_replicas_catch_up(struct replica_manager *manager);
 /* Frees the replica's closed log, and holds its files. */
 void held_replicas_add_closed(struct replica *replica);
+/* Holds the files that a replica without a log has in `dir`. */
+void held_replicas_add_unopened(const struct replica *replica, struct log_dir *dir);
 /* Empty or old metadata also lacks a hold, so only its history shows whether the hold has ended. */
 enum mark_history held_replicas_compare_mark(const struct replica_manager *manager,
                                              struct held_mark mark);

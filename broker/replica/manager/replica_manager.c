@@ -272,6 +272,7 @@ void replica_discard(struct replica *replica)
 {
     struct replica_manager *manager = replica->manager;
     ASSERT(replica->log == NULL && replica->deleting);
+    replica_set_aside_unopened(replica);
     replica_name_freed(replica);
     replica_free(replica);
     replicas_opening_ended(manager);
@@ -336,6 +337,7 @@ void replica_drop(struct replica *replica, enum role_event event)
     if (replica->log != NULL) {
         start_delete(replica);
     } else {
+        replica_set_aside_unopened(replica);
         replica_free(replica);
     }
 }

@@ -639,6 +639,40 @@ static void test_sole_replica_restores_high_watermark(void **state)
     fixture_free(f);
 }
 
+/* The second topic is deleted before its replica finds the directory of the first, or after a full
+ * disk has prevented the rename. */
+static void test_stray_of_deleted_replica(void **state)
+{
+    (void)state;
+    for (int has_failed = 0; has_failed < 2; has_failed++) {
+        struct fixture *f = fixture_new(40);
+        struct record_list list = {0};
+        struct wait wait;
+        struct uuid old = fixture_topic(f, "orders", 1, local_only, 1);
+        append(fixture_replica(f, old, 0), &wait, -1, -1, -1);
+        fixture_wait(f, &wait.done);
+        fixture_close(f);
+        put_remove(&list, old);
+        struct uuid id = uuid_from_number(5);
+        put_topic(&list, "orders", id);
+        put_partition(&list, id, 0, 1, local_only, 1);
+        fixture_open(f);
+        fixture_apply(f, &list);
+        if (has_failed) {
+            sim_disk_fail(f->node, 1U << SIM_RENAME, "orders-0", 1, ERR_NO_SPACE, true);
+            fixture_run(f, 3000);
+            sim_disk_heal(f->node);
+        }
+        assert_true(sim_disk_exists(f->node, "/data/logs/orders-0"));
+        put_remove(&list, id);
+        fixture_apply(f, &list);
+        fixture_run(f, 3000);
+        assert_false(sim_disk_exists(f->node, "/data/logs/orders-0"));
+        fixture_close(f);
+        fixture_free(f);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -657,6 +691,7 @@ TEST_MAIN()
         cmocka_unit_test(test_delete_and_recreate),
         SLOW_TEST(cmocka_unit_test(test_delete_and_recreate_many)),
         cmocka_unit_test(test_stray),
+        cmocka_unit_test(test_stray_of_deleted_replica),
         cmocka_unit_test(test_failed_log),
         cmocka_unit_test(test_unopenable),
         cmocka_unit_test(test_high_watermark_survives),
