@@ -170,9 +170,11 @@ void retention_step(struct log *log)
     }
     bool more = below_start(log, count);
     if (!log->dir->space.full) {
-        /* The next retention check takes the missing snapshot, or tries again. */
+        /* Unless the missing snapshot is being written, the next retention check tries again. */
         size_t covered = snapshot_covered_segments(log, count);
-        more = more && covered == count;
+        more = covered == count ? more
+                                : ARRAY_ANY(segment, log->segments, log->segment_count,
+                                            (*segment)->snapshot == SNAPSHOT_PENDING);
         count = covered;
     }
     if (count == 0) {

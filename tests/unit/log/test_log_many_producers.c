@@ -176,10 +176,10 @@ static void test_deletion_waits_for_a_snapshot(void **state)
         if (variant > 1) {
             settle(fx);
         }
-        for (int check = 0; check < 2; check++) {
-            log_apply_retention(fx->log, log_end(fx->log));
-            settle(fx);
-        }
+        /* The deletion is checkpointed before the snapshot is on disk. */
+        sim_disk_latency(fx->node, SIM_OPEN, (struct sim_latency){.min_us = 5000, .max_us = 5000});
+        log_apply_retention(fx->log, log_end(fx->log));
+        settle(fx);
         assert_true(fx->log->segments[0]->base_offset > PRODUCERS);
         crash_and_check_producers(fx, 0);
         fixture_free(fx);
