@@ -30,8 +30,10 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME barnabas)
 generate_file(barnabas.bash barnabas completion bash)
 generate_file(barnabas.zsh barnabas completion zsh)
 install_help(barnabas 1 ../console/docs ${CMAKE_CURRENT_BINARY_DIR})
-# The console's advice names this page, and an operator's machine has no broker.
-install(FILES ../broker/docs/runbooks.md DESTINATION share/doc/barnabas)
+# The console's advice names these pages, and an operator's machine has no broker.
+foreach(page credentials.md disks.md repair.md runbooks.md setup.md)
+  install(FILES ../broker/docs/${page} DESTINATION share/doc/barnabas)
+endforeach()
 
 if(BARNABAS_BROKER)
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME barnabasd)

@@ -6,6 +6,7 @@
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/base/guides.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
  * eligible leader replicas (KIP-966) and cordoned directories. */
@@ -179,8 +180,8 @@ static void report_unreadable_rows(const struct controller *controller)
                 break;
             }
             env_warn(controller->env,
-                     "controller: row %.200s of the stored table %s %s, and is kept unchanged; see "
-                     "\"Unreadable rows\" in stored-tables.md. Its value begins with: %.100s",
+                     "controller: row %.200s of the stored table %s %s, and is kept unchanged; "
+                     "see " GUIDE_UNREADABLE_ROWS ". Its value begins with: %.100s",
                      row->key, stored_table_defs[table].name,
                      row->status == STORED_LATER_VERSION ? "was written by a later release"
                                                          : "is malformed",

@@ -1,10 +1,11 @@
 /* Checks the files that only the metadata log has: its snapshots. */
 #include "broker/inspect/verify_internal.h"
 #include "broker/quorum/snapshot.h"
+#include "common/base/guides.h"
 
 const char verify_metadata_remedy[] =
-    "start every controller. The node copies the metadata from one that has it; if none does, see "
-    "'Damaged metadata' in the operations guide. Check the disk.";
+    "start every controller. The node copies the metadata from one that has it; if none does, "
+    "see " GUIDE_DAMAGED_METADATA ". Check the disk.";
 
 static void verify_snapshot(struct verify *v, struct verify_file file, const char *remedy)
 {

@@ -16,6 +16,7 @@
 #include "broker/log/append/metadata_headers.h"
 #include "broker/quorum/snapshot.h"
 #include "broker/quorum/voter_recovery.h"
+#include "common/base/guides.h"
 
 const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t offset)
 {
@@ -145,8 +146,8 @@ static void fail_without_peers(struct quorum *quorum)
     describe_gap(quorum, &cause);
     err_set(&text,
             "%s. This node knows no other controller to copy the metadata from. List the others "
-            "in controller.quorum.bootstrap.servers, or see \"Damaged metadata\" in the "
-            "operations guide to use a broker's copy or a backup",
+            "in controller.quorum.bootstrap.servers, or see " GUIDE_DAMAGED_METADATA
+            " to use a broker's copy",
             cause.text);
     quorum_fail(quorum, ERR_CORRUPT, &text);
 }
@@ -159,8 +160,8 @@ void quorum_report_damage(struct quorum *quorum)
         env_error(quorum->env,
                   "quorum: %s. Node %" PRId32
                   " cannot apply later metadata or lead until it has copied these records from "
-                  "another controller. If this persists, start all controllers, and see "
-                  "\"Damaged metadata\" in the operations guide",
+                  "another controller. If this persists, start all controllers, and "
+                  "see " GUIDE_DAMAGED_METADATA,
                   cause.text, quorum->config.node_id);
     }
     if (quorum->state_file.unreadable && !quorum->voting_enabled &&

@@ -5,6 +5,7 @@
  * Committed record batches that this node appended as leader are delivered from an in-memory cache.
  * Other batches are read from the metadata log in chunks. */
 #include "broker/quorum/quorum_internal.h"
+#include "common/base/guides.h"
 
 static bool is_running(const struct quorum *quorum)
 {
@@ -60,10 +61,9 @@ static void complete_read(struct quorum *quorum)
     }
     if (read->error != ERR_NONE || read->bytes == NULL || read->next_offset <= read->offset) {
         if (read->error == ERR_NONE) {
-            err_set(
-                &read->text,
-                "this committed record is no longer in the log. Most voters may have been "
-                "restored from older copies; see \"Backup and restore\" in the operations guide");
+            err_set(&read->text,
+                    "this committed record is no longer in the log. Most voters may have been "
+                    "restored from older copies; see " GUIDE_DISK_COPIES);
         }
         err_wrap(&read->text, "cannot read the metadata log at offset %" PRId64, read->offset);
         RELEASE_AND_NULL(buf_unref, read->bytes);

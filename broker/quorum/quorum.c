@@ -5,6 +5,7 @@
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
+#include "common/base/guides.h"
 #include "common/wire/kafka_error.h"
 
 struct uuid quorum_topic_id(void)
@@ -58,7 +59,7 @@ static void log_opened(void *ctx, struct log *log, const struct log_open_result 
     }
     if (opened->error != ERR_NONE) {
         struct err_text text;
-        const char *remedy = "; see \"Damaged metadata\" in the operations guide";
+        const char *remedy = "; see " GUIDE_DAMAGED_METADATA;
         err_set(&text, "cannot load the metadata log segments: %s%s", opened->text.text,
                 opened->error == ERR_CORRUPT ? remedy : "");
         quorum_fail(quorum, opened->error, &text);

@@ -6,6 +6,7 @@
 #include "broker/config/sasl_config.h"
 #include "broker/security/tls_settings.h"
 #include "broker/setup/setup_internal.h"
+#include "common/base/guides.h"
 #include "common/base/ini_merge.h"
 #include "common/base/node_files.h"
 #include "common/net/tls.h"
@@ -302,7 +303,7 @@ enum broker_exit node_config_check_age(struct setup *setup)
         return SETUP_FAIL(
             setup, BROKER_EXIT_REFUSED,
             "the files in %s are older than the revocation list %s: copy the current ones. If the "
-            "cluster's directory is from a backup, see \"An outdated directory\" in credentials.md",
+            "cluster's directory is from a backup, see " GUIDE_OUTDATED_DIR,
             setup->options->source, list->path);
     }
     return BROKER_EXIT_OK;

@@ -1,4 +1,5 @@
 /* `cluster init`: writes the cluster's directory and its context, and prints what to do next. */
+#include "common/base/guides.h"
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
 #include "console/app/cluster_rotation.h"
@@ -186,7 +187,7 @@ static void print_warnings(const struct cluster_dir *dir, const struct file_cont
     if (!layout->credentials.requires_certificates) {
         PRINT_ERROR(
             "warning: every host that this cluster has ever had is a super user until --rotate all "
-            "is complete; see \"A cluster that 0.11.0 created\" in credentials.md");
+            "is complete; see " GUIDE_SHARED_PASSWORD);
     } else if (dir->before.cluster_id != NULL &&
                layout->credentials.stage == dir->before.credentials.stage &&
                layout->credentials.crl_number != dir->before.credentials.crl_number) {

@@ -1,5 +1,6 @@
 #include "console/provision/cluster_layout.h"
 
+#include "common/base/guides.h"
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
 #include "common/base/utf8.h"
@@ -199,7 +200,7 @@ static enum err change_dirs(struct change *c, struct layout_node *node, const ch
         if (!list_has_item(c->arena, data_dirs, dir)) {
             return ERR_FAIL(c->text, ERR_INVALID,
                             "--data-dirs omits %.200s, where %.100s keeps data: list it too. To "
-                            "give up a directory, follow \"Moving replicas\" in disks.md",
+                            "give up a directory, follow " GUIDE_MOVING_REPLICAS,
                             dir, node->host);
         }
     }

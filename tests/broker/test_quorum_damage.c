@@ -410,7 +410,7 @@ static void sole_voter_without_a_copy_names_the_file_and_the_remedy(void **state
         cluster_run(&cluster, NULL, 2000);
         assert_non_null(member->failure);
         assert_non_null(strstr(member->failure, path.path));
-        assert_non_null(strstr(member->failure, "operations guide"));
+        assert_non_null(strstr(member->failure, "repair.md"));
         assert_int_equal(search_files(member, -1).damaged_files, 1);
         cluster_destroy(&cluster);
     }

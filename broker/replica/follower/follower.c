@@ -28,6 +28,7 @@
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/state/move_throttle.h"
 #include "broker/tier/follower_state.h"
+#include "common/base/guides.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/legacy_message.h"
 #include "common/wire/messages/fetch.h"
@@ -225,7 +226,7 @@ static bool refuse_truncation(struct replica *replica, int64_t offset)
         replica_log_line(replica, LOGGER_ERROR,
                          "%s-%d: broker %d lacks the committed offsets %lld to %lld, although no "
                          "unclean election took place; this replica keeps them and stops "
-                         "replicating. See \"Backup and restore\" in the operations guide",
+                         "replicating. See " GUIDE_REPLICA_CONFLICT,
                          replica->topic, replica->key.partition, following->source,
                          (long long)offset, (long long)replica->high_watermark - 1);
     }

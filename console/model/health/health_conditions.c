@@ -1,6 +1,7 @@
 #include "console/model/health/health_conditions.h"
 
 #include "common/base/disk_account.h"
+#include "common/base/guides.h"
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
 #include "console/model/health/voters.h"
@@ -410,7 +411,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "replica_conflict", .severity = MODEL_HEALTH_CRITICAL,
         .what = "replicas in conflict with their leader",
         .cause = "the leader lacks committed records, as after a restore from an old copy",
-        .advice = "see Backup and restore in the operations guide",
+        .advice = "see " GUIDE_REPLICA_CONFLICT,
         .view = "partitions", .name = "in conflict",
         .count = damage_count_conflicts, .describe = damage_describe_conflicts,
         .alerts[0] = {.name = "BarnabasReplicaConflict",
@@ -866,7 +867,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "two_voters", .severity = MODEL_HEALTH_WARNING,
         .what = "voters missing",
         .cause = "the failure of either of the two voters stops the controller",
-        .advice = "add a third; see \"Replacing a live host\" in setup.md",
+        .advice = "add a third; see " GUIDE_LIVE_HOST,
         .view = "quorum", .unfiltered = true,
         .count = count_missing_voters, .describe = describe_two_voters,
         .alerts[0] = {.name = "BarnabasTwoVoters", .duration = "15m",
@@ -1000,7 +1001,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "disk_at_limit", .severity = MODEL_HEALTH_WARNING,
         .what = "disks at their limit",
         .cause = "requests queue at the device, which delays clients",
-        .advice = "add IOPS, throughput or disks; see 'Sizing a disk' in disks.md",
+        .advice = "add IOPS, throughput or disks; see " GUIDE_DISK_SIZING,
         .view = "log-dirs", .unfiltered = true,
         .alerts[0] = {.name = "BarnabasDiskAtLimit", .duration = MINUTES(HEALTH_SLOW_MINUTES),
             .expr = "avg_over_time(barnabas_log_dir_at_limit[5m]) > 0.5",

@@ -1,6 +1,7 @@
 /* Decides from the responses to DescribeQuorum which voters of the metadata quorum work. */
 #pragma once
 
+#include "common/base/guides.h"
 #include "console/model/snapshot/model.h"
 
 /* Returns true if the voter is the quorum leader or has recently fetched from it. */
@@ -24,5 +25,5 @@ struct model_voters model_count_voters(const struct model *m);
 bool model_voter_is_one_of_three(const struct model *m, int32_t node);
 
 #define VOTERS_TWO_REFUSAL                                                                         \
-    "two voters would remain, which tolerate no failure. First add one (\"Replacing a live "       \
-    "host\" in setup.md), or pass --allow-two-voters"
+    "two voters would remain, which tolerate no failure. First add one (" GUIDE_LIVE_HOST          \
+    "), or pass --allow-two-voters"
