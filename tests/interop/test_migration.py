@@ -211,7 +211,7 @@ class Migration:
 
     def step(self, heading, number, node, status=0):
         for program, *args in guide_steps.commands('migration.md', heading, number, {
-                'host1:9092': '%s --command-config %s' % (node.address, self.admin), '/etc/kafka': node.root, '--broker 1': '--broker %d' % node.node_id}):
+                'host1:9092': '%s --command-config %s' % (node.address, self.admin), '/etc/kafka': node.root, 'check 1': 'check %d' % node.node_id}):
             if program != 'systemctl':
                 self.run(*{'barnabas': [BARNABAS, '--timeout', '60'], 'barnabasd': [BARNABASD]}[program], *args, status=status)
             elif args[0] == 'disable':
