@@ -1,3 +1,4 @@
+add_subdirectory(http_store)
 add_subdirectory(s3)
 module(os USES s3 metrics env http_request net_layers net base
   LINKS Headers::CURL PkgConfig::LIBUV Headers::MICROHTTPD PkgConfig::SYSTEMD Threads::Threads)

@@ -502,9 +502,10 @@ static const struct source {
     {AWS_CREDENTIALS_INSTANCE, "the instance metadata", search_instance},
 };
 
-static enum err fetch_credentials(const struct credentials_config *config, int64_t now_ms,
-                                  struct credentials *out, struct err_text *text)
+static enum err fetch_credentials(const void *ctx, int64_t now_ms, struct credentials *out,
+                                  struct err_text *text)
 {
+    const struct credentials_config *config = ctx;
     struct err_text profile_problem = {""};
     FOR_EACH(source, SOURCES, ARRAY_LENGTH(SOURCES)) {
         bool is_required = config->source != AWS_CREDENTIALS_ANY;
@@ -541,8 +542,9 @@ static enum err fetch_credentials(const struct credentials_config *config, int64
 }
 
 /* The lock is not held during a fetch, so that other jobs go on with the current credentials. */
-enum err credentials_get(struct credentials_cache *cache, const struct credentials_config *config,
-                         int64_t now_ms, struct credentials *out, struct err_text *text)
+enum err credentials_get_from(struct credentials_cache *cache, credentials_fetch_fn *fetch,
+                              const void *ctx, int64_t now_ms, struct credentials *out,
+                              struct err_text *text)
 {
     pthread_mutex_lock(&cache->lock);
     *out = cache->current;
@@ -557,7 +559,7 @@ enum err credentials_get(struct credentials_cache *cache, const struct credentia
         return ERR_NONE;
     }
     struct credentials fetched = {0};
-    enum err e = fetch_credentials(config, now_ms, &fetched, text);
+    enum err e = fetch(ctx, now_ms, &fetched, text);
     if (e != ERR_NONE) {
         return is_valid ? ERR_NONE : e;
     }
@@ -568,6 +570,12 @@ enum err credentials_get(struct credentials_cache *cache, const struct credentia
                           : MAX(fetched.expires_ms - RENEW_MARGIN_MS, now_ms + RENEW_RETRY_MS);
     pthread_mutex_unlock(&cache->lock);
     return ERR_NONE;
+}
+
+enum err credentials_get(struct credentials_cache *cache, const struct credentials_config *config,
+                         int64_t now_ms, struct credentials *out, struct err_text *text)
+{
+    return credentials_get_from(cache, fetch_credentials, config, now_ms, out, text);
 }
 
 void credentials_note_rejection(struct credentials_cache *cache)

@@ -77,6 +77,13 @@ struct credentials_cache {
  * Thread-safe. Errors: ERR_ACCESS and ERR_CANCELLED. */
 enum err credentials_get(struct credentials_cache *cache, const struct credentials_config *config,
                          int64_t now_ms, struct credentials *out, struct err_text *text);
+/* Fills the zeroed `out`, or returns an error of credentials_get(). */
+typedef enum err credentials_fetch_fn(const void *ctx, int64_t now_ms, struct credentials *out,
+                                      struct err_text *text);
+/* Like credentials_get(), for the credentials of another service. */
+enum err credentials_get_from(struct credentials_cache *cache, credentials_fetch_fn *fetch,
+                              const void *ctx, int64_t now_ms, struct credentials *out,
+                              struct err_text *text);
 /* Makes the next call fetch the credentials again, but not more often than once a second. */
 void credentials_note_rejection(struct credentials_cache *cache);
 

@@ -1,1 +1,1 @@
-module(s3 USES aws env base LINKS PkgConfig::OPENSSL Threads::Threads)
+module(s3 USES http_store aws env base)

@@ -1,0 +1,1 @@
+module(http_store USES aws env base LINKS PkgConfig::OPENSSL Threads::Threads)
