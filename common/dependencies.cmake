@@ -114,7 +114,7 @@ if(SNAPPY_FOUND AND SNAPPY_VERSION VERSION_LESS 1.1.8)
 endif()
 
 loaded_library(CURL libcurl.so.4 MODULES libcurl>=7.76 DEBIAN libcurl4 RPM libcurl BREW curl PROGRAMS barnabasd barnabas
-  FEATURE "S3, AWS IAM, schema registries and Kafka Connect")
+  FEATURE "S3, Azure, AWS IAM, schema registries and Kafka Connect")
 loaded_library(GSSAPI libgssapi_krb5.so.2 MODULES krb5-gssapi>=1.18 krb5 DEBIAN libgssapi-krb5-2 RPM krb5-libs BREW krb5
   PROGRAMS barnabasd barnabas FEATURE "Kerberos (GSSAPI)")
 loaded_library(JOSE libjose.so.0 MODULES jose>=11 DEBIAN libjose0 RPM libjose BREW jose PROGRAMS barnabasd barnabas

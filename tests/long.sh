@@ -12,7 +12,7 @@
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
 #   damage       truncated files and flipped bits, and 300 crashes of three nodes with damage to a file or an object on MinIO
-#   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS and Garage; 20 restores of Kafka Streams
+#   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS, Garage and Azurite; 20 restores of Kafka Streams
 #   namespaces   network and process faults, with brokers in network namespaces
 #   incidents    the console's verdicts, restarts and advice under seeded faults, against real clients (needs root)
 #   healthy      an hour under load, in which the console must raise no warning (needs root)

@@ -2,6 +2,7 @@
  * within those ranges, until all have their maximum or seven eighths of the limit are assigned. */
 #include "broker/config/memory_plan.h"
 
+#include "broker/config/azure_settings.h"
 #include "broker/config/disk_threads.h"
 
 #define PART_SIZE_SETTING "rsm.config.storage.s3.multipart.upload.part.size"
@@ -65,7 +66,7 @@ static const struct planned_spec {
     [PLANNED_SHARE_LOAD] = {"loading share groups", LOAD_BUFFER, 1, 1, 4 * KIB, 0,
                             "share.coordinator.load.buffer.size",
                             "share.coordinator.state.topic.num.partitions"},
-    /* An upload to S3 also holds a part. */
+    /* An upload to S3 or Azure also holds a part. */
     [PLANNED_COPIER_THREADS] = {"uploads", ON_TIERING | IS_COUNT, 20, 2 * MIB, 1,
                                 .setting = "remote.log.manager.copier.thread.pool.size"},
     /* A reader downloads whole indexes. A second thread keeps one slow object from stopping all. */
@@ -114,6 +115,8 @@ static int64_t planned_unit_bytes(const struct broker_settings *bs, enum planned
     if (item == PLANNED_COPIER_THREADS &&
         settings_is_set(values, "rsm.config.storage.s3.bucket.name")) {
         bytes += settings_int(values, PART_SIZE_SETTING);
+    } else if (item == PLANNED_COPIER_THREADS && settings_is_set(values, AZURE_CONTAINER_SETTING)) {
+        bytes += settings_int(values, AZURE_BLOCK_SIZE_SETTING);
     }
     if ((spec->flags & IS_COUNT) && settings_bool(values, "rsm.config.encryption.enabled")) {
         bytes += settings_int(values, "rsm.config.chunk.size");
@@ -273,8 +276,11 @@ int64_t memory_plan_excess_bytes(const struct broker_settings *bs, struct err_te
     }
     if (plan.items[PLANNED_COPIER_THREADS].unit_bytes > 0) {
         bytes_printf(
-            &remedy, "%s%s, or unset remote.log.storage.system.enable",
+            &remedy, "%s%s%s, or unset remote.log.storage.system.enable",
             settings_is_set(bs->values, PART_SIZE_SETTING) ? ", or lower " PART_SIZE_SETTING : "",
+            settings_is_set(bs->values, AZURE_BLOCK_SIZE_SETTING)
+                ? ", or lower " AZURE_BLOCK_SIZE_SETTING
+                : "",
             settings_bool(bs->values, "rsm.config.encryption.enabled")
                 ? ", or lower rsm.config.chunk.size"
                 : "");

@@ -1,8 +1,10 @@
 #include "broker/config/remote_storage_config.h"
 
+#include "broker/config/azure_settings.h"
 #include "broker/config/config_internal.h"
 #include "broker/config/config_report.h"
 #include "broker/config/loader_internal.h"
+#include "broker/config/store_values.h"
 #include "common/libraries/libraries.h"
 
 #define ROOT             "rsm.config.storage.root"
@@ -24,13 +26,20 @@
 #define KEY_PAIR_ID      "rsm.config.encryption.key.pair.id"
 
 #define S3_CLASS        "io.aiven.kafka.tieredstorage.storage.s3.S3Storage"
+#define AZURE_CLASS     "io.aiven.kafka.tieredstorage.storage.azure.AzureBlobStorage"
 #define DIRECTORY_CLASS "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage"
 #define AWS_PACKAGE     "software.amazon.awssdk.auth.credentials."
 
-#define LOWER_CASE   "abcdefghijklmnopqrstuvwxyz0123456789"
-#define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZ" LOWER_CASE
-
 enum { PREFIX_MAX_BYTES = 600, ENCRYPTED_CHUNK_MAX_BYTES = 64 << 20 };
+
+static const struct backend {
+    const char *class_name;
+    const char *location_setting; /* Selects the backend if no class is named. */
+} BACKENDS[] = {
+    [OBJECT_STORE_DIRECTORY] = {DIRECTORY_CLASS, ROOT},
+    [OBJECT_STORE_S3] = {S3_CLASS, BUCKET},
+    [OBJECT_STORE_AZURE] = {AZURE_CLASS, AZURE_CONTAINER_SETTING},
+};
 
 static const char *const PROVIDER_CLASSES[AWS_CREDENTIAL_SOURCES] = {
     [AWS_CREDENTIALS_ANY] = AWS_PACKAGE "DefaultCredentialsProvider",
@@ -41,38 +50,19 @@ static const char *const PROVIDER_CLASSES[AWS_CREDENTIAL_SOURCES] = {
     [AWS_CREDENTIALS_INSTANCE] = AWS_PACKAGE "InstanceProfileCredentialsProvider",
 };
 
-/* Returns NULL for an empty value too, because configuration templates often produce one. */
-static const char *get_text(const struct broker_settings *bs, const char *name)
-{
-    const char *value = settings_string(bs->values, name);
-    return value != NULL && value[0] != '\0' ? value : NULL;
-}
-
 static int64_t get_limit(const struct broker_settings *bs, const char *name)
 {
     return settings_has_value(bs->values, name) ? settings_long(bs->values, name) : 0;
 }
 
-static bool consists_of(const char *text, const char *characters)
-{
-    return text[strspn(text, characters)] == '\0';
-}
-
-/* Returns the part of an http:// or https:// URL after its scheme, or NULL. */
-static const char *skip_scheme(const char *url)
-{
-    return starts_with(url, "http://") || starts_with(url, "https://") ? strchr(url, '/') + 2
-                                                                       : NULL;
-}
-
 /* A wildcard certificate does not cover a bucket name with a dot. */
 static bool needs_path_style(const struct s3_config *s3)
 {
-    const char *host = s3->endpoint_url != NULL ? skip_scheme(s3->endpoint_url) : NULL;
+    const char *host = s3->endpoint_url != NULL ? store_values_skip_scheme(s3->endpoint_url) : NULL;
     size_t length = host != NULL ? strcspn(host, ":/") : 0;
     return (host != NULL &&
             (memchr(host, '.', length) == NULL || strspn(host, "0123456789.") == length)) ||
-           (s3->bucket != NULL && !consists_of(s3->bucket, LOWER_CASE "-"));
+           (s3->bucket != NULL && !store_values_consists_of(s3->bucket, LOWER_CASE "-"));
 }
 
 /* Returns AWS_CREDENTIAL_SOURCES for an unknown class. */
@@ -88,23 +78,25 @@ static enum aws_credential_source find_provider(const char *name)
 
 static struct s3_config get_s3_config(const struct broker_settings *bs)
 {
-    bool has_ca_file = get_text(bs, CA_FILE) != NULL;
+    bool has_ca_file = store_values_get(bs, CA_FILE) != NULL;
     struct s3_config s3 = {
-        .bucket = get_text(bs, BUCKET),
-        .region = get_text(bs, REGION),
-        .endpoint_url = get_text(bs, ENDPOINT),
+        .bucket = store_values_get(bs, BUCKET),
+        .region = store_values_get(bs, REGION),
+        .endpoint_url = store_values_get(bs, ENDPOINT),
         .verify_certificate =
             settings_bool(bs->values, "rsm.config.storage.aws.certificate.check.enabled"),
-        .ca_file = get_text(bs, has_ca_file ? CA_FILE : "javax.net.ssl.trustStore"),
-        .ca_file_password = has_ca_file ? NULL : get_text(bs, "javax.net.ssl.trustStorePassword"),
-        .access_key_id = get_text(bs, ACCESS_KEY),
-        .secret_access_key = get_text(bs, SECRET_KEY),
-        .session_token = get_text(bs, SESSION_TOKEN),
-        .credentials_file = get_text(bs, CREDENTIALS_FILE),
-        .credential_source = find_provider(get_text(bs, PROVIDER)),
-        .storage_class = get_text(bs, "rsm.config.storage.s3.storage.class"),
-        .server_side_encryption = get_text(bs, "rsm.config.storage.s3.server.side.encryption"),
-        .kms_key_id = get_text(bs, KMS_KEY),
+        .ca_file = store_values_get(bs, has_ca_file ? CA_FILE : "javax.net.ssl.trustStore"),
+        .ca_file_password =
+            has_ca_file ? NULL : store_values_get(bs, "javax.net.ssl.trustStorePassword"),
+        .access_key_id = store_values_get(bs, ACCESS_KEY),
+        .secret_access_key = store_values_get(bs, SECRET_KEY),
+        .session_token = store_values_get(bs, SESSION_TOKEN),
+        .credentials_file = store_values_get(bs, CREDENTIALS_FILE),
+        .credential_source = find_provider(store_values_get(bs, PROVIDER)),
+        .storage_class = store_values_get(bs, "rsm.config.storage.s3.storage.class"),
+        .server_side_encryption =
+            store_values_get(bs, "rsm.config.storage.s3.server.side.encryption"),
+        .kms_key_id = store_values_get(bs, KMS_KEY),
         .part_bytes = settings_int(bs->values, "rsm.config.storage.s3.multipart.upload.part.size"),
         .call_timeout_ms = get_limit(bs, "rsm.config.storage.s3.api.call.timeout"),
         .attempt_timeout_ms = get_limit(bs, "rsm.config.storage.s3.api.call.attempt.timeout"),
@@ -123,26 +115,38 @@ static const char *find_private_key_file(const struct broker_settings *bs, const
     char name[256];
     struct setting_info info;
     snprintf(name, sizeof name, KEY_PAIRS ".%s.private.key.file", id);
-    return settings_info_of(bs->values, name, &info) ? get_text(bs, name) : NULL;
+    return settings_info_of(bs->values, name, &info) ? store_values_get(bs, name) : NULL;
+}
+
+static enum object_store_kind select_backend(const struct broker_settings *bs)
+{
+    const char *name = store_values_get(bs, BACKEND);
+    for (size_t i = 0; i < ARRAY_LENGTH(BACKENDS); i++) {
+        if (name != NULL ? str_equal(name, BACKENDS[i].class_name)
+                         : store_values_get(bs, BACKENDS[i].location_setting) != NULL) {
+            return (enum object_store_kind)i;
+        }
+    }
+    return OBJECT_STORE_S3;
 }
 
 struct remote_storage_config remote_storage_config_get(const struct broker_settings *bs)
 {
-    const char *backend = get_text(bs, BACKEND);
-    const char *root = get_text(bs, ROOT);
-    bool is_directory = backend != NULL ? strcmp(backend, DIRECTORY_CLASS) == 0 : root != NULL;
     struct remote_storage_config config = {
-        .store = {is_directory ? OBJECT_STORE_DIRECTORY : OBJECT_STORE_S3, root, get_s3_config(bs)},
+        .store = {.kind = select_backend(bs),
+                  .root = store_values_get(bs, ROOT),
+                  .s3 = get_s3_config(bs)},
         .key_prefix = settings_string(bs->values, "rsm.config.key.prefix"),
         .chunk_bytes = settings_int(bs->values, "rsm.config.chunk.size"),
     };
+    azure_settings_parse(bs, &config.store.azure); /* check_azure() reports its problem. */
     struct setting_list ids = settings_list(bs->values, KEY_PAIRS);
     for (size_t i = 0; i < ids.count && i < REMOTE_KEY_PAIRS_MAX; i++) {
         config.key_pairs[config.key_pair_count++] =
             (struct remote_key_pair){ids.items[i], find_private_key_file(bs, ids.items[i])};
     }
     if (settings_bool(bs->values, "rsm.config.encryption.enabled")) {
-        config.encryption_key_pair_id = get_text(bs, KEY_PAIR_ID);
+        config.encryption_key_pair_id = store_values_get(bs, KEY_PAIR_ID);
     }
     return config;
 }
@@ -162,29 +166,13 @@ static void require(const struct checker *checker, bool is_valid, const char *na
     }
 }
 
-static bool is_endpoint_url(const char *url)
-{
-    const char *host = skip_scheme(url);
-    if (host == NULL || strlen(url) > 256 || !consists_of(host, ALPHANUMERIC ".-_~:[]/")) {
-        return false;
-    }
-    const char *rest = host + strcspn(host, host[0] == '[' ? "]" : ":/");
-    rest += *rest == ']';
-    if (*rest != ':') {
-        return rest > host;
-    }
-    char *end = NULL;
-    long port = strtol(rest + 1, &end, 10);
-    return rest > host && port > 0 && port <= UINT16_MAX && (*end == '\0' || *end == '/');
-}
-
 static void check_credentials(const struct checker *checker, const struct s3_config *s3)
 {
     if (checker->report->has_unresolved_variable) {
         return;
     }
     bool has_key = s3->access_key_id != NULL;
-    bool has_provider = get_text(checker->settings, PROVIDER) != NULL;
+    bool has_provider = store_values_get(checker->settings, PROVIDER) != NULL;
     require(checker, !has_key || s3->secret_access_key != NULL, ACCESS_KEY,
             "the access key has no secret: set " SECRET_KEY);
     require(checker, has_key || s3->secret_access_key == NULL, SECRET_KEY,
@@ -203,7 +191,8 @@ static void check_credentials(const struct checker *checker, const struct s3_con
 static void check_s3(const struct checker *checker, const struct s3_config *s3)
 {
     require(checker, s3->bucket != NULL, BUCKET,
-            "tiered storage needs an object store: name a bucket, or a directory in " ROOT);
+            "tiered storage needs an object store: name a bucket, a container "
+            "in " AZURE_CONTAINER_SETTING ", or a directory in " ROOT);
     if (s3->bucket == NULL) {
         return;
     }
@@ -211,20 +200,23 @@ static void check_s3(const struct checker *checker, const struct s3_config *s3)
     require(checker, library_load(&library_curl, "S3", &text) == ERR_NONE, BUCKET, text.text);
     require(checker,
             strlen(s3->bucket) <= 255 && strchr(ALPHANUMERIC, s3->bucket[0]) != NULL &&
-                consists_of(s3->bucket, ALPHANUMERIC ".-_"),
+                store_values_consists_of(s3->bucket, ALPHANUMERIC ".-_"),
             BUCKET,
             "the value is not a bucket name: give the name without s3://, and put any path "
             "into rsm.config.key.prefix");
     require(checker, s3->region != NULL, REGION,
             "Amazon S3 needs the bucket's region: set it, or set " ENDPOINT " for another server");
     require(checker,
-            s3->region == NULL ||
-                (strlen(s3->region) < 64 && consists_of(s3->region, ALPHANUMERIC "-_.")),
+            s3->region == NULL || (strlen(s3->region) < 64 &&
+                                   store_values_consists_of(s3->region, ALPHANUMERIC "-_.")),
             REGION, "the value is not the name of a region (expected a name such as eu-west-1)");
-    require(checker, s3->endpoint_url == NULL || is_endpoint_url(s3->endpoint_url), ENDPOINT,
+    require(checker, s3->endpoint_url == NULL || store_values_is_endpoint(s3->endpoint_url),
+            ENDPOINT,
             "the value is not valid (expected http://HOST[:PORT] or https://HOST[:PORT], without "
             "a user name or a query)");
-    require(checker, s3->kms_key_id == NULL || consists_of(s3->kms_key_id, ALPHANUMERIC ":/-_."),
+    require(checker,
+            s3->kms_key_id == NULL ||
+                store_values_consists_of(s3->kms_key_id, ALPHANUMERIC ":/-_."),
             KMS_KEY, "the value is not the id, alias or ARN of a key");
     require(checker,
             s3->kms_key_id == NULL || (s3->server_side_encryption != NULL &&
@@ -236,6 +228,18 @@ static void check_s3(const struct checker *checker, const struct s3_config *s3)
         config_report_add(checker->report, CONFIG_WARNING,
                           "rsm.config.storage.aws.certificate.check.enabled is false, so any host "
                           "can pose as the object store: set " CA_FILE " instead");
+    }
+}
+
+static void check_azure(const struct checker *checker)
+{
+    struct err_text text = {""};
+    require(checker, library_load(&library_curl, "Azure Blob Storage", &text) == ERR_NONE,
+            AZURE_CONTAINER_SETTING, text.text);
+    struct azure_config config;
+    struct azure_problem problem = azure_settings_parse(checker->settings, &config);
+    if (problem.setting != NULL && !checker->report->has_unresolved_variable) {
+        require(checker, false, problem.setting, problem.message);
     }
 }
 
@@ -282,12 +286,19 @@ void remote_storage_check_settings(const struct broker_settings *bs, struct conf
     }
     const struct checker checker = {bs, report};
     struct remote_storage_config config = remote_storage_config_get(bs);
-    const char *backend = get_text(bs, BACKEND);
-    const char *manager = get_text(bs, MANAGER);
+    const char *backend = store_values_get(bs, BACKEND);
+    const char *manager = store_values_get(bs, MANAGER);
     require(&checker, manager == NULL || strcmp(manager, MANAGER_CLASS) == 0, MANAGER,
             "the class is not built in, and Java plug-ins cannot be loaded. Barnabas reads only "
             "the objects of " MANAGER_CLASS ": name that class, or remove the setting");
-    if (config.store.kind == OBJECT_STORE_DIRECTORY) {
+    require(&checker,
+            backend != NULL || config.store.kind == OBJECT_STORE_AZURE ||
+                config.store.azure.container == NULL,
+            AZURE_CONTAINER_SETTING,
+            "a bucket or a directory is set too: keep only one, or set " BACKEND);
+    if (config.store.kind == OBJECT_STORE_AZURE) {
+        check_azure(&checker);
+    } else if (config.store.kind == OBJECT_STORE_DIRECTORY) {
         require(&checker, config.store.root != NULL, ROOT,
                 "the file system backend needs a directory: name one that all brokers share");
         require(&checker, backend != NULL || config.store.s3.bucket == NULL, ROOT,
@@ -301,7 +312,8 @@ void remote_storage_check_settings(const struct broker_settings *bs, struct conf
     } else {
         require(&checker, false, BACKEND,
                 "the class is not built in, and Java plug-ins cannot be loaded (expected " S3_CLASS
-                " or " DIRECTORY_CLASS ")");
+                ", " AZURE_CLASS " or " DIRECTORY_CLASS
+                "). For Google Cloud Storage, use its S3 interface");
     }
     require(&checker, is_key_prefix(config.key_prefix), "rsm.config.key.prefix",
             "the value is not valid (expected at most 600 bytes, "
@@ -330,7 +342,7 @@ void loader_check_remote_storage_files(struct config_loader *loader)
     }
     struct remote_storage_config config = remote_storage_config_get(loader->settings);
     if (config.store.kind == OBJECT_STORE_S3) {
-        check_file(loader, CA_FILE, get_text(loader->settings, CA_FILE), NULL);
+        check_file(loader, CA_FILE, store_values_get(loader->settings, CA_FILE), NULL);
         check_file(loader, CREDENTIALS_FILE, config.store.s3.credentials_file, "S3 credentials");
     }
     for (int i = 0; i < config.key_pair_count; i++) {

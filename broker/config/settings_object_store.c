@@ -67,12 +67,36 @@ const struct setting_def table_object_store[] = {
          "The secret access key for S3."),
     TEXT("rsm.config.storage.aws.session.token", PASSWORD, NULL, IMPLEMENTED, UNLISTED,
          "The session token that belongs to a temporary access key."),
+    TEXT("rsm.config.storage.azure.account.key", PASSWORD, NULL, IMPLEMENTED, UNLISTED,
+         "A shared key of the Azure storage account. Without a key or a SAS token, the broker uses "
+         "AZURE_CLIENT_SECRET, a workload identity or the host's managed identity, in that order."),
+    TEXT("rsm.config.storage.azure.account.name", STRING, NULL, IMPLEMENTED, UNLISTED,
+         "The name of the Azure storage account."),
+    TEXT("rsm.config.storage.azure.connection.string", PASSWORD, NULL, IMPLEMENTED, UNLISTED,
+         "An Azure connection string, in place of the account name, the key, the SAS token and the "
+         "endpoint."),
+    TEXT("rsm.config.storage.azure.container.name", STRING, NULL, IMPLEMENTED, UNLISTED,
+         "The Azure container for remote segments. It must exist."),
+    TEXT("rsm.config.storage.azure.endpoint.url", STRING, NULL, IMPLEMENTED, UNLISTED,
+         "The URL of the account's Blob service. The default is "
+         "https://ACCOUNT.blob.core.windows.net."),
+    TEXT("rsm.config.storage.azure.sas.token", PASSWORD, NULL, IMPLEMENTED, UNLISTED,
+         "A shared access signature with the permissions to read, write, delete and list in the "
+         "container. An account key takes precedence."),
+    NUMBER("rsm.config.storage.azure.upload.block.size", INT, "8388608", 100 << 10, INT32_MAX,
+           "bytes", IMPLEMENTED, UNLISTED,
+           "The size of the blocks of an upload to Azure. Each running upload holds one block in "
+           "memory. The plug-in's default is 26214400."),
     TEXT("rsm.config.storage.backend.class", CLASS, NULL, IMPLEMENTED, UNLISTED,
-         "The kind of object store: io.aiven.kafka.tieredstorage.storage.s3.S3Storage or "
-         "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage. By default it is a "
-         "directory if rsm.config.storage.root is set, and otherwise S3."),
+         "The kind of object store: io.aiven.kafka.tieredstorage.storage.s3.S3Storage, "
+         "io.aiven.kafka.tieredstorage.storage.azure.AzureBlobStorage or "
+         "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage. By default it depends "
+         "on whether a bucket, a container or a directory is set."),
     TEXT("rsm.config.storage.overwrite.enabled", BOOL, "false", IGNORED, UNLISTED,
          "Controls whether the plug-in may replace a file. Every copy of a segment has a new key."),
+    TEXT("rsm.config.storage.proxy.*", PASSWORD, NULL,
+         UNSUPPORTED("set the environment variable all_proxy=socks5h://HOST:PORT instead"),
+         UNLISTED, "The SOCKS5 proxy through which the plug-in reaches Azure."),
     TEXT("rsm.config.storage.root", STRING, NULL, IMPLEMENTED, UNLISTED,
          "An existing directory that serves as the object store. All brokers must see the same "
          "files there, as on NFS, and must run as the same user. Choose a directory below "

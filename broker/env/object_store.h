@@ -1,4 +1,4 @@
-/* An object store for tiered storage (KIP-405): S3, a directory, or the simulator's store.
+/* An object store for tiered storage (KIP-405): S3, Azure, a directory, or the simulator's.
  *
  * The calls that take a struct object_call block, so only jobs may make them. Submit such jobs to
  * the ENV_WORKER_REMOTE_* pools. Any number of jobs may use one store at once.
@@ -12,6 +12,7 @@
  * A call retries temporary failures a few times, and then returns one of these errors:
  *   ERR_NOT_FOUND    The bucket exists, but the object does not.
  *   ERR_ACCESS       There are no credentials, or the store rejects them or denies the operation.
+ *                    S3 may say so of a missing object. Azure never does, and returns ERR_IO.
  *   ERR_INVALID      The key, the bucket or a setting is wrong.
  *   ERR_TOO_LARGE    The store does not accept the key.
  *   ERR_CORRUPT      A checksum, size or range differs from the expected one.
@@ -30,7 +31,7 @@ bool object_key_is_valid(const char *key);
 /* Returns true if a part of the key has more than OBJECT_NAME_MAX_BYTES. */
 bool object_key_has_long_part(const char *key);
 
-enum object_store_kind { OBJECT_STORE_DIRECTORY, OBJECT_STORE_S3 };
+enum object_store_kind { OBJECT_STORE_DIRECTORY, OBJECT_STORE_S3, OBJECT_STORE_AZURE };
 
 /* A string that is not set is NULL. See broker/config/remote_storage_config.h for the settings. */
 struct s3_config {
@@ -54,10 +55,28 @@ struct s3_config {
     int64_t attempt_timeout_ms; /* For each attempt; 0 means no limit while data moves. */
 };
 
+enum { OBJECT_ENDPOINT_MAX_BYTES = 256, AZURE_NAME_MAX_BYTES = 63 };
+
+/* The arrays may come from a connection string. Without a key or a SAS token, the store uses the
+ * identity of the process. */
+struct azure_config {
+    const char *container;
+    char endpoint_url[OBJECT_ENDPOINT_MAX_BYTES + 1];
+    char account[AZURE_NAME_MAX_BYTES + 1];
+    uint8_t key[128]; /* Decoded. */
+    size_t key_size;
+    char sas_token[2048];       /* A query without its '?', or "". */
+    const char *secret_setting; /* Static, for messages: where the key or the token was set. */
+    const char *ca_file;        /* A truststore in any format, or NULL. */
+    const char *ca_file_password;
+    int32_t block_bytes; /* An upload holds one block in memory. */
+};
+
 struct object_store_config {
     enum object_store_kind kind;
     const char *root; /* OBJECT_STORE_DIRECTORY: an existing directory, which all brokers share. */
     struct s3_config s3;
+    struct azure_config azure;
 };
 
 /* Each implementation embeds this struct as its first member, and sets the first two fields. */
@@ -99,8 +118,8 @@ struct object_source {
 enum { OBJECT_READ_MAX_BYTES = 1 << 20 };
 
 /* Creates or replaces an object; readers never see a part of it. On success the object is durable,
- * the store has confirmed its size, and an S3 server has verified the checksum of every part. The
- * call holds at most s3_config.part_bytes in memory, or OBJECT_READ_MAX_BYTES for a directory.
+ * the store has confirmed its size, and a server has verified the checksum of every part. The
+ * call holds at most one part or block in memory, or OBJECT_READ_MAX_BYTES for a directory.
  * Two puts of the same key must not run at the same time. */
 enum err object_store_put(const struct object_call *call, const char *key,
                           const struct object_source *source, struct err_text *text);
@@ -119,7 +138,7 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
 
 struct object_stat {
     int64_t size;
-    /* The CRC-32C of the store's checksum (S3's ETag), or 0 if it has none. It changes with the
+    /* The CRC-32C of the store's checksum (the ETag), or 0 if it has none. It changes with the
      * content, but may also change when the object is copied to another bucket. */
     uint32_t checksum;
 };
@@ -132,7 +151,8 @@ enum err object_store_delete(const struct object_call *call, const char *key,
                              struct err_text *text);
 /* Discards what interrupted puts of `key` have left behind, on any broker: multipart uploads or
  * temporary files. Such a put fails if it is still running. To remove every trace of a key whose
- * put may not have finished, call this first and object_store_delete() second. */
+ * put may not have finished, call this first and object_store_delete() second. On Azure, an empty
+ * object may exist until that deletion. */
 enum err object_store_abort_uploads(const struct object_call *call, const char *key,
                                     struct err_text *text);
 /* Checks that the bucket or directory exists, and that every call above is allowed, by writing,

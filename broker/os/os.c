@@ -11,6 +11,7 @@
 
 #include "broker/env/directory_store.h"
 #include "broker/env/scheduler.h"
+#include "broker/os/azure/azure_store.h"
 #include "broker/os/buf_pool.h"
 #include "broker/os/log_output.h"
 #include "broker/os/os_internal.h"
@@ -77,8 +78,9 @@ static uint64_t os_random(struct env *env)
 static struct object_store *open_object_store(struct env *env UNUSED,
                                               const struct object_store_config *config)
 {
-    return config->kind == OBJECT_STORE_S3 ? s3_store_open(&config->s3)
-                                           : directory_store_open(config->root);
+    return config->kind == OBJECT_STORE_S3      ? s3_store_open(&config->s3)
+           : config->kind == OBJECT_STORE_AZURE ? azure_store_open(&config->azure)
+                                                : directory_store_open(config->root);
 }
 
 static const struct env_ops os_ops = {

@@ -1,4 +1,4 @@
-/* Reads the XML responses of S3 and STS, which are untrusted. */
+/* Reads the XML responses of S3, STS and Azure, which are untrusted. */
 #pragma once
 
 #include "common/base/prelude.h"

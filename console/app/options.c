@@ -278,7 +278,8 @@ static const struct option_row rows[] = {
     {"external", 0, "ADDRESS[,...]", "a second NAME or NAME:PORT of each HOST, for outside clients",
      OFFSET(init.layout.external_addresses)},
     {"backup", 0, "URL",
-     "back up all topics to s3://BUCKET/PREFIX?region=REGION or file:///DIRECTORY",
+     "back up all topics to s3://BUCKET/PREFIX?region=REGION, "
+     "azure://CONTAINER/PREFIX?account=NAME or file:///DIRECTORY",
      OFFSET(init.layout.backup_url)},
     {"metrics", 0, NULL, "serve metrics with TLS and a password (the default for a new cluster)",
      OFFSET(init.layout.enables_metrics)},

@@ -149,6 +149,7 @@ static const struct rule {
     /* Kafka hides these values, so only `barnabasd --check-config` can judge them. */
     {"rsm.config.key.prefix.mask", &tiering_option, "false,hidden"},
     {"rsm.config.segment.format", &tiering_option, "kafka,hidden"},
+    {"rsm.config.storage.proxy.*", &tiering_option, ""},
     {"rsm.config.upload.rate.limit.bytes.per.second", &tiering_option, ""},
     {"transaction.two.phase.commit.enable", &two_phase, "false"},
 };
@@ -348,13 +349,12 @@ static void check_object_store(const struct node_check *n)
 {
     for (int32_t i = 0; i < n->configs->configs.count; i++) {
         const char *name = wire_str_dup(&n->report->arena, n->configs->configs.items[i].name);
-        if (name != NULL && (fnmatch("rsm.config.storage.gcs.*", name, 0) == 0 ||
-                             fnmatch("rsm.config.storage.azure.*", name, 0) == 0)) {
+        if (name != NULL && starts_with(name, "rsm.config.storage.gcs.")) {
             migration_report_add(n->report, MIGRATION_BLOCKER, n->object,
-                                 "Copy the objects to an S3-compatible store, and switch the "
-                                 "plug-in to its S3 backend.",
-                                 "Remote segments are in Google Cloud Storage or Azure, but only "
-                                 "S3 and directories are supported.");
+                                 "Switch the plug-in to its S3 backend, on Google's S3 interface "
+                                 "(untested) or on a copy of the objects.",
+                                 "Remote segments are in Google Cloud Storage, but only S3, Azure "
+                                 "and directories are supported.");
             return;
         }
     }

@@ -43,6 +43,7 @@ def test_a_bundle_has_no_secrets_or_records(tmp_path, request):
                     'username="admin" password="PLANTED1" user_admin="PLANTED1";',
                     'ssl.key.password=PLANTED2', 'delegation.token.secret.key=PLANTED3',
                     'rsm.config.storage.aws.access.key.id=PLANTED4', 'rsm.config.storage.aws.secret.access.key=PLANTED5',
+                    *('rsm.config.storage.azure.%s=PLANTED24' % name for name in ('account.key', 'sas.token', 'connection.string')),
                     'sasl.oauthbearer.token.endpoint.url=https://me:PLANTED6@idp.invalid/token?client_secret=PLANTED7').start()
     connect = MockConnect()
     request.addfinalizer(connect.close)

@@ -1,6 +1,6 @@
 """Three nodes lose all their disks, and a new cluster restores them with the commands of broker/docs/backup.md.
 
-STORE is `directory` (the default), or a kind of server in tests/support/s3_server.py.
+STORE is `directory` (the default), `azurite`, or a kind of server in tests/support/s3_server.py.
 """
 import shlex
 import tempfile
@@ -10,6 +10,7 @@ import unittest
 import pytest
 
 from tests.support import guide_steps
+from tests.support.azurite import Azurite
 from tests.support.backup_fixture import TARGET, TIERED, BackupCluster, Transaction
 from tests.support.s3_server import S3Server
 from tests.support.variants import Variant
@@ -72,7 +73,7 @@ class Disaster(unittest.TestCase):
     @pytest.mark.slow
     def test_all_disks_are_lost(self):
         store = ({'rsm.config.storage.root': self.enterContext(tempfile.TemporaryDirectory())} if STORE == 'directory'
-                 else self.enterContext(S3Server(STORE)).settings())
+                 else self.enterContext(Azurite() if STORE == 'azurite' else S3Server(STORE)).settings())
         old = BackupCluster(self, 3, store, 'cluster-1/')
         old.run('topic create orders 3 3 retention.ms=30d ' + TIERED)  # One partition stays empty.
         old.run('topic create plain 1 3 ' + TARGET)
@@ -139,3 +140,4 @@ class Disaster(unittest.TestCase):
 minio = Variant('long', 'disaster', STORE='minio')
 seaweedfs = Variant('long', 'disaster', STORE='seaweedfs')
 garage = Variant('long', 'disaster', STORE='garage')
+azurite = Variant('long', 'disaster', STORE='azurite')

@@ -183,7 +183,8 @@ def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):
     ([1, 2, '--external', 'a.example,a.example'], 'no external address of its own'),
     ([1, '--external', 'a.example:0'], 'NAME:PORT'),
     *(([1, '--backup', url], '--backup: expected') for url in
-      ('s3://bucket', 's3://key:secret@bucket?region=r', 's3://bucket?region=r&typo=1', 'file://host/path', 'file:///a?region=r', 'gs://bucket')),
+      ('s3://bucket', 's3://key:secret@bucket?region=r', 's3://bucket?region=r&typo=1', 'file://host/path', 'file:///a?region=r', 'gs://bucket',
+       'azure://logs', 'azure://logs?account=a&region=r', 'azure://logs?account=a&sig=secret', 's3://bucket?account=a')),
     (['--renew'], 'has no cluster to change'),
 ])
 def test_a_wrong_argument_writes_nothing(site, arguments, message):
@@ -265,6 +266,15 @@ def test_a_new_cluster_has_metrics_a_backup_and_an_external_address(site):
     wait_for('the backup of the topic', lambda: re.search(r'orders .*15m', site.console('backup', 'describe')))
     wait_for('an object', (site.root / 'store/first').exists)
     assert 'already has a store' in site.init('--backup', 'file:///elsewhere', status=2)
+
+
+def test_a_backup_to_azure(site):
+    site.init(1, '--backup', 'azure://logs/a?account=acme&endpoint=https://store.example')
+    site.setup(1)
+    settings = (site.root / 'node1/broker.ini').read_text()
+    for text in 'azure.container.name = logs', 'prefix = a/', 'azure.account.name = acme', 'azure.endpoint.url = https://store.example':
+        assert text + '\n' in settings
+    assert 'already has a store' in site.init('--backup', 'azure://logs/a?account=other&endpoint=https://store.example', status=2)
 
 
 def test_a_bucket_and_an_external_address_are_added_later(site):

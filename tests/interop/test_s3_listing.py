@@ -99,7 +99,7 @@ class TestListing:
         assert self.listed('folders/') == self.listed('/folders/')[:1010] == [name + '/' for name in names]
 
     def test_changes_between_pages(self):
-        """test_s3_store.c and test_backup_objects.c show that repeated and omitted keys do no harm."""
+        """test_http_store.c and test_backup_objects.c show that repeated and omitted keys do no harm."""
         for method in 'PUT', 'DELETE':
             keys = [f'{method}/{name}' for name in 'abcd']
             for key in keys:

@@ -18,7 +18,7 @@ DEBIAN_11='libarchive13 libarchive-dev libexpat1 libexpat1-dev libinih1 libinih-
     libsnappy1v5 libsnappy-dev libsystemd0 libsystemd-dev libxxhash0 libxxhash-dev libyaml-0-2 libyaml-dev libzstd1 libzstd-dev
     uthash-dev zlib1g zlib1g-dev kafkacat'
 # The tests that depend most on the libraries.
-C_TESTS=(test_compress test_s3_store test_os_env test_regex test_ini test_metrics)
+C_TESTS=(test_compress test_http_store test_os_env test_regex test_ini test_metrics)
 PYTHON_TESTS=(tests/integration/test_optional_libraries.py tests/integration/test_sasl.py::Tokens
     tests/integration/test_sasl.py::Nodes::test_oauth_on_every_listener tests/integration/test_kerberos.py::OneBroker
     tests/integration/test_company_networks.py::JvmOptions tests/console/test_iam_login.py

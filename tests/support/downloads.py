@@ -143,6 +143,14 @@ def node_command(script):
     return ['node', str(cached('node', files_in(INTEROP / 'node'), fill) / script)]
 
 
+def npm_program(program, package):
+    """Returns the path of a program of an npm package, which is given as NAME@VERSION."""
+    def fill(folder):
+        run('npm', 'install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', package)
+    need('node')
+    return str(cached(program, [package], fill) / 'node_modules/.bin' / program)
+
+
 def conda_program(program, package):
     """Returns the path of a program of a conda-forge package, which is given as NAME=VERSION."""
     def fill(folder):

@@ -43,6 +43,14 @@ static bool parse_content_range(const char *text, struct content_range *out)
     return *text == '\0' && out->first <= out->last && out->last < out->total;
 }
 
+/* Azurite responds in this way, and not with 416, to a range that starts at the object's end. */
+static bool is_empty_range(const char *header, int64_t at)
+{
+    char expected[80];
+    snprintf(expected, sizeof expected, "bytes %" PRId64 "-%" PRId64 "/%" PRId64, at, at - 1, at);
+    return str_equal(header, expected);
+}
+
 /* Also describes the object in *stat, which is zeroed if the object ends at or before `at`. */
 static enum err read_range(const struct object_call *call, const char *key, int64_t at, size_t size,
                            struct bytes *out, struct object_stat *stat, struct err_text *text)
@@ -68,6 +76,9 @@ static enum err read_range(const struct object_call *call, const char *key, int6
     int64_t received = (int64_t)(out->size - size_before);
     struct content_range range = {0, received - 1, received};
     const char *header = response.http.content_range;
+    if (received == 0 && is_empty_range(header, at)) {
+        return ERR_NONE;
+    }
     bool is_whole_object = response.http.status == 200 && (header[0] == '\0' || received == 0);
     if ((!is_whole_object && !parse_content_range(header, &range)) ||
         (range.first != at && range.total > 0) || range.last - range.first + 1 != received ||

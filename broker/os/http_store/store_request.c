@@ -5,9 +5,9 @@
 
 enum {
     ATTEMPTS_MAX = 4,
-    FIRST_BACKOFF_MS = 50,   /* Each later one is four times as long. */
-    RETRY_WINDOW_MS = 45000, /* No attempt starts later, unless the settings give a limit. */
-    DOCUMENT_MAX_BYTES = 2 << 20,
+    FIRST_BACKOFF_MS = 50,         /* Each later one is four times as long. */
+    RETRY_WINDOW_MS = 45000,       /* No attempt starts later, unless the settings give a limit. */
+    DOCUMENT_MAX_BYTES = 16 << 20, /* Azure lists up to 100,000 staged blocks at once. */
     CLOCK_TOLERANCE_MS = 240000
 };
 
@@ -110,7 +110,8 @@ static enum err explain_response(struct store_exchange *x, struct err_text *text
     const char *message = xml_find(&x->response->xml, "Message");
     bool has_message = message[0] != '\0' && !reveals_credentials(message, &x->credentials);
     const char *remedy = get_remedy(x, failure.remedy);
-    if (failure.remedy == REMEDY_CREDENTIALS || failure.remedy == REMEDY_PERMISSION) {
+    if (failure.remedy == REMEDY_CREDENTIALS || failure.remedy == REMEDY_FIREWALL ||
+        failure.remedy == REMEDY_PERMISSION) {
         remedy = arena_printf(x->arena, "%s%s", remedy, x->credentials.origin);
     }
     if (failure.remedy == REMEDY_PERMISSION) {
@@ -263,7 +264,7 @@ enum err store_request_send(const struct object_call *call, const struct store_r
         delay_ms += now_ms % delay_ms / 2; /* Jobs that failed together do not retry together. */
         elapsed_ms = (now_ms > start_ms ? now_ms - start_ms : 0) + delay_ms;
         if (e == ERR_NONE || !x.may_retry || attempt == ATTEMPTS_MAX || elapsed_ms >= window_ms) {
-            return e;
+            return e == ERR_ACCESS ? store->protocol->denial : e;
         }
         back_off(call, delay_ms);
         if (object_call_is_cancelled(call)) {

@@ -28,6 +28,7 @@ struct store_request {
     const char *range;      /* The value of a Range header, or NULL. */
     bool creates_object;    /* The request carries the options of a new object. */
     bool must_not_overlap;  /* It is sent again only if the store has refused it. */
+    bool requires_absence;  /* Azure only: the request must not replace an object. */
     const void *body;       /* It is sent with a checksum, which the server verifies. */
     size_t body_size;
     bool has_xml_body;
@@ -80,6 +81,8 @@ enum store_remedy {
     REMEDY_CONNECTION,
     /* A protocol needs a text for these only if its failures name them. */
     REMEDY_REGION,
+    REMEDY_FIREWALL, /* The origin of the credentials is appended. */
+    REMEDY_PROTECTION,
     STORE_REMEDIES
 };
 
@@ -98,6 +101,9 @@ struct store_protocol {
     enum err (*prepare)(struct store_exchange *x, struct http_request *http, struct err_text *text);
     const struct store_failure *failures; /* These precede the usual meanings of a status. */
     size_t failure_count;
+    /* The error for missing, rejected or insufficient credentials. Callers may take ERR_ACCESS for
+     * a missing object, so only a service that conceals missing objects uses it. */
+    enum err denial;
     const char *remedies[STORE_REMEDIES];
 };
 

@@ -127,14 +127,16 @@ const struct store_protocol S3_PROTOCOL = {
     .prepare = prepare_request,
     .failures = FAILURES,
     .failure_count = ARRAY_LENGTH(FAILURES),
+    .denial = ERR_ACCESS,
     .remedies = {
-        [REMEDY_BUCKET] = "create the bucket, or correct " SETTING "bucket.name",
-        [REMEDY_REGION] = "correct " SETTING "region",
+        [REMEDY_BUCKET] = ("create the bucket, or correct " SETTING "bucket.name"),
+        [REMEDY_REGION] = ("correct " SETTING "region"),
         [REMEDY_CREDENTIALS] = "correct the access key id and the secret, which come from ",
-        [REMEDY_ENDPOINT] = "check " SETTING "endpoint.url, region and path.style.access.enabled",
+        [REMEDY_ENDPOINT] = ("check " SETTING "endpoint.url, region and path.style.access.enabled"),
         [REMEDY_OPTIONS] =
-            "check the endpoint, " SETTING "server.side.encryption.* and storage.class",
-        [REMEDY_CERTIFICATE] = "check the endpoint's certificate, or set " SETTING "ca.file",
+            ("check the endpoint, " SETTING "server.side.encryption.* and storage.class"),
+        [REMEDY_CERTIFICATE] = ("check the endpoint's certificate, or set " SETTING "ca.file"),
         [REMEDY_CONNECTION] =
-            "check that the store is running and reachable, any proxy, and " SETTING "endpoint.url",
+            ("check that the store is running and reachable, any proxy, and " SETTING
+             "endpoint.url"),
     }};

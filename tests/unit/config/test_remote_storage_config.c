@@ -9,9 +9,12 @@
 #include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
-#define ENABLED "log.dirs=/data\nremote.log.storage.system.enable=true\n"
-#define STORAGE "rsm.config.storage."
-#define AMAZON  STORAGE "s3.bucket.name=logs\n" STORAGE "s3.region=eu-west-1\n"
+#define ENABLED   "log.dirs=/data\nremote.log.storage.system.enable=true\n"
+#define STORAGE   "rsm.config.storage."
+#define AMAZON    STORAGE "s3.bucket.name=logs\n" STORAGE "s3.region=eu-west-1\n"
+#define AZURE     STORAGE "azure."
+#define CONTAINER ENABLED AZURE "container.name=logs\n"
+#define ACCOUNT   CONTAINER AZURE "account.name=acme\n"
 
 /* Returns the settings, and the first error or "" in `error`. */
 static struct broker_settings *load(const char *contents, struct err_text *error)
@@ -85,6 +88,39 @@ static void chooses_the_url_style(void **state)
     }
 }
 
+static void reads_each_form_of_an_azure_account(void **state)
+{
+    (void)state;
+    static const char *const cases[][4] = {
+        /* The settings, the endpoint, the key and the token. */
+        {ACCOUNT, "https://acme.blob.core.windows.net", "", ""},
+        {ACCOUNT AMAZON STORAGE
+         "backend.class=io.aiven.kafka.tieredstorage.storage.azure.AzureBlobStorage\n" AZURE
+         "account.key=YQ==\n" AZURE "sas.token=sig=x\n",
+         "https://acme.blob.core.windows.net", "a", ""},
+        {CONTAINER AZURE "endpoint.url=http://h:1/acme\n" AZURE "sas.token=?sv=1&sig=%2B\n",
+         "http://h:1/acme", "", "sv=1&sig=%2B"},
+        {CONTAINER AZURE "connection.string=DefaultEndpointsProtocol=http;AccountName=acme;"
+                         "AccountKey=YWI=;EndpointSuffix=example.cn;\n",
+         "http://acme.blob.example.cn", "ab", ""},
+        {CONTAINER AZURE "connection.string=BlobEndpoint=https://b/;QueueEndpoint=https://q/"
+                         ";SharedAccessSignature=sv=1&sig=x\n",
+         "https://b/", "", "sv=1&sig=x"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct err_text error;
+        struct broker_settings *bs = load(cases[i][0], &error);
+        assert_string_equal(error.text, "");
+        struct object_store_config store = remote_storage_config_get(bs).store;
+        assert_int_equal(store.kind, OBJECT_STORE_AZURE);
+        assert_string_equal(store.azure.endpoint_url, cases[i][1]);
+        assert_int_equal(store.azure.key_size, strlen(cases[i][2]));
+        assert_memory_equal(store.azure.key, cases[i][2], store.azure.key_size);
+        assert_string_equal(store.azure.sas_token, cases[i][3]);
+        broker_settings_free(bs);
+    }
+}
+
 static void errors_name_the_setting_and_the_remedy(void **state)
 {
     (void)state;
@@ -104,6 +140,19 @@ static void errors_name_the_setting_and_the_remedy(void **state)
         {ENABLED AMAZON STORAGE "s3.server.side.encryption.kms.key.id=k\n", "would not be used"},
         {ENABLED AMAZON "remote.log.storage.manager.class.name=a.B\n", "not built in"},
         {ENABLED STORAGE "backend.class=io.aiven.GcsStorage\n", "not built in"},
+        {ENABLED STORAGE "backend.class=io.aiven.GcsStorage\n", "use its S3 interface"},
+        {CONTAINER, "account.name: the name of the storage account is missing"},
+        {ENABLED AZURE "container.name=logs/a\n", "not a container name"},
+        {ACCOUNT AMAZON, "a bucket or a directory is set too"},
+        {ACCOUNT AZURE "account.key=hunter2\n", "account.key: the account key is not valid"},
+        {ACCOUNT AZURE "sas.token=https://h/logs?sig=hunter2\n", "without a URL"},
+        {ACCOUNT AZURE "endpoint.url=https://h/?sig=hunter2\n", "the endpoint is not valid"},
+        {ACCOUNT AZURE "endpoint.url=http://h\n", "must not be sent in plain text"},
+        {ACCOUNT AZURE "connection.string=AccountKey=hunter2\n", "a connection string is set too"},
+        {CONTAINER AZURE "connection.string=hunter2\n", "a field is not supported"},
+        {CONTAINER AZURE "connection.string=AccountName=a;AccountKey=\n",
+         "string: the account key"},
+        {ACCOUNT STORAGE "proxy.password=hunter2\n", "all_proxy"},
         {ENABLED STORAGE "root=/r\nrsm.config.key.prefix=/one/\n", "without a leading '/'"},
         {ENABLED AMAZON "rsm.config.key.prefix=//one/\n", "without '//'"},
         {ENABLED AMAZON "rsm.config.encryption.enabled=true\n", "needs a key pair"},
@@ -123,6 +172,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_a_file_of_the_plug_in),
+        cmocka_unit_test(reads_each_form_of_an_azure_account),
         cmocka_unit_test(chooses_the_url_style),
         cmocka_unit_test(errors_name_the_setting_and_the_remedy),
     };

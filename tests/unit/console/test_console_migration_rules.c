@@ -181,7 +181,9 @@ static void test_other_object_stores(void **state)
     expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
                    "gcs.bucket.name", "b", true);
     expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
-                   "azure.container.name", "c", true);
+                   "azure.container.name", "c", false);
+    expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.", "proxy.host",
+                   "h", true);
 }
 
 static void test_feature_levels(void **state)

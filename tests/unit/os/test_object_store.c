@@ -1,8 +1,8 @@
 /* The contract of broker/env/object_store.h. Without arguments, this tests a temporary directory.
- * tests/interop/test_s3_contract.py passes the object_key=VALUE settings of an S3 server instead.
- * With
- * --check before them, the program only prints the result of object_store_check(), and with --list
- * FOLDER the names in that folder. The variable SKIPPED_TESTS may hold a pattern of test names. */
+ * tests/interop/test_s3_contract.py and test_azure.py pass the KEY=VALUE settings of a server.
+ * With --check before them, the program only prints the result of object_store_check(), and with
+ * --list FOLDER the names in that folder. The variable SKIPPED_TESTS may hold a pattern of test
+ * names. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -290,6 +290,7 @@ static struct object_store *open_store(struct os *os, char **assignments)
     expect_success(broker_settings_check(bs, &text));
     struct remote_storage_config config = remote_storage_config_get(bs);
     config.store.s3.part_bytes = 5 * MIB;
+    config.store.azure.block_bytes = 5 * MIB;
     struct object_store *store = object_store_open(os_env(os), &config.store);
     broker_settings_free(bs);
     return store;

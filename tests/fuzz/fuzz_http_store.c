@@ -1,10 +1,11 @@
-/* Fuzzes the S3 store with the responses of a server and of the instance metadata. The input is a
+/* Fuzzes S3 and Azure with the responses of a server and of the instance metadata. The input is a
  * series of "STATUS|HEADER|BODY|", where HEADER serves as both Content-Range and ETag. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/env/http.h"
+#include "broker/os/azure/azure_store.h"
 #include "broker/os/s3/s3_store.h"
 #include "common/base/assert.h"
 
@@ -65,20 +66,16 @@ static void skip_pause(struct env_fs *fs, int64_t duration_ms)
     (void)duration_ms;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void use_and_close(struct object_store *store, const uint8_t *data, size_t size)
 {
     static const struct env_http_ops http = {
         .send = respond, .wall_ms = get_time, .sleep = skip_pause};
     static const struct env_fs_ops ops = {.open = open_no_file, .http = &http};
-    static const struct s3_config config = {.bucket = "b",
-                                            .region = "r",
-                                            .credential_source = AWS_CREDENTIALS_INSTANCE,
-                                            .part_bytes = 4};
     struct bytes input = {0};
     bytes_append(&input, data, size);
     bytes_append(&input, "", 1);
     rest = (char *)input.data;
-    struct object_call call = {s3_store_open(&config), &(struct env_fs){&ops}, NULL};
+    struct object_call call = {store, &(struct env_fs){&ops}, NULL};
     struct err_text text;
     struct bytes out = {0};
     (void)object_store_put_bytes(&call, "k", "abcdef", 6, &text);
@@ -93,5 +90,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     object_store_close(call.store);
     bytes_free(&out);
     bytes_free(&input);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const struct s3_config config = {.bucket = "b",
+                                            .region = "r",
+                                            .credential_source = AWS_CREDENTIALS_INSTANCE,
+                                            .part_bytes = 4};
+    struct azure_config azure = {
+        .container = "c", .endpoint_url = "https://a", .secret_setting = "key", .block_bytes = 4};
+    use_and_close(s3_store_open(&config), data, size);
+    use_and_close(azure_store_open(&azure), data, size);
+    azure.key_size = 1;
+    use_and_close(azure_store_open(&azure), data, size);
     return 0;
 }

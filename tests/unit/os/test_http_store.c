@@ -1,4 +1,4 @@
-/* Tests the S3 store against scripted HTTP responses, for what real servers do only rarely. */
+/* Tests S3 and Azure against scripted HTTP responses, for what real servers do only rarely. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "broker/env/http.h"
+#include "broker/os/azure/azure_store.h"
 #include "broker/os/os.h"
 #include "broker/os/s3/s3_store.h"
 #include "common/aws/signature.h"
@@ -537,6 +538,158 @@ static void a_version_is_sent_again_only_after_a_refusal(void **state)
     expect(object_store_put_version(&call, "k", "x", 1, &text), ERR_IO, "connection reset");
 }
 
+#define BLOB_URL "https://acme.blob.core.windows.net/logs"
+#define BLOBS(content, marker)                                                                     \
+    "\xef\xbb\xbf<EnumerationResults><Blobs>" content "</Blobs><NextMarker>" marker                \
+    "</NextMarker></EnumerationResults>"
+#define ENTRY(kind, name)                                                                          \
+    "<" kind "><Name>" name                                                                        \
+    "</Name><Properties><Content-Length>7</Content-Length></Properties></" kind ">"
+#define STAGED                                                                                     \
+    "<BlockList><UncommittedBlocks><Block><Name>AAAA</Name></Block></UncommittedBlocks></"         \
+    "BlockList>"
+#define TOKEN(token, lifetime) "{\"access_token\":\"" token "\",\"expires_in\":" lifetime "}"
+
+static void open_azure(const char *key, const char *sas_token)
+{
+    struct azure_config azure = {.container = "logs",
+                                 .endpoint_url = "https://acme.blob.core.windows.net",
+                                 .account = "acme",
+                                 .key_size = strlen(key),
+                                 .secret_setting = "the setting",
+                                 .block_bytes = 4};
+    memcpy(azure.key, key, azure.key_size);
+    snprintf(azure.sas_token, sizeof azure.sas_token, "%s", sas_token);
+    object_store_close(call.store);
+    call.store = azure_store_open(&azure);
+}
+
+/* The values are those of SharedKeyCredentialPolicy in azure-storage-blob 12.26.0 for Python. */
+static void azure_signatures_match_the_sdk(UNUSED void **state)
+{
+    open_azure("hunter2", "");
+    SCRIPT({"PUT " BLOB_URL
+            "/a%20b%3D/k *SharedKey acme:9WrW02EqvxYrYJwViiV07uMc8Dr7dGpUPE5vJRVk/ms=\n*",
+            201, NULL, NULL});
+    expect(object_store_put_version(&call, "a b=/k", "abc", 3, &text), ERR_NONE, "");
+    SCRIPT({"GET *acme:k/cKxTx6R1EKSFgguzDFrOGl91fhnEBcyGRcrEYarj4=\n", 206, "a", "bytes 0-0/3"});
+    expect(object_store_stat(&call, "k", &(struct object_stat){0}, &text), ERR_NONE, "");
+    SCRIPT({"GET *acme:Bq0KlC7KzDQ3k0uU9Hs5I6PnFvobd5JUBlD8QuDaWs0=\n", 200, BLOBS("", ""), NULL});
+    expect(object_store_list(&call, "a&b=+/", &(struct object_listing){0}, &text), ERR_NONE, "");
+}
+
+static void an_azure_upload_survives_lost_responses(UNUSED void **state)
+{
+    open_azure("", "sig=x");
+    SCRIPT({"PUT *0&comp=block&sig=x *abcd", 0, NULL, NULL},
+           {"PUT *0&comp=block&*abcd", 201, NULL, NULL},
+           {"PUT *1&comp=block&*content-md5*ef", 400, ERROR("Md5Mismatch"), NULL},
+           {"PUT *ef", 201, NULL, NULL},
+           {"PUT *comp=blocklist*", 500, ERROR("OperationTimedOut"), NULL},
+           {"PUT *0</Latest><Latest>*1</Latest></BlockList>", 201, NULL, NULL},
+           {"GET " BLOB_URL "/k[?]sig=x *", 206, "a", "bytes 0-0/6"});
+    expect(object_store_put_bytes(&call, "k", "abcdef", 6, &text), ERR_NONE, "");
+}
+
+static void aborting_an_azure_upload_keeps_an_existing_blob(UNUSED void **state)
+{
+    open_azure("hunter2", "");
+    SCRIPT({"GET *", 200, STAGED, NULL},
+           {"PUT *if-none-match:[*]\n*", 409, ERROR("BlobAlreadyExists"), NULL});
+    expect(object_store_abort_uploads(&call, "k", &text), ERR_NONE, "");
+    SCRIPT({"GET *", 200, STAGED, NULL}, {"PUT *", 409, ERROR("ContainerBeingDeleted"), NULL});
+    expect(object_store_abort_uploads(&call, "k", &text), ERR_INVALID, "create the container");
+    SCRIPT({"GET *", 200, STAGED, NULL}, {"PUT *<BlockList></BlockList>", 201, NULL, NULL},
+           {"DELETE *", 202, NULL, NULL});
+    expect(object_store_abort_uploads(&call, "k", &text), ERR_NONE, "");
+}
+
+static void an_azure_listing_is_complete(UNUSED void **state)
+{
+    struct object_listing listing;
+    open_azure("hunter2", "");
+    SCRIPT({"*", 200, BLOBS("<BlobPrefix><Name>f/a/</Name></BlobPrefix>", "1!="), NULL},
+           {"*&marker=1%21%3D&*", 200, BLOBS("", "2"), NULL},
+           {"*&marker=2&*", 200, "<EnumerationResults>", NULL},
+           {"*&marker=2&*", 200,
+            BLOBS(ENTRY("BlobPrefix", "f/b/") ENTRY("Blob", "f/c") ENTRY("Blob", "g"), ""), NULL});
+    expect(object_store_list(&call, "f/", &listing, &text), ERR_NONE, "");
+    assert_int_equal(listing.count, 3);
+    assert_string_equal(listing.entries[0].name, "a/");
+    assert_int_equal(object_listing_find(&listing, "c")->size, 7);
+    object_listing_free(&listing);
+}
+
+/* Callers take ERR_NOT_FOUND, and in places ERR_ACCESS, for a missing object. */
+static void an_azure_refusal_is_not_a_missing_object(UNUSED void **state)
+{
+    open_azure("", "sig=AKIDSECRET");
+    SCRIPT({"*", 404, ERROR("ContainerNotFound"), NULL});
+    expect(delete_key(), ERR_INVALID, "create the container");
+    SCRIPT({"*", 404, ERROR("ResourceNotFound"), NULL});
+    expect(delete_key(), ERR_INVALID, "account.name");
+    SCRIPT({"*", 403, "<Error><Code>AuthenticationFailed</Code><Message>k?sig=AKIDSECRET</Message>",
+            NULL});
+    expect(delete_key(), ERR_IO, "renew the credentials from the setting");
+    SCRIPT({"*", 403, ERROR("AuthorizationPermissionMismatch"), NULL});
+    expect(delete_key(), ERR_IO, "permission to delete (the role");
+    SCRIPT({"*", 409, ERROR("SnapshotsPresent"), NULL});
+    expect(delete_key(), ERR_INVALID, "remove the blob's snapshots");
+    store_date = "Fri, 24 May 2013 00:20:00 GMT";
+    SCRIPT({"*", 403, ERROR("AuthenticationFailed"), NULL},
+           {"*x-ms-date:Fri, 24 May 2013 00:20:00 GMT*", 404, ERROR("BlobNotFound"), NULL});
+    expect(delete_key(), ERR_NONE, "");
+}
+
+static void a_managed_identity_is_renewed(UNUSED void **state)
+{
+    open_azure("", "");
+    SCRIPT({"GET http://169.254.169.254/metadata/identity/oauth2/token?*.com%2F Metadata: true\n",
+            400, "{\"error\":\"invalid_request\"}", NULL});
+    expect(delete_key(), ERR_IO, "managed identity: HTTP 400 invalid_request; assign one");
+    SCRIPT({"GET *", 200, TOKEN("a\\nb", "1"), NULL});
+    expect(delete_key(), ERR_IO, "malformed");
+    setenv("AZURE_CLIENT_ID", "me\n", 1);
+    SCRIPT({"GET *&client_id=me *", 200, TOKEN("one", "\"3600\""), NULL},
+           {"*Bearer one\n", 202, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 3400000;
+    SCRIPT({"GET *", 429, NULL, NULL}, {"*Bearer one\n", 202, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 2000;
+    SCRIPT({"*Bearer one\n", 401, ERROR("InvalidAuthenticationInfo"), NULL},
+           {"GET *", 200, TOKEN("two", "\"3600\""), NULL}, {"*Bearer two\n", 202, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 3600000;
+    setenv("AZURE_CLIENT_CERTIFICATE_PATH", "a.pem", 1);
+    expect(delete_key(), ERR_IO, "AZURE_CLIENT_CERTIFICATE_PATH is not supported");
+}
+
+static void the_environment_selects_an_azure_identity(UNUSED void **state)
+{
+    open_azure("", "");
+    setenv("AZURE_TENANT_ID", "t", 1);
+    setenv("AZURE_CLIENT_ID", "me", 1);
+    setenv("AZURE_FEDERATED_TOKEN_FILE", file_path, 1);
+    write_file("old\n");
+    SCRIPT(
+        {"POST https://login.microsoftonline.com/t/oauth2/v2.0/token *client_id=me&*assertion=old",
+         401, "{\"error\":\"invalid_client\",\"error_codes\":[700024]}", NULL});
+    expect(delete_key(), ERR_IO, "workload identity: HTTP 401 invalid_client AADSTS700024");
+    write_file("new");
+    SCRIPT({"POST *assertion=new", 200, TOKEN("one", "60"), NULL},
+           {"*Bearer one\n", 202, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 60000;
+    setenv("AZURE_CLIENT_SECRET", "a&b", 1);
+    setenv("AZURE_AUTHORITY_HOST", "http://login.example/", 1);
+    expect(delete_key(), ERR_IO, "is not an https:// URL");
+    setenv("AZURE_AUTHORITY_HOST", "https://login.example/", 1);
+    SCRIPT({"POST https://login.example/t/*&client_secret=a%26b", 200, TOKEN("two", "60"), NULL},
+           {"*Bearer two\n", 202, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -558,6 +711,13 @@ TEST_MAIN()
         TEST(a_rejection_rereads_the_credentials_file),
         TEST(a_request_to_a_hung_server_is_cancelled),
         TEST(requests_are_signed_with_the_time_of_the_store),
+        TEST(azure_signatures_match_the_sdk),
+        TEST(an_azure_upload_survives_lost_responses),
+        TEST(aborting_an_azure_upload_keeps_an_existing_blob),
+        TEST(an_azure_listing_is_complete),
+        TEST(an_azure_refusal_is_not_a_missing_object),
+        TEST(a_managed_identity_is_renewed),
+        TEST(the_environment_selects_an_azure_identity),
     };
     os = os_open(NULL, &text);
     call.fs = os_fs(os);
