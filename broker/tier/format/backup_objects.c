@@ -262,6 +262,13 @@ static enum err put_description(const struct remote_call *call, const char *key,
     return e;
 }
 
+/* A bad response or a missing bucket says nothing about a description, but callers take ERR_CORRUPT
+ * for damage and ERR_INVALID for a missing key pair, and go on without the description. */
+static enum err classify_store_error(enum err e, const char *key)
+{
+    return e == ERR_CORRUPT || (e == ERR_INVALID && object_key_is_valid(key)) ? ERR_IO : e;
+}
+
 static enum err get_description(const struct remote_call *call, const char *key,
                                 const struct wire_message *type, struct backup_header *header,
                                 void *description, struct arena *arena, struct err_text *text)
@@ -269,7 +276,7 @@ static enum err get_description(const struct remote_call *call, const char *key,
     LOCAL_BYTES(object);
     enum err e = object_store_get(&call->objects, key, 0, BACKUP_OBJECT_MAX_BYTES, &object, text);
     if (e != ERR_NONE) {
-        return e == ERR_CORRUPT ? ERR_IO : e; /* A bad response says nothing about the object. */
+        return classify_store_error(e, key);
     }
     e = backup_envelope_decrypt(call, &object, text);
     if (e == ERR_INVALID) {
@@ -578,6 +585,7 @@ static enum err search_versions(struct version_search *search)
     struct object_listing listing;
     const char *folder = backup_folder(search->location, BACKUP_OF_DESCRIPTION, search->arena);
     enum err e = object_store_list(&search->call->objects, folder, &listing, &search->text);
+    e = classify_store_error(e, version_key(folder, 0, 0, search->arena));
     int read_count = 0;
     ITEMS_RESERVE(search->arena, search->names, listing.count);
     FOR_EACH(entry, listing.entries, listing.count) {

@@ -187,6 +187,11 @@ static void damaged_and_foreign_versions_are_named(void **state)
     }
     memory_store.get_error = ERR_CORRUPT; /* A bad response is not a damaged object. */
     assert_int_equal(read_newest(), -ERR_IO);
+    memory_store.get_error = ERR_INVALID; /* A missing bucket is not a missing key pair. */
+    assert_int_equal(read_newest(), -ERR_IO);
+    memory_store.list_error = ERR_INVALID;
+    assert_int_equal(read_newest(), -ERR_IO);
+    memory_store.list_error = ERR_NONE;
     memory_store.get_error = ERR_NONE;
     strstr(memory_store_match("*1")->key, "/0/")[1] = '1';
     orders.partition = 1;
