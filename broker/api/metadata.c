@@ -10,6 +10,7 @@
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/config/broker_config.h"
+#include "broker/metrics/client_table.h"
 #include "broker/rpc/topic_creator.h"
 #include "common/base/config.h"
 #include "common/base/uninitialized.h"
@@ -364,6 +365,32 @@ static bool list_in_one_turn(struct request *request)
     return true;
 }
 
+static void list_brokers(const struct request *request, struct metadata_response *response,
+                         bool are_fenced)
+{
+    FOR_EACH_BROKER(broker, request_image(request)) {
+        const struct image_endpoint *endpoint =
+            image_broker_endpoint(broker, request->context.listener_name);
+        if (endpoint == NULL || broker->fenced != are_fenced) {
+            continue;
+        }
+        int32_t n = response->brokers.count++;
+        response->brokers.items[n].node_id = broker->id;
+        response->brokers.items[n].host = wire_str(endpoint->host);
+        response->brokers.items[n].port = endpoint->port;
+        response->brokers.items[n].rack = wire_str(broker->rack);
+    }
+}
+
+/* Since 2.10, librdkafka keeps only the brokers of its latest response, and it needs their
+ * addresses to reconnect after a stop of the whole cluster. Other clients take a listed broker for
+ * a live one. */
+static bool needs_broker_addresses(const struct client_software *software)
+{
+    return software != NULL && (strstr(software->name, "rdkafka") != NULL ||
+                                starts_with(software->name, "confluent-kafka"));
+}
+
 void api_metadata(struct request *request)
 {
     const struct metadata_request *body = request->body;
@@ -379,17 +406,7 @@ void api_metadata(struct request *request)
     ASSERT(image == request->api->image);
     fill->cache_generation = metadata_cache_generation(request->api->metadata_cache);
     API_RESERVE(request, response->brokers, image_broker_count(image));
-    FOR_EACH_BROKER(broker, image) {
-        const struct image_endpoint *endpoint = api_endpoint(request, broker->id);
-        if (endpoint == NULL) {
-            continue;
-        }
-        int32_t n = response->brokers.count++;
-        response->brokers.items[n].node_id = broker->id;
-        response->brokers.items[n].host = wire_str(endpoint->host);
-        response->brokers.items[n].port = endpoint->port;
-        response->brokers.items[n].rack = wire_str(broker->rack);
-    }
+    list_brokers(request, response, false);
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations = api_authorized_operations(
         request, body->include_cluster_authorized_operations, ACL_CLUSTER, ACL_CLUSTER_NAME);
@@ -397,6 +414,8 @@ void api_metadata(struct request *request)
     if (response->brokers.count > 0) {
         uint64_t pick = env_random(request->api->env) % (uint64_t)response->brokers.count;
         response->controller_id = response->brokers.items[pick].node_id;
+    } else if (needs_broker_addresses(request->context.software)) {
+        list_brokers(request, response, true);
     }
     request->state = fill;
     request->cancel = free_state;

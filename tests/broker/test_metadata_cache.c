@@ -9,6 +9,7 @@
 #include "broker/security/authorizer.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/access_control_entry_record.h"
+#include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/partition_record.h"
@@ -332,6 +333,33 @@ static void a_replaced_leader_redirects_despite_the_cache(void **state UNUSED)
     }
 }
 
+static void librdkafka_gets_the_fenced_brokers_if_there_are_no_others(void **state UNUSED)
+{
+    static const char *const names[] = {"apache-kafka-java", "librdkafka", "confluent-kafka-go"};
+    struct register_broker_record_end_point endpoints[] = {
+        {wire_str("PLAINTEXT"), wire_str("a"), 1, 0}, {wire_str("OTHER"), wire_str("b"), 2, 0}};
+    for (int i = 0; i < 3; i++) {
+        struct api_versions_request *hello = request_new(WIRE_API_VERSIONS, &arena);
+        hello->client_software_name = wire_str(names[i]);
+        hello->client_software_version = wire_str("1");
+        raw_conn_call(clients[i], WIRE_API_VERSIONS, 3, hello, &arena);
+    }
+    api->image = image;
+    for (int32_t id = 0; id < 3; id++) {
+        struct record_list records = {0};
+        struct register_broker_record record = {
+            .broker_id = id, .end_points = {endpoints, 2}, .fenced = id < 2};
+        record_list_add(&records, RECORD_REGISTER_BROKER, 4, &record);
+        commit(&records);
+        for (int i = 0; i < 3; i++) {
+            const struct metadata_response *response =
+                call(i, LATEST, request_new(WIRE_METADATA, &arena));
+            assert_int_equal(response->brokers.count, !record.fenced ? 1 : i > 0 ? id + 1 : 0);
+            assert_int_equal(response->controller_id, record.fenced ? -1 : id);
+        }
+    }
+}
+
 /* Looks up 100 blocks, stores the missing ones, and returns the number of hits. */
 static int scan(struct metadata_cache *cache, const char *listener, int64_t now_ms)
 {
@@ -373,6 +401,8 @@ TEST_MAIN()
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_replaced_leader_redirects_despite_the_cache, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(librdkafka_gets_the_fenced_brokers_if_there_are_no_others,
+                                        set_up, tear_down),
         cmocka_unit_test(a_full_cache_evicts_only_idle_and_outdated_entries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
