@@ -23,8 +23,7 @@ struct service {
     struct os *os;
     struct broker *broker;
     enum service_state state;
-    bool awaits_sync;      /* service.await.in.sync.enable */
-    int32_t lagging_count; /* of replicas, in SERVICE_CATCHING_UP */
+    bool detects_cold_start;
     int64_t cold_since_ms; /* when readiness_awaits_stopped_controllers() was last false */
     const char *reload_problem;
     struct env_timer status_timer;
@@ -39,12 +38,6 @@ struct service {
 static struct broker_status current_status(const struct service *service)
 {
     struct broker_status status = broker_status(service->broker);
-    if (service->state == SERVICE_CATCHING_UP && service->lagging_count > 0) {
-        size_t used = strlen(status.text);
-        snprintf(status.text + used, sizeof status.text - used,
-                 "; waiting for %d replica(s) to be in sync", service->lagging_count);
-        status.in_progress = true;
-    }
     if (log_output_is_dropping()) {
         size_t used = strlen(status.text);
         snprintf(status.text + used, sizeof status.text - used,
@@ -93,13 +86,12 @@ static void report_ready(struct service *service)
 static void review_readiness(struct service *service)
 {
     struct env *env = os_env(service->os);
+    readiness_review(service->broker);
     if (service->state == SERVICE_CATCHING_UP) {
-        struct broker_status status = broker_status(service->broker);
-        service->lagging_count = readiness_count_lagging_replicas(service->broker);
-        if (status.is_ready && !status.in_progress && service->lagging_count == 0) {
+        if (broker_status(service->broker).is_ready) {
             report_ready(service);
         }
-    } else if (service->state != SERVICE_STARTING || !service->awaits_sync ||
+    } else if (service->state != SERVICE_STARTING || !service->detects_cold_start ||
                !readiness_awaits_stopped_controllers(service->broker)) {
         service->cold_since_ms = env_now_ms(env);
     } else if (env_now_ms(env) - service->cold_since_ms >= COLD_START_MS) {
@@ -135,9 +127,13 @@ static void on_watchdog_due(struct env_timer *timer)
 struct service *service_new(struct os *os, struct broker *broker, bool awaits_sync)
 {
     struct service *service = MEM_NEW(
-        struct service, .os = os, .broker = broker, .awaits_sync = awaits_sync,
+        struct service, .os = os, .broker = broker,
+        .detects_cold_start = awaits_sync && os_has_service_manager(),
         .status_timer.fire = on_status_due, .logged_ms = env_now_ms(os_env(os)),
         .watchdog_timer.fire = on_watchdog_due, .watchdog_timeout_ms = os_watchdog_timeout_ms());
+    if (awaits_sync) {
+        readiness_begin_wait(broker);
+    }
     on_status_due(&service->status_timer);
     if (service->watchdog_timeout_ms > 0) {
         on_watchdog_due(&service->watchdog_timer);
@@ -159,12 +155,10 @@ void service_free(struct service *service)
 
 void service_notify_ready(struct service *service)
 {
-    if (service->awaits_sync && service->state == SERVICE_STARTING) {
+    if (service->state == SERVICE_STARTING) {
         service->state = SERVICE_CATCHING_UP;
-        review_readiness(service);
-    } else {
-        report_ready(service);
     }
+    review_readiness(service);
 }
 
 void service_notify_reloading(struct service *service)

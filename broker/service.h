@@ -15,7 +15,8 @@ struct os;
 struct service;
 
 /* Begins reporting. `os` and `broker` must outlive the result, which the caller frees. With
- * `awaits_sync`, READY=1 is sent as broker/server/readiness.h describes. */
+ * `awaits_sync`, readiness waits as broker/server/readiness.h describes. READY=1 then precedes it
+ * in one case: the other controllers are stopped, and may be waiting for `systemctl start`. */
 struct service *service_new(struct os *os, struct broker *broker, bool awaits_sync);
 void service_free(struct service *service);
 

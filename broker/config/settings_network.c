@@ -143,9 +143,10 @@ const struct setting_def table_server[] = {
     NUMBER("request.timeout.ms", INT, "30000", 0, 0, "ms", IGNORED, 0,
            "Specifies how long this node waits for the response to a request that it sent to "
            "another node."),
-    TEXT("service.await.in.sync.enable", BOOL, "false", IMPLEMENTED, OURS | UNLISTED,
-         "Controls whether `systemctl start` and `restart` wait until the node's replicas are in "
-         "sync. They do not wait for controllers that have yet to be started."),
+    TEXT(
+        "service.await.in.sync.enable", BOOL, "true", IMPLEMENTED, OURS | UNLISTED,
+        "Controls whether a starting node is ready, for systemd and /readyz, only when its "
+        "replicas are in sync. systemd does not wait for controllers that have yet to be started."),
     NUMBER("socket.connection.setup.timeout.max.ms", LONG, "30000", 0, 0, "ms", IGNORED, 0,
            "The upper limit of the timeout for connecting to another node. The timeout grows with "
            "each consecutive failure."),

@@ -69,6 +69,8 @@ const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms);
 /* Returns why a listener keeps its previous stores, or NULL. The text is valid for as long. */
 const char *os_tls_first_refusal(const struct os *os);
 
+/* Returns true if systemd awaits the messages of os_notify(). */
+bool os_has_service_manager(void);
 /* Sends a state such as "READY=1" with sd_notify(). Does nothing outside systemd. */
 void os_notify(struct os *os, const char *state);
 /* Sends RELOADING=1, with the timestamp that Type=notify-reload requires. */

@@ -114,6 +114,11 @@ enum err os_read_line(const char *path, char *line, size_t capacity, struct err_
     return error;
 }
 
+bool os_has_service_manager(void)
+{
+    return getenv("NOTIFY_SOCKET") != NULL;
+}
+
 void os_notify(struct os *os, const char *state)
 {
     log_output_flush(); /* A status may refer to the log. */

@@ -151,7 +151,12 @@ struct broker {
     struct socket_server sockets;
     struct voter_query *leader_query; /* Private to duplicate_leader.c. */
     struct running_survey *survey;    /* Private to controller_survey.c. */
-    bool awaits_stopped_controllers;  /* Private to readiness.c. */
+    struct {
+        bool is_waiting;
+        int32_t lagging_count; /* of replicas */
+        bool awaits_vote;
+        bool awaits_stopped_controllers;
+    } readiness; /* Only readiness.c changes it. */
     struct warning_limit fenced_warning;
     struct warning_limit group_lag_warning;
 

@@ -124,10 +124,17 @@ struct broker_status broker_status(const struct broker *broker)
                         loads.started, loads.recovered_bytes / MIB);
     } else if (broker->phase == BROKER_STARTING) {
         status = describe_startup(broker);
+    } else if (broker->readiness.lagging_count > 0) {
+        status = in_progress("%s; waiting for %d replica(s) to be in sync",
+                             describe_running(broker), broker->readiness.lagging_count);
+    } else if (broker->readiness.awaits_vote) {
+        status = in_progress("%s; waiting to become a voter", describe_running(broker));
     } else {
         snprintf(status.text, sizeof status.text, "%s", describe_running(broker));
     }
-    status.is_ready = broker->phase == BROKER_RUNNING && outage == NULL;
+    bool is_serving = broker->phase == BROKER_RUNNING && outage == NULL;
+    status.serves_all_logs = is_serving && loads.finished >= loads.started;
+    status.is_ready = is_serving && !broker->readiness.is_waiting;
     return status;
 }
 

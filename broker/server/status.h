@@ -6,8 +6,10 @@
 struct broker;
 
 struct broker_status {
-    bool is_ready;    /* The node can serve requests. Otherwise `text` gives the reason. */
-    bool in_progress; /* The node is starting, loading logs or shutting down. */
+    /* The node serves requests, and the wait of readiness.h is over. Otherwise `text` says why. */
+    bool is_ready;
+    bool serves_all_logs; /* The node serves requests, and is loading no log. */
+    bool in_progress;     /* The node is starting, loading logs, catching up or shutting down. */
     /* One line. It contains no clock time, so it changes only when the node's state does. */
     char text[200];
 };

@@ -9,8 +9,11 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+import pytest
+
 from tests.support.cluster import Broker, Cluster, wait_for
 from tests.support.kafka_client import Conn, text
+from tests.support.metrics_fixture import Endpoint
 from tests.support.record_batch_builder import batch
 
 
@@ -119,6 +122,47 @@ class Notifications(unittest.TestCase):
         self.expect('STATUS', 'stopped')
         self.assertFalse(self.seen & {'READY', 'RELOADING'})
 
+    @pytest.mark.slow
+    def test_systemd_and_readyz_wait_once_for_the_isrs(self):
+        cluster = Cluster(2, 'auto.leader.rebalance.enable=false', 'replica.fetch.max.bytes=1000', controllers=1).start()
+        self.addCleanup(cluster.close)
+        leader, follower, endpoint = cluster.broker(1), cluster.broker(2), Endpoint()
+        cluster.command('topic', 'create', 't', '1', '2', 'min.insync.replicas=1', 'leader.replication.throttled.replicas=*')
+        cluster.wait_in_sync('t', 1, replicas=2)
+        conn = self.enterContext(Conn(leader.address))
+
+        def throttle(rate):
+            self.assertEqual(conn.set_broker_config('1', 'leader.replication.throttled.rate', str(rate)), 0)
+
+        def in_sync_at(node):
+            with node.connect() as asked:
+                return asked.call('Metadata', 12, Topics=None)['Topics'][0]['Partitions'][0]['IsrNodes']
+
+        def fall_behind():
+            wait_for('the leader alone is in sync', lambda: in_sync_at(leader) == [1])
+            throttle(1)
+            for _ in range(50):
+                wait_for('a write succeeds', lambda: conn.produce('t', {0: batch(10, 1000)})[0][0] == 0)
+
+        follower.stop()
+        fall_behind()
+        follower.settings.append(endpoint.setting)
+        self.supervise(follower)
+        waiting = 'serving; waiting for 1 replica(s) to be in sync'
+        self.expect('STATUS', waiting)
+        wait_for('the same reason', lambda: endpoint.get('/readyz') == (503, waiting + '\n'))
+        self.assertEqual((endpoint.get('/healthz')[0], endpoint.scrape()['barnabas_ready']), (200, 0))
+        self.assertNotIn('READY', self.seen)
+        throttle(10 ** 9)
+        self.expect('READY')
+        wait_for('readiness', lambda: endpoint.get('/readyz')[0] == 200)
+
+        follower.process.send_signal(signal.SIGSTOP)
+        fall_behind()
+        follower.process.send_signal(signal.SIGCONT)
+        wait_for('the follower knows that it is not in sync', lambda: in_sync_at(follower) == [1])
+        wait_for('readiness all the same', lambda: endpoint.scrape()['barnabas_ready'] == 1)
+
     def test_recovery_progress(self):
         broker = Broker().start()
         records = batch(10, 100)
@@ -134,6 +178,7 @@ class Notifications(unittest.TestCase):
             self.supervise(broker)
             self.expect('STATUS', 'serving; loading partition logs, 2 of 3 done')
             broker.wait_log('2 of 3 done')
-        self.assertEqual(self.expect('STATUS', 'serving'), {'STATUS': 'serving'})
+            self.assertNotIn('READY', self.seen)
+        self.assertEqual(self.expect('READY')['STATUS'], 'serving')
         broker.wait_log('recovery checked %d bytes' % (3 * len(records)))
         self.assertIn('loaded 3 of 3 partition logs', broker.log())

@@ -395,3 +395,25 @@ def test_a_host_gets_a_disk_two_neighbours_and_new_certificates_under_transactio
         wait_for('the new certificate', lambda: site.served_certificate(number) != before)
     site.expect_health(load)
     load.stop_and_verify()
+
+
+@pytest.mark.slow
+def test_a_controller_with_a_new_disk_is_not_ready_without_its_vote(site):
+    def readiness():
+        return site.run('curl', '--silent', '--noproxy', '*', '--cacert', 'prod/ca.pem', 'https://%s:%d/readyz' % (site.host(3), site.port + 3))
+    site.create(1, 2, 3, nodes=(1, 2, 3))
+    node = site.nodes[3]
+    node.stop()
+    shutil.rmtree(site.root / 'node3')
+    site.setup(3)
+    config = site.root / 'node3/broker.ini'
+    settings = config.read_text()
+    # The node waits for this time between removing its former vote and asking for a new one.
+    config.write_text(settings + 'controller.quorum.fetch.timeout.ms = 600000\n')
+    node.start()
+    wait_for('the reason', lambda: readiness() == 'serving; waiting to become a voter\n')
+    node.stop()
+    config.write_text(settings)
+    node.start()
+    wait_for('readiness', lambda: readiness() == 'ok\n')
+    assert site.voters() == [1, 2, 3]
