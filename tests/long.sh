@@ -30,6 +30,7 @@
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   image        the container image, built from source, alone and from its compose file (needs root)
 #   testcontainers  the recipes for Testcontainers and compose in broker/docs/testing-applications.md (needs root)
+#   kubernetes   the Helm chart on three kubelets, under traffic, as in broker/docs/kubernetes.md (needs root and micromamba)
 #   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
 #   drills       every runbook of broker/docs/runbooks.md on such hosts, under traffic (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root), and the oldest libraries
@@ -72,7 +73,7 @@ run_suite() (
     exhaustive) build asan && build release ;;
     interop) build asan --target test_programs && markers=interop ;;
     clang | image | debian | arm64) ;; # These tests make their own builds.
-    hosts) build release --target test_programs ;;
+    hosts | kubernetes) build release --target test_programs ;;
     portable) build release --target test_programs && conf/build_packages.sh --portable || exit 1 ;;
     memory | overload) build release && export TMPDIR=${TMPDIR:-/var/tmp} ;; # /tmp is often in memory.
     drills) build release --target test_programs && export PYTEST_ADDOPTS="-n 4 ${PYTEST_ADDOPTS:-}" ;; # A drill mostly waits.

@@ -132,6 +132,12 @@ def test_container_image():
     run('tests/service/image.sh')
 
 
+@pytest.mark.kubernetes
+@pytest.mark.root
+def test_helm_chart_on_kubelets():
+    run('tests/service/kubernetes.sh', built('.'))
+
+
 @pytest.mark.testcontainers
 @pytest.mark.root
 def test_testcontainers_recipes():

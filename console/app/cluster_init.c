@@ -8,6 +8,7 @@
 #include "console/base/advice.h"
 #include "console/provision/backup_url.h"
 #include "console/provision/cluster_dir.h"
+#include "console/provision/helm_release.h"
 
 enum { CONTEXT_NAME_MAX = 48 }; /* inih shortens longer section names. */
 
@@ -96,6 +97,20 @@ static void print_setup_commands(const struct cluster_dir *dir, const char *give
             heading = "";
         }
     }
+}
+
+static void print_helm_commands(const struct cluster_dir *dir, const char *given_path)
+{
+    struct helm_release release = helm_release_of(&dir->after);
+    LOCAL_BYTES(path);
+    advice_quote(&path, given_path);
+    printf("\nSet up the pods; kubernetes.md describes the chart and its image:\n"
+           "  kubectl apply --server-side -f %.*s/" HELM_SECRET_FILE "\n"
+           "  helm upgrade --install %s conf/helm/barnabas -n %s -f %.*s/" HELM_VALUES_FILE " %s\n",
+           (int)path.size, (const char *)path.data, release.name, release.namespace_name,
+           (int)path.size, (const char *)path.data,
+           dir->before.cluster_id == NULL ? "--set image=IMAGE" : "--reset-then-reuse-values");
+    printf("  kubectl -n %s rollout status statefulset/%s\n", release.namespace_name, release.name);
 }
 
 static void print_next_steps(const struct cluster_dir *dir, const char *context)
@@ -209,8 +224,13 @@ static void print_result(const struct options *o, const struct cluster_dir *dir,
            is_changed ? "" : "; nothing was changed");
     print_nodes(dir);
     print_ports(o, layout);
-    if (ARRAY_ANY(node, layout->nodes, layout->node_count, has_changed_file(dir, node, ""))) {
-        print_setup_commands(dir, o->out_dir);
+    if (ARRAY_ANY(node, layout->nodes, layout->node_count, has_changed_file(dir, node, "")) ||
+        has_changed_file(dir, NULL, "/" HELM_SECRET_FILE)) {
+        if (layout->is_on_kubernetes) {
+            print_helm_commands(dir, o->out_dir);
+        } else {
+            print_setup_commands(dir, o->out_dir);
+        }
         print_next_steps(dir, context->name);
         print_metrics_and_backup(o, dir, context->name);
     }
@@ -262,7 +282,9 @@ int cluster_init_run(const struct options *o)
     e = e == ERR_NONE ? name_context(o, &dir, &context, &text) : e;
     if (dir.was_interrupted) {
         PRINT_ERROR("warning: an earlier command was interrupted, and its files are now complete: "
-                    "run `barnabasd setup` on every host");
+                    "%s",
+                    dir.before.is_on_kubernetes ? "apply the Secret, and upgrade the Helm release"
+                                                : "run `barnabasd setup` on every host");
     }
     e = e == ERR_NONE ? cluster_rotation_admit(o, &dir, &context, &text) : e;
     if (e != ERR_NONE) {

@@ -69,11 +69,13 @@ static void on_statistics(void *ctx, const struct client_result *result)
         bool needs_restart = ARRAY_ANY(name, response->broker->restart_settings.items,
                                        MAX(response->broker->restart_settings.count, 0),
                                        wire_str_is(*name, "credentials.version"));
-        r->problem = needs_restart
-                         ? "has not applied its new settings: send it SIGHUP, or run `barnabas "
-                           "cluster restart` if `barnabasd setup` said that it needs a restart"
-                         : "does not use its current files: run `barnabasd setup` with "
-                           "them, or reload it and read its log";
+        r->problem =
+            r->dir->before.is_on_kubernetes ? "does not use its current files: apply the Secret, "
+                                              "upgrade the Helm release, and wait for the rollout"
+            : needs_restart ? "has not applied its new settings: send it SIGHUP, or run `barnabas "
+                              "cluster restart` if `barnabasd setup` said that it needs a restart"
+                            : "does not use its current files: run `barnabasd setup` with "
+                              "them, or reload it and read its log";
     }
 }
 

@@ -13,6 +13,7 @@
 #include "common/secrets/write_file.h"
 #include "console/provision/client_files.h"
 #include "console/provision/cluster_keys.h"
+#include "console/provision/helm_release.h"
 #include "console/provision/node_settings.h"
 
 #define LAYOUT_FILE     "cluster.json"
@@ -264,6 +265,7 @@ enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_r
                           node_settings_format_scrape(&dir->after, &dir->arena));
     }
     cluster_files_add(dir, NULL, LAYOUT_FILE, cluster_layout_encode(&dir->after, &dir->arena));
+    RETURN_IF_ERROR(helm_release_prepare(&p));
     prepare_removals(dir);
     FOR_EACH(file, dir->files, dir->file_count) {
         RETURN_IF_ERROR(protected_path_check(dir->path, file->path, text));

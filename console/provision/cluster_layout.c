@@ -494,6 +494,7 @@ enum err cluster_layout_apply(const struct cluster_layout *before,
     }
     RETURN_IF_ERROR(apply_settings(&c, request->settings, request->setting_count));
     RETURN_IF_ERROR(parse_data_dirs(&c, &data_dirs));
+    after->is_on_kubernetes |= request->is_on_kubernetes;
     if (is_new) {
         after->next_node_id = 1;
         after->data_dirs = data_dirs != NULL ? data_dirs : NODE_DATA_DIR;

@@ -43,6 +43,7 @@ struct cluster_layout {
     const char *initial_voters; /* as for `barnabasd format --initial-controllers` */
     const char *data_dirs;      /* the default for new brokers */
     bool has_own_ca;
+    bool is_on_kubernetes; /* The hosts are the pods of the Helm chart. */
     const char **settings; /* "KEY=VALUE" for every node */
     size_t setting_count;
     struct layout_node *nodes; /* sorted by id */
@@ -63,6 +64,7 @@ struct layout_request {
     const char *promoted_host;
     const char *backup_url;
     bool enables_metrics;
+    bool is_on_kubernetes;
     const char *rotated; /* --rotate */
     const char *const *settings;
     int setting_count;

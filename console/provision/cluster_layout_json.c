@@ -28,6 +28,9 @@ const char *cluster_layout_encode(const struct cluster_layout *layout, struct ar
                   layout->cluster_id, "port", layout->port, "next_node_id", layout->next_node_id,
                   "initial_voters", layout->initial_voters, "data_dirs", layout->data_dirs,
                   "own_ca", layout->has_own_ca, "settings", settings, "nodes", nodes);
+    if (layout->is_on_kubernetes) {
+        json_object_set_new(document, "kubernetes", json_true());
+    }
     credentials_encode(&layout->credentials, document);
     char *text = json_dumps(document, JSON_INDENT(2));
     ASSERT(text != NULL);
@@ -107,5 +110,6 @@ enum err cluster_layout_decode(const char *json, struct arena *arena, struct clu
         *texts[i] = arena_strdup_or_null(arena, *texts[i]);
     }
     out->has_own_ca = has_own_ca;
+    out->is_on_kubernetes = json_is_true(json_object_get(document, "kubernetes"));
     return ERR_NONE;
 }

@@ -57,7 +57,15 @@ prepare_image() {
     unshare --mount --pid --fork --kill-child --mount-proc bash -c 'build_image "$@"' - "$@" || fail 'the image could not be built'
 }
 
-# run_checks SCRIPT [ARGUMENT...]: runs a script that uses podman_service.sh.
+# prepare_image_from BUILD STAGE: like prepare_image, with the programs of a build directory. They are copied to the directory
+# STAGE, which replaces the stage of the Containerfile that compiles them.
+prepare_image_from() {
+    install -D -t "$2/image/usr/bin" "$1/broker/barnabasd" "$1/console/barnabas" &&
+        install -D -m 644 -t "$2/image/usr/share/doc/barnabasd" "$1"/optional-libraries-*.txt || exit 1
+    prepare_image --build-context "build=$2"
+}
+
+# run_checks [UNSHARE_OPTION...] SCRIPT [ARGUMENT...]: runs a script in new namespaces.
 run_checks() {
     unshare --mount --pid --net --fork --kill-child --mount-proc "$@"
 }

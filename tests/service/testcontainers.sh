@@ -63,9 +63,5 @@ for recipe in "$@"; do
 done
 cd "$ROOT" || exit 1
 
-# This directory replaces the stage of the Containerfile that compiles the programs.
-stage=$PROJECTS/stage
-install -D -t "$stage/image/usr/bin" "$BUILD/broker/barnabasd" "$BUILD/console/barnabas" &&
-    install -D -m 644 -t "$stage/image/usr/share/doc/barnabasd" "$BUILD"/optional-libraries-*.txt || exit 1
-prepare_image --build-context "build=$stage"
+prepare_image_from "$BUILD" "$PROJECTS/stage"
 run_checks tests/service/testcontainers_checks.sh "$@"

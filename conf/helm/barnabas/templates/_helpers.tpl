@@ -1,0 +1,27 @@
+{{- define "barnabas.labels" -}}
+{"app.kubernetes.io/name": "barnabas", "app.kubernetes.io/instance": {{ quote .Release.Name }}}
+{{- end }}
+
+{{- define "barnabas.metadata" -}}
+name: {{ quote .Release.Name }}
+namespace: {{ quote .Release.Namespace }}
+labels: {{ include "barnabas.labels" . }}
+{{- end }}
+
+{{/* What both containers have. It ends with the list of mounts, which the caller may continue. */}}
+{{- define "barnabas.container" -}}
+image: {{ required "image is not set: build conf/container/Containerfile, and add --set image=REPOSITORY:TAG" .Values.image | quote }}
+resources: {{ toJson .Values.resources }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/barnabas}
+  - {name: config, mountPath: /etc/barnabas}
+  - {name: tmp, mountPath: /tmp}
+  {{- range .Values.volumeMounts }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,54 @@
+# The guide is broker/docs/kubernetes.md. The broker's settings are not here: use `barnabas cluster init --config`.
+
+# Required. `barnabas cluster init --kubernetes --out DIR` writes this section to DIR/values.yaml.
+cluster: {}
+
+# Required. An image of conf/container/Containerfile, with its tag.
+image: ""
+imagePullSecrets: []
+
+# The volume of each pod. Kubernetes refuses a later change of these values; resize the claims instead.
+storage:
+  size: 100Gi
+  className: ""
+
+# The broker sizes its buffers from the memory limit, and the page cache uses the rest.
+resources:
+  requests: {cpu: 500m, memory: 2Gi}
+  limits: {memory: 2Gi}
+
+# The pods are spread over the values of this label of the Kubernetes nodes, and each pod's value is its broker.rack.
+# With "", the pods are spread over the Kubernetes nodes, have no racks, and need no ClusterRole.
+zoneLabel: topology.kubernetes.io/zone
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# A new pod has a new address, so it is not ready until caches have dropped the old one.
+dnsCacheSeconds: 30
+terminationGracePeriodSeconds: 300
+
+# The Service of each pod, in a cluster with `cluster init --external`. The type is LoadBalancer, NodePort or ClusterIP.
+external:
+  type: LoadBalancer
+  annotations: {}
+
+# Pods that wait before their next start, so that a runbook can work on their volumes; for example [prod-0].
+pausedPods: []
+
+# Set the three ids to null if the platform assigns them.
+podSecurityContext:
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+
+# These give the pods further files, or the credentials of an object store.
+podAnnotations: {}
+podLabels: {}
+serviceAccountAnnotations: {}
+env: []
+volumes: []
+volumeMounts: []
