@@ -15,7 +15,11 @@
 #include "common/wire/messages/describe_links.h"
 
 enum {
-    SPACING_MS = 100, /* Between the starts of any two probes. */
+    SPACING_MS = 100, /* Between the starts of two probes. */
+    /* The probes for a verdict fit into ROUND_MS, which is within a command's default timeout. */
+    ROUND_MS = 2500,
+    MIN_SPACING_MS = 10,
+    WATCHED_INTERVAL_MS = 20000, /* While a console keeps asking for a verdict. */
     INTERVAL_MS = 5000,
     INTERVAL_PER_LINK_MS = 500, /* In a large cluster, working links get two probes per second. */
     JITTER_PER_LINK_MS = 20,    /* A node that has started is not probed by all others at once. */
@@ -50,6 +54,7 @@ struct node_link {
     enum probe_phase phase;
     struct env_timer timer; /* Ends the probe. */
     int64_t due_ms;
+    bool is_for_verdict; /* A console has brought the next probe forward. */
     int64_t began_ms;
     int64_t sent_us;
     bool has_login_failed;
@@ -223,6 +228,12 @@ static void on_probe_timer(struct env_timer *timer)
     }
 }
 
+static int64_t choose_spacing_ms(const struct node_link *link)
+{
+    int64_t share_ms = ROUND_MS / MAX(HASH_COUNT(link->broker->link_probes.links), 1U);
+    return link->is_for_verdict ? MIN(MAX(share_ms, MIN_SPACING_MS), SPACING_MS) : SPACING_MS;
+}
+
 static void start_probe(struct node_link *link)
 {
     struct broker *broker = link->broker;
@@ -233,7 +244,8 @@ static void start_probe(struct node_link *link)
     link->phase = PROBE_RUNNING;
     link->began_ms = env_now_ms(broker->env);
     link->has_login_failed = false;
-    broker->link_probes.next_probe_ms = link->began_ms + SPACING_MS;
+    broker->link_probes.next_probe_ms = link->began_ms + choose_spacing_ms(link);
+    link->is_for_verdict = false;
     broker->link_probes.probe_count++;
     node_client_send(link->client, &request);
     env_timer_after(broker->env, &link->timer, TIMEOUT_MS);
@@ -378,18 +390,21 @@ static void list_links(struct broker *broker, struct request *request,
                        struct describe_links_response *response)
 {
     const struct describe_links_request *body = request->body;
-    bool can_repeat_all = HASH_COUNT(broker->link_probes.links) <= INTERVAL_MS / SPACING_MS;
     API_RESERVE(request, response->links, HASH_COUNT(broker->link_probes.links));
     HASH_FOREACH(link, broker->link_probes.links) {
         int64_t age_ms = link->probed_ms < 0 ? -1 : env_now_ms(broker->env) - link->probed_ms;
         enum link_state state = link->state;
-        if (state == LINK_OK && body->max_age_ms >= 0 && age_ms > body->max_age_ms &&
-            (link->key.is_controller || can_repeat_all)) {
-            state = LINK_UNKNOWN;
-            link->due_ms = MIN(link->due_ms, env_now_ms(broker->env));
-        } else if (state != LINK_OK) {
+        if (state != LINK_OK) {
             shorten_interval(link);
-        } else if (!body->includes_working) {
+        } else if (body->max_age_ms >= 0) {
+            bool is_outdated = age_ms > body->max_age_ms;
+            state = is_outdated ? LINK_UNKNOWN : LINK_OK;
+            /* The links keep their random order, so that the nodes do not all probe one peer. */
+            link->due_ms =
+                MIN(link->due_ms, link->began_ms + (is_outdated ? 0 : WATCHED_INTERVAL_MS));
+            link->is_for_verdict = true;
+        }
+        if (state == LINK_OK && !body->includes_working) {
             continue;
         }
         response->links.items[response->links.count++] = (struct describe_links_response_link){

@@ -213,9 +213,11 @@ static void explain_undecided_groups(const struct options *o, const struct model
 
 int64_t once_quorum_wait_ms(const struct options *o, const struct model *m)
 {
-    enum { LINK_WAIT_MS = 10000 }; /* A node confirms a failure within this time. */
+    enum { LINK_WAIT_MS = 10000 };   /* A node confirms a failure within this time. */
+    enum { WAIT_PER_NODE_MS = 200 }; /* A node starts its probes one after another. */
+    int64_t link_ms = LINK_WAIT_MS + (int64_t)m->link_report_count * WAIT_PER_NODE_MS;
     return m->quorum.unanswered_ms != 0 && !m->quorum.lost ? o->timeout_ms
-           : links_any_undecided(m)                        ? MIN(o->timeout_ms, LINK_WAIT_MS)
+           : links_any_undecided(m)                        ? MIN(o->timeout_ms, link_ms)
                                                            : 0;
 }
 

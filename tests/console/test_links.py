@@ -14,7 +14,7 @@ from tests.support.software import older_release
 
 BROKER_PORT, CONTROLLER_PORT = 9092, 9093
 WARNING, CRITICAL = 1, 2
-LINK_UNKNOWN = 0
+LINK_UNKNOWN, LINK_OK = 0, 1
 
 
 def on_own_hosts(test):
@@ -209,9 +209,12 @@ def test_a_node_of_the_previous_release():
 
 
 @pytest.mark.long
-def test_a_node_with_over_ten_links_repeats_its_probes_for_a_verdict():
-    cluster = Cluster(10, *KAFKA_TIMEOUTS, controllers=3).start()
-    wait_for_links(cluster, 117, {})
-    links = cluster.broker(10).connect().call('DescribeLinks', 0, IncludesWorking=True, MaxAgeMs=0)['Links']
-    assert len(links) == 12 and all(link['State'] == LINK_UNKNOWN or link['AgeMs'] == 0 for link in links)
-    expect(cluster, 'broker check 1', 'is safe to restart')
+def test_a_node_with_over_fifty_links_repeats_its_probes_for_a_verdict():
+    cluster = Cluster(52, *KAFKA_TIMEOUTS, controllers=1).start()
+    conn = cluster.broker(52).connect()
+
+    def read_links(max_age_ms):
+        return conn.call('DescribeLinks', 0, IncludesWorking=True, MaxAgeMs=max_age_ms)['Links']
+    cluster.until('all links work', lambda: [link['State'] for link in read_links(-1)] == [LINK_OK] * 52)
+    assert all(link['State'] == LINK_UNKNOWN or link['AgeMs'] == 0 for link in read_links(0))
+    expect(cluster, 'broker check 2 --timeout 60', 'is safe to restart')

@@ -3,8 +3,8 @@
 request describe_links_request versions 0 flexible 0- key 20026
   is_probe bool 0-  # Another node tests its link. The response lists no links.
   includes_working bool 0-  # Otherwise the response omits the links that work.
-  # If this is not -1, a working link with an older probe is reported as unknown, and is probed now. On a node with over 50 links,
-  # this applies only to the links to controllers.
+  # If this is not -1, a working link with an older probe is reported as unknown, and is probed now. The others are probed
+  # when their probes are 20 seconds old.
   max_age_ms int64 0- default -1
 response describe_links_response versions 0 flexible 0- key 20026
   error_code int16 0-
