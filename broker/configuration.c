@@ -233,9 +233,11 @@ static void check_certificate(const struct broker_settings *settings,
     }
 }
 
-/* A starting node uses the configured stores until it has fetched its dynamic configs. */
+/* A starting node uses the configured stores until it has fetched its dynamic configs. `kept` may
+ * be NULL. */
 static void check_stores(struct file_reader *reader, const struct broker_settings *settings,
-                         bool has_dynamic_stores, struct config_report *report)
+                         bool has_dynamic_stores, struct channel_stores *kept,
+                         struct config_report *report)
 {
     struct channel_config listeners[TLS_LISTENERS_MAX];
     size_t count = tls_settings_listeners(settings, listeners);
@@ -253,7 +255,15 @@ static void check_stores(struct file_reader *reader, const struct broker_setting
                    broker_settings_is_controller_listener(settings, listener->listener)) {
             check_certificate(settings, &config, tls, report);
         }
-        net_tls_free(tls);
+        if (kept != NULL &&
+            strcasecmp(listener->listener, settings->controller_channel.listener) == 0) {
+            kept->controller = tls;
+        } else if (kept != NULL &&
+                   strcasecmp(listener->listener, settings->inter_broker_listener) == 0) {
+            kept->inter_broker = tls;
+        } else {
+            net_tls_free(tls);
+        }
     }
 }
 
@@ -273,7 +283,7 @@ static void check_logins(const struct broker_settings *settings, struct config_r
 
 struct broker_settings *configuration_check(struct os *os, const struct options *options,
                                             bool has_dynamic_stores, struct file_set *files,
-                                            struct err_text *problem)
+                                            struct channel_stores *stores, struct err_text *problem)
 {
     struct file_reader reader = {os_fs(os), files};
     struct config_report report = {0};
@@ -281,7 +291,7 @@ struct broker_settings *configuration_check(struct os *os, const struct options 
     if (report.totals[CONFIG_ERROR] > 0) {
         RELEASE_AND_NULL(broker_settings_free, settings);
     } else {
-        check_stores(&reader, settings, has_dynamic_stores, &report);
+        check_stores(&reader, settings, has_dynamic_stores, stores, &report);
         check_logins(settings, &report);
     }
     int first = FIND_INDEX(i, report.count, report.items[i].severity == CONFIG_ERROR);
@@ -338,7 +348,7 @@ static void check_files(struct os *os, const struct broker_settings *settings,
     if (listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
         config_report_add(report, CONFIG_ERROR, "%s", text.text);
     } else {
-        check_stores(&reader, settings, false, report);
+        check_stores(&reader, settings, false, NULL, report);
     }
     check_logins(settings, report);
     if (report->totals[CONFIG_ERROR] == 0 && has_peers(settings)) {

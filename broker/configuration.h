@@ -21,10 +21,18 @@ bool configuration_is_complete(struct os *os, const struct options *options);
 void configuration_apply_logging(const struct broker_settings *settings,
                                  const struct options *options, struct logger *logger);
 
+/* The TLS contexts with which a node connects to others. Each may be NULL. */
+struct channel_stores {
+    struct net_tls *controller;
+    struct net_tls *inter_broker;
+};
+
 struct file_set;
 /* Makes the checks of --check-config without logging, on any thread, and blocks. Sets `problem` to
  * the first error or to "", and adds the files that it reads to `files`. Returns the settings,
- * which the caller frees, or NULL if they are invalid. */
+ * which the caller frees, or NULL if they are invalid. The caller also frees `stores`, which starts
+ * zeroed. */
 struct broker_settings *configuration_check(struct os *os, const struct options *options,
                                             bool has_dynamic_stores, struct file_set *files,
+                                            struct channel_stores *stores,
                                             struct err_text *problem);

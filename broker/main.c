@@ -105,7 +105,8 @@ static void on_ready(void *ctx, struct broker *broker)
     if (dev_node != NULL) { /* Such a node never restarts. */
         dev_on_node_ready(dev_node, broker);
     } else {
-        program->start_check = start_check_new(program->os, program->options, program->settings);
+        program->start_check =
+            start_check_new(program->os, program->options, program->settings, broker);
     }
     self_check_start(broker, inspect_process, block_statistics_read);
 }

@@ -55,6 +55,19 @@ void reload_list_restart_settings(struct broker_settings *running,
         names.size > 0 ? mem_strdup((const char *)names.data + strlen(", ")) : NULL;
 }
 
+static bool names_credentials(const char *names)
+{
+    return strstr(names, "ssl.") != NULL || strstr(names, "sasl.") != NULL;
+}
+
+bool reload_changes_credentials(const struct broker_settings *running,
+                                const struct broker_settings *loaded)
+{
+    LOCAL_BYTES(names);
+    list_changes(running->values, loaded->values, &names);
+    return names_credentials((const char *)names.data);
+}
+
 /* The passwords apply only together with the other security settings, which may need a restart. */
 static void apply_passwords(struct settings *running, const struct settings *loaded)
 {
@@ -62,8 +75,7 @@ static void apply_passwords(struct settings *running, const struct settings *loa
     list_changes(running, loaded, &names);
     for (char *rest = (char *)names.data; rest != NULL;) {
         const char *name = strsep(&rest, ", ");
-        if (!sasl_is_reloadable(name) &&
-            (strstr(name, "ssl.") != NULL || strstr(name, "sasl.") != NULL)) {
+        if (!sasl_is_reloadable(name) && names_credentials(name)) {
             return;
         }
     }

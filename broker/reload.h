@@ -21,3 +21,6 @@ bool reload_is_outdated(const struct broker_settings *loaded, int64_t running_ve
 /* Sets running->restart_settings to the names of the settings that differ in `loaded`. */
 void reload_list_restart_settings(struct broker_settings *running,
                                   const struct broker_settings *loaded);
+/* Returns true if an ssl.* or sasl.* setting differs in `loaded`. */
+bool reload_changes_credentials(const struct broker_settings *running,
+                                const struct broker_settings *loaded);

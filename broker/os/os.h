@@ -68,6 +68,10 @@ int os_open_files_percent(const struct os *os);
 const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms);
 /* Returns why a listener keeps its previous stores, or NULL. The text is valid for as long. */
 const char *os_tls_first_refusal(const struct os *os);
+struct net_tls;
+/* Creates or replaces a TLS context that belongs to no listener, and takes ownership of `tls`. Such
+ * a context is only for env_tls_start(): it is neither reloaded nor monitored. */
+void os_tls_set_trial_context(struct os *os, const char *name, struct net_tls *tls);
 
 /* Returns true if systemd awaits the messages of os_notify(). */
 bool os_has_service_manager(void);

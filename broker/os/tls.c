@@ -28,6 +28,7 @@ struct os_tls_context {
     struct os_tls_context *next;
     struct env *env;
     char *listener;
+    bool is_trial; /* See os_tls_set_trial_context(). */
     pthread_mutex_t
         lock; /* The event loop holds it to change `tls`, and other threads to read it. */
     struct net_tls *tls;
@@ -152,7 +153,7 @@ void os_tls_add_samples(const struct os *os, struct samples *out)
     for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
         struct net_tls_expiry expiry;
         LOCAL_BYTES(subject);
-        if (net_tls_describe_own(at->tls, &expiry, &subject)) {
+        if (!at->is_trial && net_tls_describe_own(at->tls, &expiry, &subject)) {
             samples_add(out, METRIC_CERTIFICATE_EXPIRY,
                         samples_label(out, NULL, "listener", at->listener),
                         expiry.expires_ms / 1000);
@@ -168,7 +169,7 @@ const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms)
     const char *listener = NULL;
     for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
         struct net_tls_expiry expiry;
-        if (is_near_expiry(at, env_timestamp_ms(at->env), &expiry) &&
+        if (!at->is_trial && is_near_expiry(at, env_timestamp_ms(at->env), &expiry) &&
             (listener == NULL || expiry.expires_ms < *expires_ms)) {
             listener = at->listener;
             *expires_ms = expiry.expires_ms;
@@ -223,6 +224,16 @@ static void install(struct os_tls_context *context, struct net_tls *tls)
     pthread_mutex_unlock(&context->lock);
     check_expiry(&context->expiry_timer);
     env_timer_after(context->env, &context->revocation_timer, 0);
+}
+
+void os_tls_set_trial_context(struct os *os, const char *name, struct net_tls *tls)
+{
+    struct os_tls_context *context = os_tls_find_context(os, name);
+    ASSERT(context == NULL || context->is_trial);
+    context = context != NULL ? context : add_context(os, name);
+    context->is_trial = true;
+    net_tls_free(context->tls);
+    context->tls = tls;
 }
 
 struct net_layer *os_tls_server_layer(struct os_tls_context *context)

@@ -27,6 +27,7 @@ struct queued_request {
 struct node_client {
     struct env *env;
     struct channel_config channel;
+    const char *tls_context;
     char *name;
     char *host;
     uint16_t port;
@@ -182,9 +183,9 @@ static enum err update_credentials(struct node_client *client, struct err_text *
 static void warn_of_login_failure(struct node_client *client, const char *why)
 {
     if (client->login_failure_flag != NULL) {
-*client->login_failure_flag = true;
-} else if (logger_limit_is_first(&client->login_warning, env_now_ms(client->env),
-                              LOGIN_WARNING_INTERVAL_MS)) {
+        *client->login_failure_flag = true;
+    } else if (logger_limit_is_first(&client->login_warning, env_now_ms(client->env),
+                                     LOGIN_WARNING_INTERVAL_MS)) {
         env_warn(client->env,
                  "cannot log in to another node: %s; check the SASL settings of listener %s on "
                  "both nodes",
@@ -275,7 +276,7 @@ static void open_connection(struct node_client *client)
     client->conn = env_connect(client->env, client->host, client->port, HANDSHAKE_MAX_FRAME_BYTES,
                                &conn_events, client);
     if (security_protocol_uses_tls(client->channel.protocol)) {
-        env_tls_start(client->env, client->conn, client->channel.listener, client->host);
+        env_tls_start(client->env, client->conn, client->tls_context, client->host);
     }
 }
 
@@ -326,6 +327,7 @@ struct node_client *node_client_new(struct env *env, const struct channel_config
     struct node_client *client =
         MEM_NEW(struct node_client, .env = env, .channel = *channel, .name = mem_strdup(name),
                 .host = mem_strdup(host), .port = port);
+    client->tls_context = client->channel.listener;
     list_init(&client->waiting);
     list_init(&client->in_flight);
     list_init(&client->failed);
@@ -337,6 +339,11 @@ struct node_client *node_client_new(struct env *env, const struct channel_config
 void node_client_flag_login_failures(struct node_client *client, bool *flag)
 {
     client->login_failure_flag = flag;
+}
+
+void node_client_use_tls_context(struct node_client *client, const char *name)
+{
+    client->tls_context = name;
 }
 
 void node_client_disconnect(struct node_client *client)

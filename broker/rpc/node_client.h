@@ -24,6 +24,8 @@ void node_client_free(struct node_client *client);
 void node_client_disconnect(struct node_client *client);
 /* Makes a failed SASL login set *flag instead of logging a warning. The flag is borrowed. */
 void node_client_flag_login_failures(struct node_client *client, bool *flag);
+/* Selects a TLS context other than that of the channel's listener. The name is borrowed. */
+void node_client_use_tls_context(struct node_client *client, const char *name);
 /* Queues a request. Its body must stay valid until `done` runs, which is never within this call. */
 void node_client_send(struct node_client *client, const struct client_request *request);
 /* Cancels all requests that have this `ctx`; their `done` callbacks will not run. */

@@ -1,6 +1,7 @@
 /* Happy path: the link that has been due for longest is probed: connect -> TLS and SASL, as for
  * replication or the quorum -> DescribeLinks -> close. Each probe opens a new connection, because
  * an established one outlives a certificate, a password, a DNS entry and a firewall rule.
+ * A trial link uses the credentials of the node's next start. It is not listed, logged or exported.
  *
  * Failure modes: a failure counts once it has repeated for CONFIRM_MS. A probe during which this
  * node stalled is discarded, and so are the results for a peer that has restarted. A fenced broker
@@ -31,12 +32,14 @@ enum {
     LOGIN_RETRY_MS = 60000,
     /* The metadata does not show that a dedicated controller is restarting. */
     CONTROLLER_RESTART_MS = 60000,
+    TRIAL_INTERVAL_MS = 300000, /* For a trial link whose credentials are not refused. */
     REVIEW_MS = 1000
 };
 
 struct link_key {
     int32_t peer_id;
     int32_t is_controller; /* A bool would leave padding in the hash key. */
+    int32_t is_trial;
 };
 
 enum probe_phase { PROBE_IDLE, PROBE_RUNNING, PROBE_ENDING };
@@ -78,8 +81,22 @@ static const char *role_of(const struct node_link *link)
     return link->key.is_controller ? "controller" : "broker";
 }
 
+static const struct trial_channel *trial_of(const struct node_link *link)
+{
+    const struct link_probes *self = &link->broker->link_probes;
+    return link->key.is_controller ? &self->controller_trial : &self->broker_trial;
+}
+
+static bool is_credential_failure(enum link_state state)
+{
+    return state == LINK_CERTIFICATE || state == LINK_LOGIN;
+}
+
 static const struct channel_config *channel_of(const struct node_link *link)
 {
+    if (link->key.is_trial) {
+        return trial_of(link)->config;
+    }
     const struct broker_settings *settings = link->broker->settings;
     return link->key.is_controller ? &settings->controller_channel
                                    : &settings->inter_broker_channel;
@@ -125,8 +142,11 @@ static void log_change(struct node_link *link)
 static int64_t choose_delay_ms(const struct node_link *link, enum link_state result)
 {
     const struct broker *broker = link->broker;
-    if (result == LINK_CERTIFICATE || result == LINK_LOGIN) {
+    if (is_credential_failure(result)) {
         return link->state == result ? LOGIN_RETRY_MS : CONFIRM_MS;
+    }
+    if (link->key.is_trial && link->state == result) {
+        return result == LINK_OK ? TRIAL_INTERVAL_MS : LOGIN_RETRY_MS;
     }
     if (result != LINK_OK) {
         return RETRY_MS;
@@ -135,7 +155,19 @@ static int64_t choose_delay_ms(const struct node_link *link, enum link_state res
     if (link->key.is_controller && (broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
         return INTERVAL_MS;
     }
-    return MAX(INTERVAL_MS, (int64_t)HASH_COUNT(broker->link_probes.links) * INTERVAL_PER_LINK_MS);
+    return MAX(INTERVAL_MS, broker->link_probes.regular_count * INTERVAL_PER_LINK_MS);
+}
+
+/* The fault that has ended on the working link may also have been the cause on its trial link. */
+static void repeat_failed_trial(const struct node_link *working)
+{
+    struct link_key key = working->key;
+    key.is_trial = true;
+    struct node_link *trial = find_link(working->broker, key);
+    if (trial != NULL && trial->state != LINK_OK) {
+        trial->state = LINK_UNKNOWN;
+        trial->due_ms = env_now_ms(working->broker->env);
+    }
 }
 
 static void record_result(struct node_link *link, enum link_state result, const char *message)
@@ -153,6 +185,9 @@ static void record_result(struct node_link *link, enum link_state result, const 
     } else if (link->failing_since_ms < 0) {
         link->failing_since_ms = now_ms;
     }
+    if (result == LINK_OK && link->state != LINK_OK && !link->key.is_trial) {
+        repeat_failed_trial(link);
+    }
     bool is_confirmed = result == LINK_OK || now_ms - link->failing_since_ms >= CONFIRM_MS;
     link->state = is_confirmed ? result : LINK_UNKNOWN;
     link->probed_ms = link->began_ms;
@@ -160,7 +195,9 @@ static void record_result(struct node_link *link, enum link_state result, const 
     const char *prefix = strstr(message, link->address);
     message = prefix != NULL ? prefix + strlen(link->address) : message;
     err_set(&link->message, "%s", message + strspn(message, ": "));
-    log_change(link);
+    if (!link->key.is_trial) {
+        log_change(link);
+    }
 }
 
 static enum link_state classify_error(const struct node_link *link,
@@ -230,7 +267,7 @@ static void on_probe_timer(struct env_timer *timer)
 
 static int64_t choose_spacing_ms(const struct node_link *link)
 {
-    int64_t share_ms = ROUND_MS / MAX(HASH_COUNT(link->broker->link_probes.links), 1U);
+    int64_t share_ms = ROUND_MS / MAX(link->broker->link_probes.regular_count, 1);
     return link->is_for_verdict ? MIN(MAX(share_ms, MIN_SPACING_MS), SPACING_MS) : SPACING_MS;
 }
 
@@ -259,6 +296,9 @@ static void reset_link(struct node_link *link, const char *host, uint16_t port)
     node_client_free(link->client);
     link->client = node_client_new(env, channel_of(link), link->address, host, port);
     node_client_flag_login_failures(link->client, &link->has_login_failed);
+    if (link->key.is_trial) {
+        node_client_use_tls_context(link->client, trial_of(link)->tls_context);
+    }
     link->phase = PROBE_IDLE;
     link->state = LINK_UNKNOWN;
     link->message.text[0] = '\0';
@@ -277,6 +317,7 @@ static void keep_link(struct broker *broker, struct link_key key, const char *ho
         link =
             MEM_NEW(struct node_link, .key = key, .broker = broker, .timer.fire = on_probe_timer);
         HASH_ADD(hh, broker->link_probes.links, key, sizeof key, link);
+        broker->link_probes.regular_count += !key.is_trial;
     }
     const struct image_broker *peer = image_broker(broker->image, key.peer_id);
     bool is_peer_down = peer != NULL && (peer->fenced || peer->in_controlled_shutdown);
@@ -297,26 +338,60 @@ static void free_link(struct broker *broker, struct node_link *link)
     env_timer_cancel(broker->env, &link->timer);
     node_client_free(link->client);
     HASH_DEL(broker->link_probes.links, link);
+    broker->link_probes.regular_count -= !link->key.is_trial;
     mem_free(link);
+}
+
+/* The next start may use another controller listener, and so another port. */
+static void keep_voter_trial(struct broker *broker, const struct quorum_voter *voter,
+                             struct uuid incarnation_id)
+{
+    const struct channel_config *channel = broker->link_probes.controller_trial.config;
+    const struct broker_settings *next = channel->settings;
+    struct link_key key = {.peer_id = voter->id, .is_controller = true, .is_trial = true};
+    const struct voter *fixed =
+        ARRAY_FIND(item, next->voters.items, next->voters.count, item->id == voter->id);
+    const struct quorum_endpoint *endpoint =
+        ARRAY_FIND(item, voter->endpoints, voter->endpoint_count,
+                   strcasecmp(item->name, channel->listener) == 0);
+    if (strcasecmp(channel->listener, broker->settings->controller_channel.listener) == 0) {
+        keep_link(broker, key, voter->host, voter->port, incarnation_id);
+    } else if (endpoint != NULL) {
+        keep_link(broker, key, endpoint->host, endpoint->port, incarnation_id);
+    } else if (fixed != NULL) {
+        keep_link(broker, key, fixed->host, fixed->port, incarnation_id);
+    }
+}
+
+static void keep_broker_links(struct broker *broker, const char *listener, bool is_trial)
+{
+    FOR_EACH_BROKER(peer, broker->image) {
+        const struct image_endpoint *endpoint = image_broker_endpoint(peer, listener);
+        if (endpoint != NULL) {
+            keep_link(broker, (struct link_key){.peer_id = peer->id, .is_trial = is_trial},
+                      endpoint->host, endpoint->port, peer->incarnation_id);
+        }
+    }
 }
 
 static void follow_metadata(struct broker *broker)
 {
+    const struct link_probes *self = &broker->link_probes;
     const struct quorum_voter_set *voters = quorum_voters(broker->quorum);
     FOR_EACH(voter, voters->voters, voters->count) {
         const struct image_controller *peer = image_controller(broker->image, voter->id);
-        keep_link(broker, (struct link_key){voter->id, true}, voter->host, voter->port,
-                  peer != NULL ? peer->incarnation_id : (struct uuid){0});
+        struct uuid incarnation_id = peer != NULL ? peer->incarnation_id : (struct uuid){0};
+        keep_link(broker, (struct link_key){.peer_id = voter->id, .is_controller = true},
+                  voter->host, voter->port, incarnation_id);
+        if (self->controller_trial.config != NULL) {
+            keep_voter_trial(broker, voter, incarnation_id);
+        }
     }
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
-        FOR_EACH_BROKER(peer, broker->image) {
-            const struct image_endpoint *endpoint =
-                image_broker_endpoint(peer, broker->settings->inter_broker_listener);
-            if (endpoint != NULL) {
-                keep_link(broker, (struct link_key){peer->id, false}, endpoint->host,
-                          endpoint->port, peer->incarnation_id);
-            }
-        }
+        keep_broker_links(broker, broker->settings->inter_broker_listener, false);
+    }
+    if (self->broker_trial.config != NULL) {
+        keep_broker_links(broker, self->broker_trial.config->listener, true);
     }
     HASH_FOREACH(link, broker->link_probes.links) {
         if (link->is_needed) {
@@ -335,7 +410,7 @@ static void shorten_interval(struct node_link *link)
 /* Replication may notice a failure long before the link's next probe. */
 static void follow_replication(void *ctx, const struct replication_link *used)
 {
-    struct node_link *link = find_link(ctx, (struct link_key){used->broker_id, false});
+    struct node_link *link = find_link(ctx, (struct link_key){.peer_id = used->broker_id});
     if (link != NULL && link->state == LINK_OK && used->is_outbound_lost) {
         link->state = LINK_UNKNOWN;
         err_set(&link->message, "replication gets no response");
@@ -382,8 +457,40 @@ void link_probes_update(struct broker *broker)
 
 enum link_state link_probes_state(const struct broker *broker, int32_t peer_id, bool is_controller)
 {
-    const struct node_link *link = find_link(broker, (struct link_key){peer_id, is_controller});
+    const struct node_link *link =
+        find_link(broker, (struct link_key){.peer_id = peer_id, .is_controller = is_controller});
     return link != NULL ? link->state : LINK_UNKNOWN;
+}
+
+void link_probes_set_trial(struct broker *broker, struct trial_channel controller,
+                           struct trial_channel inter_broker)
+{
+    HASH_FOREACH(link, broker->link_probes.links) {
+        if (link->key.is_trial) {
+            free_link(broker, link);
+        }
+    }
+    broker->link_probes.controller_trial = controller;
+    broker->link_probes.broker_trial = inter_broker;
+    link_probes_update(broker);
+}
+
+bool link_probes_find_failed_trial(const struct broker *broker, struct err_text *why)
+{
+    HASH_FOREACH(link, broker->link_probes.links) {
+        if (!link->key.is_trial || !is_credential_failure(link->state)) {
+            continue;
+        }
+        /* If the same settings fail already, the peer may be at fault, and the link is reported. */
+        if (broker->settings->restart_settings != NULL ||
+            link_probes_state(broker, link->key.peer_id, link->key.is_controller) == LINK_OK) {
+            err_set(why, "listener %s: the credentials on disk fail with %s %d: %s",
+                    channel_of(link)->listener, role_of(link), link->key.peer_id,
+                    link->message.text);
+            return true;
+        }
+    }
+    return false;
 }
 
 static void list_links(struct broker *broker, struct request *request,
@@ -392,6 +499,9 @@ static void list_links(struct broker *broker, struct request *request,
     const struct describe_links_request *body = request->body;
     API_RESERVE(request, response->links, HASH_COUNT(broker->link_probes.links));
     HASH_FOREACH(link, broker->link_probes.links) {
+        if (link->key.is_trial) {
+            continue;
+        }
         int64_t age_ms = link->probed_ms < 0 ? -1 : env_now_ms(broker->env) - link->probed_ms;
         enum link_state state = link->state;
         if (state != LINK_OK) {
@@ -440,6 +550,9 @@ void link_probes_describe(void *ctx, struct request *request)
 void link_probes_add_metrics(const struct broker *broker, struct samples *out)
 {
     HASH_FOREACH(link, broker->link_probes.links) {
+        if (link->key.is_trial) {
+            continue;
+        }
         char id[16];
         snprintf(id, sizeof id, "%d", link->key.peer_id);
         const struct labels *peer = samples_label(out, NULL, "peer", id);

@@ -229,9 +229,10 @@ static void check_next_start(struct self_check *self, const struct process_facts
     struct err_text why;
     if (facts->start_problem != NULL) {
         observe(self, NODE_START_FAILS, "%s", facts->start_problem);
-    } else if (facts->next_settings != NULL && !server_is_only_node(self->broker) &&
-               own_login_check_scram(facts->next_settings, self->broker->image, &self->logins,
-                                     &why) != ERR_NONE) {
+    } else if ((facts->next_settings != NULL && !server_is_only_node(self->broker) &&
+                own_login_check_scram(facts->next_settings, self->broker->image, &self->logins,
+                                      &why) != ERR_NONE) ||
+               link_probes_find_failed_trial(self->broker, &why)) {
         observe(self, NODE_START_FAILS, "%s", why.text);
     } else if (facts->tls_refusal != NULL) {
         observe(self, NODE_STORES_REFUSED, "%s", facts->tls_refusal);

@@ -11,6 +11,7 @@ from tests.integration.test_setup import Site
 from tests.support.certificates import Authority
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, free_ports, wait_for
 from tests.support.programs import BARNABAS
+from tests.support.sasl_clients import AUDIENCE, ISSUER, OAUTH_MODULE, Provider, SigningKey
 
 
 def console(cluster, *arguments):
@@ -111,6 +112,63 @@ def test_an_outdated_password_and_a_missing_file(tmp_path):
     await_verdict('is safe to restart')  # Its links still fail, and the restart repairs them.
     assert 'has no SCRAM-SHA-256 user' not in check_config(cluster.broker(2))[1]
     assert cluster.broker(2).stop() == 0
+
+
+def check_refused_secret(tmp_path, listener, protocol, settings, accepted, refused, cause):
+    """Node 2 reads SECRET in `settings` from a file, which changes while the node runs."""
+    secrets = tmp_path / 'secrets'
+    secrets.write_text('value=%s\n' % accepted)
+    protocols = {'PLAINTEXT': 'PLAINTEXT', 'CONTROLLER': 'PLAINTEXT', 'BROKERS': 'PLAINTEXT', listener: protocol}
+    cluster = new_cluster(protocol, 'listener.security.protocol.map=' + ','.join(map(':'.join, protocols.items())), 'config.providers=file',
+                          'config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider')
+    for node, value in zip(cluster.brokers, (str(accepted), '${file:%s:value}' % secrets)):
+        node.settings += [setting.replace('SECRET', value) for setting in settings]
+    cluster.start()
+
+    def await_verdict(text):
+        return wait_for(text, lambda: text in (verdict := console(cluster, 'broker', 'check', '2')) and verdict)
+    await_verdict('is safe to restart')
+    secrets.write_text('value=%s\n' % refused)
+    assert check_config(cluster.broker(2))[0] == 0
+    verdict = await_verdict('is not safe to restart')
+    assert re.search('listener %s: the credentials on disk fail with .* 1: .*%s' % (listener, cause), verdict)
+    assert [key for key, found in causes(cluster).items() if found['severity'] == 'warning'] == ['restart_would_fail']
+    assert [row['state'] for row in cluster.console('cluster list-links')] == ['ok'] * 3
+    secrets.write_text('value=%s\n' % accepted)
+    await_verdict('is safe to restart')
+    assert cluster.broker(2).stop() == 0
+
+
+@pytest.mark.long
+def test_a_plain_password_that_only_other_nodes_refuse(tmp_path):
+    settings = ('sasl.enabled.mechanisms=PLAIN', 'sasl.mechanism.inter.broker.protocol=PLAIN',
+                'listener.name.brokers.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required '
+                'username="node" password="SECRET" user_node="SECRET";')
+    check_refused_secret(tmp_path, 'BROKERS', 'SASL_PLAINTEXT', settings, 'first', 'second', 'invalid credentials')
+
+
+@pytest.mark.long
+def test_an_oauth_secret_that_the_provider_refuses(tmp_path, request):
+    authority = Authority()
+    provider = Provider(authority.issue().keystore, [SigningKey('key')])
+    request.addfinalizer(provider.close)
+    settings = ('sasl.enabled.mechanisms=OAUTHBEARER', 'sasl.mechanism.controller.protocol=OAUTHBEARER', 'sasl.oauthbearer.scope=kafka',
+                'sasl.oauthbearer.jwks.endpoint.url=' + provider.url, 'sasl.oauthbearer.token.endpoint.url=' + provider.url,
+                'sasl.oauthbearer.expected.issuer=' + ISSUER, 'sasl.oauthbearer.expected.audience=' + AUDIENCE,
+                'listener.name.controller.oauthbearer.sasl.jaas.config=%s clientId="node" clientSecret="SECRET" ssl.truststore.location="%s";'
+                % (OAUTH_MODULE, authority.certificate))
+    check_refused_secret(tmp_path, 'CONTROLLER', 'SASL_PLAINTEXT', settings, 'hush', 'wrong', 'HTTP 401')
+
+
+@pytest.mark.long
+@pytest.mark.parametrize('listener, trusts_old_ca', [('CONTROLLER', False), ('BROKERS', True)])
+def test_a_ca_that_other_nodes_lack(tmp_path, listener, trusts_old_ca):
+    old, new = Authority(), Authority('New CA')
+    for name, issuers in ('old', [old]), ('new', [new] + [old] * trusts_old_ca):
+        shutil.copy(issuers[0].issue().keystore, tmp_path / (name + '.pem'))
+        (tmp_path / (name + '-ca.pem')).write_text(''.join(Path(issuer.certificate).read_text() for issuer in issuers))
+    settings = 'ssl.client.auth=required', 'ssl.keystore.location=SECRET.pem', 'ssl.truststore.location=SECRET-ca.pem'
+    check_refused_secret(tmp_path, listener, 'SSL', settings, tmp_path / 'old', tmp_path / 'new', 'certificate')
 
 
 @pytest.mark.long
