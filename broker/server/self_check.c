@@ -11,6 +11,7 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/statistics.h"
 #include "broker/security/own_login.h"
+#include "broker/server/bootstrap_check.h"
 #include "broker/server/hung_disks.h"
 #include "broker/metadata/backups.h"
 #include "broker/server/server_internal.h"
@@ -34,6 +35,7 @@ struct self_check {
     struct histogram_window loop_delays;
     struct histogram_window syncs;
     struct own_login_cache logins;
+    struct bootstrap_check bootstrap;
     int64_t dead_letters; /* The counters have their values of the previous sample. */
     int64_t remote_errors;
     struct dir_sample {
@@ -351,6 +353,14 @@ static void check_addresses(struct self_check *self)
     }
 }
 
+static void check_bootstrap_servers(struct self_check *self)
+{
+    const char *finding = bootstrap_check_poll(&self->bootstrap);
+    if (finding != NULL) {
+        observe(self, NODE_SECOND_CLUSTER, "%s", finding);
+    }
+}
+
 static void check_purges(struct self_check *self)
 {
     int count = 0;
@@ -395,6 +405,7 @@ static void take_sample(struct env_timer *timer)
     check_errors(self);
     check_clock(self);
     check_addresses(self);
+    check_bootstrap_servers(self);
     if (quorum_leader(broker->quorum) == broker->node_id) {
         check_purges(self);
         check_lost_topics(self);
@@ -411,13 +422,20 @@ void self_check_start(struct broker *broker, struct process_facts (*inspect)(voi
                       struct disk_counters (*read_disk)(uint64_t volume_id))
 {
     ASSERT(broker->self_check == NULL && server_is_serving(broker->phase));
-    broker->self_check =
-        MEM_NEW(struct self_check, .broker = broker, .inspect = inspect, .timer.fire = take_sample,
-                .read_disk = read_disk, .disk_timer.fire = sample_disks);
+    broker->self_check = MEM_NEW(struct self_check, .broker = broker, .inspect = inspect,
+                                 .timer.fire = take_sample, .read_disk = read_disk,
+                                 .bootstrap.broker = broker, .disk_timer.fire = sample_disks);
     broker->api.statistics.conditions = broker->self_check->states;
     broker->api.statistics.disks = broker->self_check->disks;
     sample_disks(&broker->self_check->disk_timer);
     env_timer_set(broker->env, &broker->self_check->timer, env_now_ms(broker->env));
+}
+
+void self_check_cancel_requests(struct broker *broker)
+{
+    if (broker->self_check != NULL) {
+        bootstrap_check_reset(&broker->self_check->bootstrap);
+    }
 }
 
 void self_check_stop(struct broker *broker)
@@ -425,6 +443,7 @@ void self_check_stop(struct broker *broker)
     if (broker->self_check != NULL) {
         env_timer_cancel(broker->env, &broker->self_check->timer);
         env_timer_cancel(broker->env, &broker->self_check->disk_timer);
+        self_check_cancel_requests(broker);
         broker->api.statistics.conditions = NULL;
         broker->api.statistics.disks = NULL;
         MEM_FREE_AND_NULL(broker->self_check);

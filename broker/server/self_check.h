@@ -22,5 +22,6 @@ struct process_facts {
 /* Call this once the node is ready. `inspect` receives the `ctx` of the broker's callbacks. */
 void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx),
                       struct disk_counters (*read_disk)(uint64_t volume_id));
-/* Does nothing unless the check is running. */
+/* These do nothing unless the check is running. Call the first before the quorum closes. */
+void self_check_cancel_requests(struct broker *broker);
 void self_check_stop(struct broker *broker);

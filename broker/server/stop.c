@@ -141,6 +141,7 @@ void stop_cancel_tasks(struct broker *broker)
     failure_detector_stop(broker);
     endpoint_reachability_stop(broker);
     link_probes_stop(broker);
+    self_check_cancel_requests(broker);
     broker_lifecycle_stop(broker);
     controller_request_cancel(&broker->assignments.request, broker->env);
     controller_request_cancel(&broker->controller_registration.request, broker->env);

@@ -27,6 +27,7 @@ const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
     [NODE_LOST_TOPICS] = {"topics_lost", "has lost topics", 0, 0},
     [NODE_START_FAILS] = {"restart_would_fail", "would fail after a restart", 0, 0},
     [NODE_STORES_REFUSED] = {"certificate_not_loaded", "has not loaded its new certificates", 0, 0},
+    [NODE_SECOND_CLUSTER] = {"second_cluster", "may lead a second cluster", 0, 0},
     [NODE_ADDRESS_SHARED] = {"address_shared", "shares its advertised address", 0, 0},
     [NODE_OLD_CRL] = {"revocation_list_outdated", "lacks the newest revocation list", 0, 0},
 };

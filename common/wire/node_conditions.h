@@ -42,6 +42,7 @@ enum node_condition {
     NODE_LOST_TOPICS,
     NODE_START_FAILS,
     NODE_STORES_REFUSED,
+    NODE_SECOND_CLUSTER,
     NODE_ADDRESS_SHARED,
     NODE_OLD_CRL, /* The console derives this one from the numbers of all nodes. */
     NODE_CONDITION_COUNT

@@ -57,6 +57,37 @@ def test_two_voters_among_three_nodes():
     assert await_cause(Cluster(3, controllers=2).start(), 'two_voters')['severity'] == 'warning'
 
 
+def new_dynamic_quorum(count):
+    cluster = Cluster(count, *KAFKA_TIMEOUTS)
+    for node in cluster.brokers:
+        node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
+    cluster.bootstrap = cluster.broker(1).address
+    return cluster
+
+
+@pytest.mark.long
+def test_a_standalone_controller_warns_until_another_joins():
+    cluster = new_dynamic_quorum(3)
+    cluster.broker(1).format('--standalone').start()
+    assert 'it is the only voter' in await_cause(cluster, 'second_cluster')['symptoms']
+    print(console(cluster, 'cluster', 'check', '--sample', '0'))
+    cluster.broker(2).format('--no-initial-controllers').start()
+    wait_for('the end of the warning', lambda: 'second_cluster' not in causes(cluster))
+    assert cluster.broker(1).stop() == 0
+
+
+@pytest.mark.long
+@pytest.mark.parametrize('cluster_id, finding', [(None, 'has another leader, node 2'), ('b3RoZXItY2x1c3Rlci1pZA', 'belongs to cluster b3Ro')])
+def test_two_standalone_controllers(cluster_id, finding):
+    cluster = new_dynamic_quorum(2)
+    first, second = cluster.brokers
+    second.cluster_id = cluster_id or first.cluster_id
+    first.format('--standalone')
+    second.format('--standalone').start()
+    first.start()
+    assert '%s %s' % (second.controller_address, finding) in await_cause(cluster, 'second_cluster')['symptoms']
+
+
 def test_check_config_refuses_credentials_that_other_nodes_would():
     authority = Authority()
     node = new_cluster('SSL', *authority.settings(authority.issue(days=7, lifetime_days=7, usages='serverAuth'))).broker(2)

@@ -87,6 +87,7 @@ FAULTS = {
     'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},
     'CertificateExpiring': {'barnabas_certificate_expiry_timestamp_seconds': ('500000+0', '90000+0'),
                             'barnabas_certificate_lifetime_seconds': ('604800+0', '604800+0')},
+    'SecondCluster': {'barnabas_configuration_problem{problem="second_cluster"}': ('0+0', '1+0')},
     'AddressShared': {'barnabas_configuration_problem{problem="address_shared"}': ('0+0', '1+0')},
     'RestartWouldFail': {'barnabas_configuration_problem{problem="restart_would_fail"}': ('0+0', '1+0')},
     'CertificateNotLoaded': {'barnabas_configuration_problem{problem="certificate_not_loaded"}': ('0+0', '1+0')},

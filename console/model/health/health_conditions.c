@@ -832,6 +832,19 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "`barnabas topic describe-config TOPIC`. `barnabas set-aside list TOPIC` shows "
                 "the [discarded records](repair.md#set-aside-data) that the replicas "
                 "have kept."}},
+    [MODEL_REASON_SECOND_CLUSTER] = {
+        .key = "second_cluster", .severity = MODEL_HEALTH_WARNING,
+        .what = "possible second clusters",
+        .cause = "a controller among the bootstrap servers is not part of this cluster",
+        .advice = "start that controller, or correct controller.quorum.bootstrap.servers; if "
+            "both have a cluster, see BarnabasSecondCluster in monitoring.md",
+        .alerts[0] = {.name = "BarnabasSecondCluster", .duration = "15m",
+            .expr = "barnabas_configuration_problem{problem=\"second_cluster\"} > 0",
+            .summary = "{{ $labels.instance }} may lead a second cluster.",
+            .runbook = "`barnabas cluster check` names the controller that is missing. If two "
+                "nodes were formatted with `--standalone`, choose the cluster to keep. Copy any "
+                "records that you need from the other node, stop it, move its log directories "
+                "away, and format it with `--no-initial-controllers --cluster-id ID`."}},
     [MODEL_REASON_ADDRESS_SHARED] = {
         .key = "address_shared", .severity = MODEL_HEALTH_WARNING,
         .what = "addresses shared",

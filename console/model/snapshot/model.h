@@ -108,6 +108,7 @@ enum model_reason_id {
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     MODEL_REASON_UNSAFE_CLEANUP,
     MODEL_REASON_LOST_RECORDS,
+    MODEL_REASON_SECOND_CLUSTER,
     MODEL_REASON_ADDRESS_SHARED,
     MODEL_REASON_START_FAILS, /* It holds up only the restart of that node. */
     MODEL_REASON_STORES_REFUSED,
