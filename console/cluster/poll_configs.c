@@ -34,6 +34,8 @@ static void send_configs(struct poll *p, int first, int count)
                                wire_str("follower.replication.throttled.replicas"),
                                wire_str("unclean.leader.election.enable"),
                                wire_str("remote.storage.enable"),
+                               wire_str("remote.backup.target.ms"),
+                               wire_str("remote.log.delete.on.disable"),
                                wire_str(cleanup_setting_names[CLEANUP_POLICY]),
                                wire_str(cleanup_setting_names[CLEANUP_MS]),
                                wire_str(cleanup_setting_names[CLEANUP_BYTES])};

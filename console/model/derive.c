@@ -106,6 +106,17 @@ static void flag_idle_brokers(struct model *m)
     }
 }
 
+/* A tiered topic is backed up to its last uploaded segment even without a target. */
+static void flag_missing_backups(struct model *m)
+{
+    bool has_backups =
+        ARRAY_ANY(t, m->topics, m->topic_count, t->backup_choice == BACKUP_CHOICE_ON);
+    FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
+        t->lacks_backup =
+            has_backups && t->backup_choice == BACKUP_CHOICE_UNSET && !t->internal && !t->is_tiered;
+    }
+}
+
 /* Kafka's default replication factor for these topics is 3. A smaller cluster can have one replica
  * on each broker. */
 static void flag_internal_topics(struct model *m)
@@ -210,6 +221,7 @@ void model_derive(struct model *draft)
     }
     flag_idle_brokers(draft);
     flag_internal_topics(draft);
+    flag_missing_backups(draft);
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
     }

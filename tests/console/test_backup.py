@@ -68,6 +68,25 @@ class Backup(unittest.TestCase):
         cluster.until(text, lambda: text in cluster.attempt('cluster check --sample 0.1').stdout)
         cluster.run('cluster check --sample 0.1', 1)
 
+    @pytest.mark.slow
+    def test_a_topic_that_was_given_no_backup(self):
+        def expect_after(command, *descriptions):
+            self.old.run(command)
+            self.old.until(command, lambda: descriptions == tuple(
+                cause['description'] for cause in self.old.rows('cluster check')['causes'] if cause['key'] == 'backup_missing'))
+        expect_after('topic create clicks 1 1')
+        expect_after('topic create tiered 1 1 remote.storage.enable=true')
+        expect_after('topic create orders 1 1 ' + TARGET, 'topic clicks has no backup')
+        self.old.run('cluster check', 1)
+        self.old.run('cluster check --wait')
+        expect_after('topic create views 1 1', 'topic clicks and 1 more have no backup')
+        expect_after('topic alter-config clicks remote.backup.target.ms=-1 --confirm clicks', 'topic views has no backup')
+        expect_after('topic alter-config views remote.backup.target.ms=15m')
+        expect_after('topic alter-config views remote.backup.target.ms remote.log.delete.on.disable=true --confirm views')
+        expect_after('topic create carts 1 1', 'topic carts has no backup')
+        expect_after('cluster alter-config remote.backup.target.ms=-1 --confirm cluster')
+        expect_after('cluster alter-config remote.backup.target.ms=15m --confirm cluster')
+
     def test_set_up_as_in_the_guide(self):
         self.old.run('topic create orders 1 1')
         for step in 2, 3, 4:

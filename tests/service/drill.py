@@ -56,6 +56,7 @@ class Drill:
         for name in names:
             self.site.shell(guide_steps.block('setup.md', 'Three hosts', 2).replace('host1', name))
         self.site.shell('barnabas cluster check --wait --timeout 5m')
+        self.site.shell('barnabas cluster alter-config remote.backup.target.ms=-1 --confirm cluster')  # Only one topic needs a backup.
         for topic, configs in {**TOPICS, 'held': ''}.items():
             self.site.shell('barnabas topic create %s %d %s' % (topic, brokers, configs))
         self.site.shell('barnabas topic produce held kept && barnabas topic delete held --confirm held')

@@ -194,6 +194,7 @@ static void keep_configs(struct model *draft, struct model_topic *t,
     t->retention_bytes = previous == NULL ? MODEL_UNKNOWN : previous->retention_bytes;
     t->unclean_election = previous != NULL && previous->unclean_election;
     t->is_tiered = previous != NULL && previous->is_tiered;
+    t->backup_choice = previous == NULL ? BACKUP_CHOICE_UNREAD : previous->backup_choice;
     t->overrides = previous == NULL ? NULL : previous->overrides;
     t->throttled = previous != NULL && previous->throttled;
     for (int i = 0; i < 2 && t->throttled; i++) {

@@ -27,7 +27,7 @@ static int64_t parse_number(struct wire_str text)
 
 /* The wire values of Kafka's ConfigEntry.ConfigSource. */
 enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_FILE = 4 };
-enum { SOURCE_LOGGER = 6, SOURCE_GROUP = 8 };
+enum { SOURCE_DEFAULT = 5, SOURCE_LOGGER = 6, SOURCE_GROUP = 8 };
 
 static void read_cleanup(struct model *draft, struct model_topic *t,
                          const struct describe_configs_response_config *c)
@@ -57,6 +57,22 @@ static void read_retention(struct model_topic *t,
     }
 }
 
+static enum backup_choice read_backup_choice(const struct describe_configs_response_result *from)
+{
+    enum backup_choice choice =
+        from->error_code == KAFKA_NONE ? BACKUP_CHOICE_UNSET : BACKUP_CHOICE_UNREAD;
+    FOR_EACH_ITEM(c, from->configs) {
+        if (wire_str_is(c->name, "remote.backup.target.ms") && c->config_source != SOURCE_DEFAULT) {
+            return parse_number(c->value) > 0 ? BACKUP_CHOICE_ON : BACKUP_CHOICE_OFF;
+        }
+        /* An operator confirms the removal of a target with this setting. */
+        if (wire_str_is(c->name, "remote.log.delete.on.disable") && wire_str_is(c->value, "true")) {
+            choice = BACKUP_CHOICE_OFF;
+        }
+    }
+    return choice;
+}
+
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms)
 {
@@ -75,6 +91,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
         read_retention(t, from);
+        t->backup_choice = read_backup_choice(from);
         FOR_EACH_ITEM(c, from->configs) {
             read_cleanup(draft, t, c);
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");

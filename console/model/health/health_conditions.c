@@ -328,6 +328,25 @@ static int64_t count_missing_voters(const struct model *m)
                      b->alive && model_find_voter(m, b->id) == NULL);
 }
 
+static bool lacks_backup(const struct model_topic *t)
+{
+    return t->lacks_backup;
+}
+
+static void describe_missing_backups(const struct model *m, struct model_cause *out)
+{
+    const struct model_topic *first = ARRAY_FIND(t, m->topics, m->topic_count, t->lacks_backup);
+    int others = ARRAY_SUM(int, t, m->topics, m->topic_count, t->lacks_backup) - 1;
+    ASSERT(first != NULL);
+    text_add(out->what, "topic %s %s no backup", first->name,
+             others > 0 ? TEXT_FORMAT("and %d more have", others) : "has");
+    text_add(out->symptoms, "other topics have one; a target of -1 says that none is wanted");
+    text_format(
+        out->remedy, "run: barnabas %s",
+        others > 0 ? "cluster alter-config remote.backup.target.ms=15m"
+                   : TEXT_FORMAT("topic alter-config %s remote.backup.target.ms=15m", first->name));
+}
+
 static void describe_two_voters(UNUSED const struct model *m, struct model_cause *out)
 {
     text_add(out->what, "the quorum has only two voters");
@@ -889,6 +908,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .summary = "{{ $labels.job }} has only two voters, which tolerate no failure.",
             .runbook = "[Promote a broker](setup.md#replacing-a-live-host), or [add a "
                 "voter](operations.md#removing-a-broker) by hand."}},
+    [MODEL_REASON_NO_BACKUP] = {
+        .key = "backup_missing", .severity = MODEL_HEALTH_WARNING,
+        .what = "topics without a backup",
+        .cause = "other topics have a backup target, but these were given none",
+        .advice = "set remote.backup.target.ms for them or for the cluster; -1 means no backup",
+        .view = "topics", .name = "no backup",
+        .of_topic = lacks_backup, .describe = describe_missing_backups,
+        .no_alert = "No metric has the configs of topics."},
     [MODEL_REASON_SPACE_WAIT] = {
         .key = "waiting_for_disk_space", .severity = MODEL_HEALTH_WARNING,
         .what = "disks too full for a move or restore",

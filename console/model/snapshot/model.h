@@ -113,6 +113,7 @@ enum model_reason_id {
     MODEL_REASON_START_FAILS, /* It holds up only the restart of that node. */
     MODEL_REASON_STORES_REFUSED,
     MODEL_REASON_TWO_VOTERS,
+    MODEL_REASON_NO_BACKUP,
     MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_CLOCK_UNCONFIRMED,
@@ -338,6 +339,14 @@ struct newest_record {
     bool was_empty;         /* The whole topic had no records. */
 };
 
+/* What a topic's settings, including inherited ones, say about its backup. Recordings store it. */
+enum backup_choice {
+    BACKUP_CHOICE_UNREAD,
+    BACKUP_CHOICE_UNSET,
+    BACKUP_CHOICE_OFF,
+    BACKUP_CHOICE_ON
+};
+
 struct model_topic {
     const char *name;
     struct uuid id;
@@ -365,6 +374,8 @@ struct model_topic {
     const char *cleanup[CLEANUP_SETTINGS];
     int inherited_cleanup;
     int unsafe_cleanup; /* Derived: the settings that can delete the cluster's own state. */
+    int backup_choice;  /* enum backup_choice */
+    bool lacks_backup;  /* Derived: other topics have a backup, and this one was not left out. */
     /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
      * sets this, and model_change_topic() clears it. */
     bool is_idle;

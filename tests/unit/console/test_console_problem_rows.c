@@ -208,6 +208,12 @@ static bool raise_on_partition(struct model *m, enum model_reason_id id)
         p->backup = NEW(partition_backup, .target_ms = 1000);
         p->backup->health = NEW(partition_backup_health, .state = BACKUP_STATE_DAMAGED);
         return true;
+    case MODEL_REASON_NO_BACKUP:
+        model_set_topics(m, 2)->name = "orders";
+        m->topics[1].name = "payments";
+        m->topics[0].backup_choice = BACKUP_CHOICE_UNSET;
+        m->topics[1].backup_choice = BACKUP_CHOICE_ON;
+        return true;
     case MODEL_REASON_HANGING:
         m->transactions.count = 1;
         m->transactions.items =

@@ -264,6 +264,8 @@ struct field_table topic_fields = TABLE(
     {0, ARRAY(throttled_replicas), FIELD_TEXT},
     {0, AT(advised_replicas), FIELD_NUMBER},
     {14, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
+    {15, AT(backup_choice), FIELD_NUMBER},
+    {0, AT(lacks_backup), FIELD_FLAG},
     {0, AT(is_idle), FIELD_FLAG},
     {0, AT(idle_not_preferred), FIELD_NUMBER},
     {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
