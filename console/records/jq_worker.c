@@ -58,9 +58,11 @@ static void isolate(int socket_fd)
     closefrom(SOCKET_FD + 1);
     for (int fd = 0; fd < SOCKET_FD; fd++) {
         close(fd);
-        if (open("/dev/null", O_RDWR) != fd) {
-            _exit(EXIT_FAILURE);
-        }
+    }
+    /* The standard streams become a pipe without a writer, because a chroot may lack /dev/null. */
+    int ends[2];
+    if (pipe(ends) != 0 || dup2(ends[0], ends[1]) < 0 || dup2(ends[0], STDERR_FILENO) < 0) {
+        _exit(EXIT_FAILURE);
     }
 }
 

@@ -95,3 +95,12 @@ def test_the_editor_gets_the_terminal(program, bootstrap, console, topic, tmp_pa
     terminal.expect('editing')
     terminal.keys('second', 'Enter')
     terminal.expect('second-edited')
+
+
+@pytest.mark.root
+@pytest.mark.needs('unshare', 'kcat')
+def test_jq_without_devices(broker):
+    broker.kcat('-P', '-t', 'orders', data=b'{"total": 42}\n')
+    done = subprocess.run(['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs none /dev && exec "$@"', 'sh', BARNABAS, '-b', broker.address,
+                           'topic', 'consume', 'orders', '--from', '0', '--jq', '.value.total * 1001'], capture_output=True, text=True)
+    assert done.returncode == 0 and '42042' in done.stdout, done.stderr
