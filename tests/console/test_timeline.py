@@ -12,6 +12,8 @@ from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
+SERIES_RECORDS_IN = 0
+
 
 @pytest.fixture(autouse=True)
 def own_state(tmp_path, monkeypatch):
@@ -98,7 +100,13 @@ def test_the_chart_has_traffic_from_before_the_console():
     cluster.start()
     cluster.command('topic', 'create', 'clicks', '1', '1')
     cluster.kcat('-P', '-t', 'clicks', data=b'x\n' * 8000)
-    time.sleep(6)  # The intervals with these records must end before the console starts.
+    conn = cluster.broker(1).connect()
+
+    def has_traffic_ended():
+        series = conn.call('DescribeHistory', 0, IncludeSeries=True)['Series']
+        rates = min((s for s in series if s['Kind'] == SERIES_RECORDS_IN), key=lambda s: s['IntervalMs'])['Values']
+        return any(rate > 0 for rate in rates) and rates[0] == 0
+    cluster.until('an interval without records', has_traffic_ended)
     Terminal('%s -b %s' % (BARNABAS, cluster.bootstrap), columns=80, rows=24).expect(r'Records/s  0  peak \d')
 
 
