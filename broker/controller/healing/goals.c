@@ -283,11 +283,12 @@ static void announce(struct healing *healing, struct goal *goal)
 {
     const struct goal_plan *plan = goal->plan;
     bool starts = goal->action == ACTION_MOVE;
+    const char *start_verb = goal->row.moves_done > 0 ? "continued" : "started";
     if (plan != NULL && plan->waiting_count > 0 &&
         (starts || goal->state == HEALING_GOAL_PROPOSED) &&
         is_news(goal, starts ? ANNOUNCED_START : ANNOUNCED_PROPOSAL)) {
         explain_decision(healing, "%s %s, with %" PRId32 " move%s of %s, because %s",
-                         starts ? "is running" : "proposed", explain_goal(goal->id).text,
+                         starts ? start_verb : "proposed", explain_goal(goal->id).text,
                          QUANTITY(plan->waiting_count), quantity_size(plan->waiting_bytes).text,
                          explain_reason(goal).text);
     }
