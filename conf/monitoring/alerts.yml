@@ -327,6 +327,16 @@ groups:
             {{ $labels.instance }} reports lost records.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrecordslost
 
+      - alert: BarnabasSecondCluster
+        expr: |
+          barnabas_configuration_problem{problem="second_cluster"} > 0
+        for: 15m
+        labels: {severity: warning, condition: second_cluster}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} may lead a second cluster.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassecondcluster
+
       - alert: BarnabasAddressShared
         expr: |
           barnabas_configuration_problem{problem="address_shared"} > 0

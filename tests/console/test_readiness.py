@@ -70,7 +70,6 @@ def test_a_standalone_controller_warns_until_another_joins():
     cluster = new_dynamic_quorum(3)
     cluster.broker(1).format('--standalone').start()
     assert 'it is the only voter' in await_cause(cluster, 'second_cluster')['symptoms']
-    print(console(cluster, 'cluster', 'check', '--sample', '0'))
     cluster.broker(2).format('--no-initial-controllers').start()
     wait_for('the end of the warning', lambda: 'second_cluster' not in causes(cluster))
     assert cluster.broker(1).stop() == 0

@@ -882,8 +882,9 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .alerts[0] = {.name = "BarnabasRestartWouldFail", .duration = "5m",
             .expr = "barnabas_configuration_problem{problem=\"restart_would_fail\"} > 0",
             .summary = "{{ $labels.instance }} would fail after a restart.",
-            .runbook = "Do not restart the node. `barnabas cluster check` and the node's log give "
-                "the cause. The node notices corrected files within ten seconds."}},
+            .runbook = "Do not restart the node. `barnabas cluster check` gives the cause. "
+                "`--check-config` does not try the credentials on other nodes. The node notices "
+                "corrected files within ten seconds, and a corrected peer within a minute."}},
     [MODEL_REASON_STORES_REFUSED] = {
         .key = "certificate_not_loaded", .severity = MODEL_HEALTH_WARNING,
         .what = "certificates not loaded",
