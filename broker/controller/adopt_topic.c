@@ -13,6 +13,7 @@
 
 #include "broker/controller/capacity.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/controller/name_epochs.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
@@ -211,7 +212,8 @@ static enum kafka_error add_topic(struct adoption *self)
     record_list_add(self->records, RECORD_TOPIC, 0,
                     &(struct topic_record){.name = request->name, .topic_id = request->topic_id});
     add_configs(self, &planned);
-    spare.leader_epoch = request->last_epoch + EPOCH_GAP;
+    spare.leader_epoch =
+        MAX(request->last_epoch + EPOCH_GAP, name_epochs_first(self->controller, self->name));
     spare.partition_count = 1;
     for (int32_t i = 0; i < request->partitions.count; i++) {
         RETURN_IF_ERROR(add_partition(self, i, &spare, &planned));

@@ -1,7 +1,7 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
 #include "broker/controller/capacity.h"
 #include "broker/controller/cordons.h"
-#include "broker/controller/held_names.h"
+#include "broker/controller/name_epochs.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
@@ -154,7 +154,6 @@ struct growth {
     struct api_call *call;
     struct record_list *records;
     int32_t *allowance; /* The number of partitions that the request may still try to add. */
-    struct held_names *held;
     int32_t leader_epoch;
     struct policy_topic before;
     struct policy_topic after;
@@ -231,8 +230,7 @@ static enum kafka_error add_partitions(struct growth *growth,
     *growth->allowance -= requested->count - first;
     /* Placement also counts the existing partitions, which is much faster. */
     task_count_items(controller, requested->count - first + first / 64);
-    growth->leader_epoch =
-        held_names_first_epoch(controller, growth->held, topic->name, growth->call->arena);
+    growth->leader_epoch = name_epochs_after_deleted(controller, topic->name);
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }
@@ -250,7 +248,6 @@ static enum kafka_error add_partitions(struct growth *growth,
 
 struct progress {
     struct duplicates duplicates;
-    struct held_names held;
     int32_t allowance;
     int32_t counted;
     int32_t handled;
@@ -315,8 +312,7 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
            task_may_continue(controller, (size_t)topics[p->handled].name.size)) {
         const struct create_partitions_request_topic *requested = &topics[p->handled++];
         if (duplicates_take_first(&p->duplicates, requested->name)) {
-            struct growth growth = {controller, call, records, .allowance = &p->allowance,
-                                    .held = &p->held};
+            struct growth growth = {controller, call, records, .allowance = &p->allowance};
             grow_topic(&growth, &p->duplicates, requested);
         }
     }

@@ -1,7 +1,7 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
 #include "broker/controller/capacity.h"
-#include "broker/controller/held_names.h"
+#include "broker/controller/name_epochs.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/base/quantity.h"
@@ -27,7 +27,6 @@ struct creation {
     const char *name;
     struct uuid id;
     int32_t leader_epoch;
-    struct held_names *held; /* NULL if the caller has chosen leader_epoch. */
     struct restore_demand *demand;
     enum capacity_class class;
     struct policy_topic planned;
@@ -251,10 +250,8 @@ static enum kafka_error create(struct creation *creation)
                                              creation->call->arena, &creation->text));
     creation->name = wire_str_dup(creation->call->arena, creation->requested->name);
     creation->id = env_random_uuid(creation->controller->env);
-    if (creation->held != NULL) {
-        creation->leader_epoch = held_names_first_epoch(creation->controller, creation->held,
-                                                        creation->name, creation->call->arena);
-    }
+    creation->leader_epoch =
+        MAX(creation->leader_epoch, name_epochs_first(creation->controller, creation->name));
     WIRE_MESSAGE(topic_record, record);
     record.name = creation->requested->name;
     record.topic_id = creation->id;
@@ -373,7 +370,6 @@ static void create_one(struct creation *creation, const struct duplicates *dupli
 struct progress {
     struct duplicates duplicates;
     response_configs defaults;
-    struct held_names held;
     int32_t counted;
     int32_t handled;
 };
@@ -408,7 +404,6 @@ void create_topics_handle(struct controller *controller, struct api_call *call,
                                         .requested = requested,
                                         .records = records,
                                         .result = add_result(call, requested->name),
-                                        .held = &p->held,
                                         .defaults = &p->defaults};
             create_one(&creation, &p->duplicates);
         }

@@ -2,6 +2,7 @@
  * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/final_uploads.h"
+#include "broker/controller/name_epochs.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/delete_topics.h"
 
@@ -74,6 +75,7 @@ struct deletion {
     int32_t counted;
     int32_t handled;
     struct hold_budget budget;
+    struct deleted_names deleted;
     struct final_upload_wait uploads;
 };
 
@@ -82,6 +84,7 @@ static void release_deletion(void *state)
     struct deletion *deletion = state;
     duplicates_free(&deletion->names);
     duplicates_free(&deletion->ids);
+    mem_free(deletion->deleted.items);
     final_uploads_release(&deletion->uploads);
 }
 
@@ -154,6 +157,7 @@ static void delete_one(struct controller *controller, struct api_call *call, int
         add_result(call, name, &topic->id, error, arena_strdup(call->arena, text.text));
         return;
     }
+    name_epochs_note_deletion(controller, &deletion->deleted, topic->name);
     (void)deleted_topics_add(controller, call, topic, &deletion->budget, records);
     add_result(call, name, &topic->id, 0, NULL);
 }
@@ -186,5 +190,9 @@ void delete_topics_handle(struct controller *controller, struct api_call *call,
     }
     while (deletion->handled < requested_count(call) && task_may_continue(controller, 0)) {
         delete_one(controller, call, deletion->handled++, deletion, records);
+    }
+    if (deletion->handled == requested_count(call)) {
+        name_epochs_store(controller, &deletion->deleted, records,
+                          (size_t)2 * CONTROLLER_RECORDS_PER_CALL_MAX);
     }
 }

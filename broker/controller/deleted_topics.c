@@ -19,8 +19,8 @@
 #include "broker/controller/capacity.h"
 #include "broker/controller/final_uploads.h"
 #include "broker/controller/held_memory.h"
-#include "broker/controller/held_names.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/controller/name_epochs.h"
 #include "broker/controller/policies.h"
 #include "broker/controller/topic_purges.h"
 #include "broker/metadata/held_topics.h"
@@ -153,12 +153,13 @@ static struct held_topic_state_partition save_partition(const struct image *imag
     return saved;
 }
 
-/* Each topic that the request has yet to delete needs up to two records of the same batch. */
+/* Each topic that the request has yet to delete needs up to two records of the same batch, and
+ * name_epochs_store() at least one. */
 static int64_t count_records_left(const struct hold_budget *budget,
                                   const struct record_list *records)
 {
     return (int64_t)2 * (CONTROLLER_RECORDS_PER_CALL_MAX - budget->remaining) -
-           (int64_t)records->count - 1;
+           (int64_t)records->count - 2;
 }
 
 static struct wire_str deleter_of(const struct api_call *call)
@@ -214,16 +215,6 @@ enum kafka_error deleted_topics_check(const struct controller *controller,
     return KAFKA_NONE;
 }
 
-/* Returns a leader epoch above all those of the topic, which may be NULL. */
-static int32_t next_epoch_of(const struct image_topic *topic)
-{
-    int32_t epoch = 0;
-    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
-        epoch = MAX(epoch, topic->partitions[i]->leader_epoch + 1);
-    }
-    return epoch;
-}
-
 static bool hold_topic(struct controller *controller, const struct api_call *call,
                        const struct image_topic *topic, struct hold_budget *budget,
                        struct record_list *records)
@@ -237,7 +228,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
                               .deleted_ms = env_retention_start_ms(controller->env),
                               .deleted_offset = image_offset(image) + 1,
                               .retention_ms = hold_time_ms(controller, topic)};
-    struct held_topic_state state = {.next_epoch = next_epoch_of(topic)};
+    struct held_topic_state state = {.next_epoch = name_epochs_first(controller, topic->name)};
     const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
     ITEMS_NEW(&arena, state.configs, configs != NULL ? configs->count : 0);
     for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
@@ -795,11 +786,7 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
                         name);
     } else {
         /* Running clients may know the epochs of a newer topic of this name. */
-        int32_t epoch =
-            successor != NULL
-                ? next_epoch_of(successor)
-                : held_names_first_epoch(controller, &(struct held_names){0}, name, call->arena);
-        state.next_epoch = MAX(state.next_epoch, epoch);
+        state.next_epoch = MAX(state.next_epoch, name_epochs_first(controller, name));
         add_undeleted_topic(image, topic, &state, call->arena, records);
         admit_undeleted(controller, call, name, &state, records);
     }

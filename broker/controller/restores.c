@@ -8,6 +8,7 @@
  * The topic waits for a partition that is loaded again after an unclean election. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/controller/name_epochs.h"
 #include "broker/controller/topic_purges.h"
 #include "broker/metadata/internal_topics.h"
 
@@ -164,6 +165,8 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     bool has_sizes = request->partition_bytes.count == row->partition_count;
     enum kafka_error error = check_new_restore(update, name, row);
     if (error == KAFKA_NONE) {
+        row->first_leader_epoch =
+            MAX(row->first_leader_epoch, name_epochs_first(update->controller, name));
         error = create_topics_add(update->controller, update->call, &wanted,
                                   row->first_leader_epoch, has_sizes ? &demand : NULL,
                                   update->records, &row->topic_id, &update->text);

@@ -132,6 +132,8 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                   .schema = &wire_stored_deleted_borrower},
     [STORED_ADOPTED_TRANSACTIONS] = {"adopted-transactions", "-1080", ADOPTION_TRANSACTIONS_MAX,
                                      STORED_BY_PART, .schema = &wire_stored_adopted_transaction},
+    [STORED_NAME_EPOCHS] = {"name-epochs", "-1025", STORED_NAME_HASHES + 1, STORED_BY_NAME,
+                            &wire_stored_number, .is_valid = is_valid_count},
 };
 
 static struct stored_key join_key(const char *start, const char *separator, int32_t number)

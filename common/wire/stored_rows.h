@@ -28,8 +28,12 @@ enum stored_table {
     STORED_TOPIC_PURGES,
     STORED_DELETED_BORROWERS,
     STORED_ADOPTED_TRANSACTIONS,
+    STORED_NAME_EPOCHS,
     STORED_TABLE_COUNT
 };
+
+/* A key of STORED_NAME_EPOCHS is a name's CRC-32C modulo this number, or the number itself. */
+enum { STORED_NAME_HASHES = 16384 };
 
 /* The keys of STORED_CLUSTER. The row of the first one exists if release 0.10.0 or a later one
  * created the cluster. Its id is random, and tells apart clusters with the same cluster id. */

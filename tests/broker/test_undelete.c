@@ -565,6 +565,22 @@ static void test_a_name_continues_its_leader_epochs(void **state)
     assert_true(leader_epoch(0) > 3);
 }
 
+static void test_leader_epochs_continue_without_a_hold(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    delete_topic();
+    assert_int_equal(ALTER(id, .purge = true), KAFKA_NONE);
+    cycle_power();
+    brokers_create_topic(t, "t");
+    assert_int_equal(leader_epoch(0), 1);
+    brokers_set_topic_config(t, "t", "deleted.topic.retention.ms", "0");
+    brokers_delete_topic(t, "t");
+    brokers_create_topic(t, "t");
+    assert_int_equal(leader_epoch(0), 2);
+    brokers_create_topic(t, "other");
+    assert_int_equal(brokers_partition(t, 1, "other")->leader_epoch, 0);
+}
+
 static void test_leader_epochs_start_at_0_beside_release_0_11(void **state)
 {
     (void)state;
@@ -1097,6 +1113,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_the_cluster_setting_is_the_maximum, stop),
         cmocka_unit_test_teardown(test_upgraded_and_mixed_clusters_hold_nothing, stop),
         cmocka_unit_test_teardown(test_aborts_only_the_transaction_that_was_open, stop),
+        cmocka_unit_test_teardown(test_leader_epochs_continue_without_a_hold, stop),
         cmocka_unit_test_teardown(test_a_commit_survives_failovers_and_a_reused_name, stop),
         cmocka_unit_test_teardown(test_a_transaction_can_span_the_undelete, stop),
         cmocka_unit_test_teardown(test_the_next_transaction_waits_for_the_held_marker, stop),

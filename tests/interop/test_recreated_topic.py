@@ -14,7 +14,7 @@ TOPICS = 'classic', 'kip848'
 
 @pytest.mark.parametrize('client', ['java', 'librdkafka'])
 def test_running_clients_miss_no_record(client, tmp_path):
-    cluster = Cluster(1, 'auto.create.topics.enable=false', 'group.initial.rebalance.delay.ms=0').start()
+    cluster = Cluster(1, 'auto.create.topics.enable=false', 'group.initial.rebalance.delay.ms=0', 'deleted.topic.retention.ms=0').start()
     command = java_client('EchoClients') if client == 'java' else downloads.python_command(downloads.INTEROP / 'python/echo_clients.py')
     node, output = cluster.broker(1), tmp_path / 'output'
 

@@ -7,7 +7,7 @@
  *   election, or a restored leader that stopped waiting for a replica, has followed that record.
  * - A transaction has the outcome that its producer was told, in all topics, and does not hang.
  * - A topic has its own config and its own group offset, not those of another topic of that name.
- * - A topic's leader epochs are above those of the held topics of its name.
+ * - A topic's leader epochs are above those of the earlier topics of its name, held or not.
  * - Records are reported as lost, or need an unclean election, only after a fault of one of their
  *   disks, from which the partition has not recovered.
  * - A deleted topic's backup has those records too, unless it is listed as incomplete.
@@ -82,6 +82,10 @@ struct undelete_workload {
     struct actor actor;
     bool in_flight;
     uint64_t fault_counts[SERVERS_MAX]; /* The faults of each disk until the last step. */
+    struct last_of_name {
+        struct uuid id;
+        int32_t next_epoch;
+    } last_of_names[2];
     int pass;
     int64_t serial;
     struct generation generations[GENERATIONS_MAX];
@@ -660,10 +664,31 @@ static struct generation *check_live(struct undelete_workload *w, const char *li
     return g;
 }
 
+static void check_epochs(struct undelete_workload *w, const char *topic_name,
+                         struct last_of_name *last)
+{
+    const struct image_topic *topic = image_topic_by_name(image_of(w), topic_name);
+    if (topic == NULL) {
+        return;
+    }
+    if (!uuid_equal(&topic->id, &last->id) &&
+        ARRAY_ANY(p, topic->partitions, PARTITIONS, (*p)->leader_epoch < last->next_epoch)) {
+        report_violation(&w->actor.simulation->status,
+                         "undelete: %s repeats a leader epoch of an earlier topic of its name",
+                         topic_name);
+    }
+    last->id = topic->id;
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        last->next_epoch = MAX(last->next_epoch, topic->partitions[i]->leader_epoch + 1);
+    }
+}
+
 /* Checks the topics of both names. Returns the one to use in this step, or NULL. */
 static struct generation *choose_live(struct undelete_workload *w)
 {
     struct simulation *run = w->actor.simulation;
+    check_epochs(w, name, &w->last_of_names[0]);
+    check_epochs(w, second_name, &w->last_of_names[1]);
     struct generation *first = check_live(w, name);
     struct generation *second = check_live(w, second_name);
     bool uses_second = second != NULL && (run->recovering ? second->verified <= second->count

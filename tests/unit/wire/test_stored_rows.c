@@ -106,6 +106,8 @@ static const struct sample {
     {STORED_GROUP_CONFIG_RESERVE, "-1050", "User:ann", "300", "@v0:000000000000012c00",
      "{'number':300}"},
     /* Release 0.10.0 does not have the tables below, so they have only one format. */
+    {STORED_NAME_EPOCHS, "-1025", "77", "@v0:000000000000012c00", "@v0:000000000000012c00",
+     "{'number':300}"},
     {STORED_ADOPTED_TRANSACTIONS, "-1080", ID "/0",
      "@v0:00000003000000000000000700000000000000050100",
      "@v0:00000003000000000000000700000000000000050100",
