@@ -14,7 +14,9 @@ const struct setting_def table_remote[] = {
     NUMBER("remote.backup.election.timeout.ms", INT, "10000", 0, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how long the leader of a tiered or backed-up partition waits for the object "
-           "store after an unclean election, to load the records that its log lacks. A value of 0 "
+           "store after an unclean election, to load the records that its log lacks. Unless "
+           "the topic has unclean.leader.election.enable=true, it then warns and keeps waiting. A "
+           "value of 0 "
            "disables the comparison."),
     NUMBER(
         "remote.backup.initial.target.ms", INT, "-1", -1, INT32_MAX, "ms", IMPLEMENTED,

@@ -57,7 +57,7 @@ int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid 
     int32_t count = find_entries(sizes, (struct replica_size){*topic_id, partition, 0}, &entries);
     int64_t bytes = -1;
     for (int32_t i = 0; i < count; i++) {
-        if (entries[i].bytes <= REPLICA_SIZE_EMPTY_LEADER) {
+        if (entries[i].bytes <= REPLICA_SIZE_WAITING_LEADER) {
             return entries[i].bytes;
         }
         bytes = entries[i].bytes > bytes ? entries[i].bytes : bytes;

@@ -474,6 +474,6 @@ struct replica_backup replica_backup(const struct replica *replica);
 /* Explains to an operator why a replica of a tiered topic has no replica_tiered(). */
 extern const char replica_tiering_disabled_message[];
 
-/* Returns true if the replica is a leader that serves nothing, because its log is empty and a
- * stopped broker may have records. */
+/* Returns true if the replica is a leader that serves nothing, because it may have lost
+ * records that a stopped broker has. */
 bool replica_awaits_stopped_broker(const struct replica *replica);

@@ -14,7 +14,9 @@ struct replica_statistics replica_statistics(const struct replica *replica)
                                      .compaction_waits = compaction_is_waiting(replica),
                                      .min_isr = replica_min_isr(replica)};
     out.conflict_offset = replica->following != NULL ? replica->following->conflict_offset : -1;
-    out.is_recovering = replica->recovery != NULL && replica->role != REPLICA_LEADER;
+    out.is_recovering =
+        (replica->recovery != NULL || replica->store_recovery == STORE_RECOVERY_STARTED) &&
+        replica->role != REPLICA_LEADER;
     for (int32_t i = 0; i < replica_follower_count(replica); i++) {
         int64_t lag = replica_follower_statistics(replica, i).lag;
         out.follower_lag = lag > out.follower_lag ? lag : out.follower_lag;

@@ -55,7 +55,7 @@ static int64_t size_of(const struct broker *broker, const struct replica *replic
         is_remote_metadata_offline(broker, replica)) {
         return REPLICA_SIZE_NO_REMOTE_METADATA;
     }
-    return replica_awaits_stopped_broker(replica) ? REPLICA_SIZE_EMPTY_LEADER : log_bytes(log);
+    return replica_awaits_stopped_broker(replica) ? REPLICA_SIZE_WAITING_LEADER : log_bytes(log);
 }
 
 static void add_size(const struct broker *broker, struct broker_heartbeat_request *request,

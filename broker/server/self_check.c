@@ -82,11 +82,12 @@ static void check_replicas(struct self_check *self, enum node_condition id, int3
         }
         struct replica_statistics statistics = replica_statistics(replica);
         if (id == NODE_LEADER_RECOVERY ? statistics.is_recovering : statistics.compaction_waits) {
-            observe(self, id, "at least %s-%d %s", replica_topic(replica),
-                    (int)replica_partition(replica),
-                    id == NODE_LEADER_RECOVERY
-                        ? "is unavailable until its leader has the other replicas' records"
-                        : "keeps expired tombstones for a replica that is behind");
+            observe(
+                self, id, "at least %s-%d %s", replica_topic(replica),
+                (int)replica_partition(replica),
+                id == NODE_LEADER_RECOVERY
+                    ? "is unavailable until its leader has read the other replicas or the backup"
+                    : "keeps expired tombstones for a replica that is behind");
             return;
         }
     }

@@ -864,8 +864,7 @@ static void test_rebuilds_after_an_unclean_election(void **state)
     kill_broker(2);
     restart(1);
     AWAIT(partition(0)->leader == 1);
-    /* The state lasts until the ISR next changes, which only the rebuild can bring about. */
-    assert_int_equal(partition(0)->recovery, IMAGE_RECOVERING);
+    assert_int_equal(partition(0)->clean_since_epoch, partition(0)->leader_epoch);
     await_empty(2);
 }
 
@@ -1107,7 +1106,7 @@ static void test_names_the_remedy_for_an_empty_leader(void **state)
     kill_broker(1);
     sim_disk_remove(node(1)->node, "/data/t-0");
     restart(1);
-    AWAIT(is_blocked(HEALING_REBUILD, 2, "log is empty"));
+    AWAIT(is_blocked(HEALING_REBUILD, 2, "may have lost records"));
     assert_int_equal(started_count, 0);
 
     struct alter_configs_request_config config = {

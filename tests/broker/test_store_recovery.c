@@ -5,6 +5,7 @@
 #include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/replica/statistics.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
@@ -337,12 +338,35 @@ static void count_discarded(void *ctx, const char *path, const uint8_t *data UNU
         strstr(path, "/t-0/") != NULL && strstr(path, ".discarded") != NULL ? size : 0;
 }
 
-static void the_wait_is_bounded_and_a_diverged_tail_is_set_aside(void **state UNUSED)
+static void accept_loss(void)
+{
+    configure("unclean.leader.election.enable", "true");
+    brokers_run(t, TIMEOUT_MS);
+    configure("unclean.leader.election.enable", "false");
+}
+
+static void a_leader_waits_for_a_silent_store_but_not_after_its_next_start(void **state UNUSED)
+{
+    fall_behind();
+    elect(2, HANG);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    assert_true(replica_statistics(brokers_replica(t, 2, "t")).is_recovering);
+    tiered_set_outage(t, false);
+    brokers_run(t, TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
+    brokers_kill(t, 2);
+    sim_store_set_fault(t->sim, HANG);
+    brokers_start(t, 2);
+    brokers_run(t, TIMEOUT_MS + BACKUP_MS);
+    assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NONE);
+}
+
+static void an_operator_can_end_the_wait_and_a_diverged_tail_is_set_aside(void **state UNUSED)
 {
     fall_behind();
     elect(2, HANG);
     assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    brokers_run(t, TIMEOUT_MS);
+    accept_loss();
     assert_int_equal(brokers_read(t, 2, "t", 0), OLD);
     tiered_set_outage(t, false);
     back_up(2);
@@ -364,7 +388,8 @@ static void a_load_survives_a_failing_store_and_a_crash(void **state UNUSED)
     brokers_kill(t, 2);
     tiered_set_outage(t, false);
     brokers_start(t, 2);
-    brokers_run(t, 2 * TIMEOUT_MS);
+    accept_loss(); /* The restarted leader also waits for broker 1. */
+    brokers_run(t, TIMEOUT_MS);
     assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
 }
 
@@ -495,7 +520,7 @@ static void the_point_before_a_loss_stays_until_it_is_purged(void **state UNUSED
     configure("remote.backup.history.ms", "0");
     fall_behind();
     elect(2, HANG);
-    brokers_run(t, TIMEOUT_MS);
+    accept_loss();
     back_up(2 * STORED); /* Only the leader epochs now reveal the loss. */
     tiered_set_outage(t, false);
     brokers_run(t, 6 * TIMEOUT_MS);
@@ -516,7 +541,7 @@ static void the_preview_of_a_second_election_matches_the_load(void **state UNUSE
 {
     fall_behind();
     elect(2, HANG);
-    brokers_run(t, TIMEOUT_MS);
+    accept_loss();
     tiered_set_outage(t, false);
     brokers_run(t, 6 * TIMEOUT_MS);
     assert_non_null(tiered_find_object(t, "archive-", ""));
@@ -590,10 +615,11 @@ TEST_MAIN()
         TEST(an_operator_can_give_up_a_replacement),
         TEST(damage_in_every_compacted_replica_is_repaired),
         SLOW_TEST(TEST(an_outdated_copy_repairs_nothing)),
-        SLOW_TEST(TEST(the_wait_is_bounded_and_a_diverged_tail_is_set_aside)),
+        SLOW_TEST(TEST(an_operator_can_end_the_wait_and_a_diverged_tail_is_set_aside)),
         SLOW_TEST(TEST(a_load_survives_a_failing_store_and_a_crash)),
         SLOW_TEST(TEST(a_replica_that_returns_during_the_load_is_copied)),
         TEST(an_operator_can_give_up_a_load),
+        SLOW_TEST(TEST(a_leader_waits_for_a_silent_store_but_not_after_its_next_start)),
         TEST(a_load_ends_at_the_first_needed_object_that_is_missing),
         TEST(a_lost_commit_marker_is_replaced),
         TEST(a_lost_abort_marker_is_replaced),

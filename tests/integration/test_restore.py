@@ -133,6 +133,20 @@ class Restore(unittest.TestCase):
         self.start(self.nodes[2])
         self.expect(b'old', b'new')
 
+    def test_a_copy_without_its_markers_waits_beyond_the_timeout(self):
+        self.begin('leader.recovery.timeout.ms=300')
+        self.write(b'old')
+        self.backup(self.nodes[0])
+        self.write(b'new')
+        self.kill_in_order()
+        self.restore(self.nodes[0])
+        Path(self.nodes[0].data, '.barnabas-synced').unlink()
+        self.start(self.nodes[0])
+        self.nodes[0].wait_log('which may have lost records, waits for the log')
+        self.assertEqual(self.health().returncode, 2)
+        self.start(*self.nodes[1:])
+        self.expect(b'old', b'new')
+
     def test_flipped_tail_and_replicas_that_return_after_the_timeout(self):
         self.begin('leader.recovery.timeout.ms=300', 'replica.high.watermark.checkpoint.interval.ms=600000')
         self.write(b'old')

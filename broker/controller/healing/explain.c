@@ -30,9 +30,9 @@ static const struct {
                                "raise the throttle or self.healing.max.bytes.per.second"},
     [OBSTACLE_NO_PROGRESS] = {"the new replica receives no data",
                               "check its broker's log and `barnabas partition list-damage`"},
-    [OBSTACLE_EMPTY_LEADER] = {"the leader's log is empty, and a stopped broker may have records",
-                               "start that broker, or set the topic's "
-                               "unclean.leader.election.enable=true to accept their loss"},
+    [OBSTACLE_WAITING_LEADER] = {"the leader may have lost records that a stopped broker has",
+                                 "start that broker, or set the topic's "
+                                 "unclean.leader.election.enable=true to accept their loss"},
     [OBSTACLE_REMOTE_METADATA] =
         {"the metadata of the partition's remote segments is offline",
          "start a broker that has the offline partitions of __remote_log_metadata"},

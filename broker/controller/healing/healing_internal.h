@@ -26,8 +26,7 @@ enum obstacle {
     OBSTACLE_TOO_MANY_REPLICAS,
     OBSTACLE_RATE_TOO_LOW,
     OBSTACLE_NO_PROGRESS,
-    OBSTACLE_EMPTY_LEADER, /* See is_needed_by_empty_log() in replica/partition/leader_recovery.c.
-                            */
+    OBSTACLE_WAITING_LEADER, /* See needs_every_answer() in leader_recovery.c. */
     OBSTACLE_REMOTE_METADATA,
     OBSTACLE_COUNT
 };

@@ -81,7 +81,7 @@ static void update_size(const struct healing *healing, const struct move *move, 
                                   : replica_sizes_find(&usage->moving, &move->row.topic_id,
                                                        move->row.partition);
     *size_bytes =
-        bytes >= 0 || bytes == REPLICA_SIZE_EMPTY_LEADER ? countable_bytes(bytes) : *size_bytes;
+        bytes >= 0 || bytes == REPLICA_SIZE_WAITING_LEADER ? countable_bytes(bytes) : *size_bytes;
 }
 
 static int64_t left_bytes(const struct move *move)
@@ -104,7 +104,7 @@ static enum obstacle detect_stall(const struct healing *healing, struct move *mo
     }
     int64_t turn_ms = (int64_t)FETCH_BYTES * healing->config.max_moves_per_broker * 1000 / rate;
     if (overdue_ms > 0 && move->size_bytes == 0 && partition->recovery == IMAGE_RECOVERING) {
-        return OBSTACLE_EMPTY_LEADER;
+        return OBSTACLE_WAITING_LEADER;
     }
     return overdue_ms > turn_ms ? OBSTACLE_NO_PROGRESS : OBSTACLE_NONE;
 }

@@ -118,7 +118,7 @@ static void load_topic(struct plan_job *job, const struct image_topic *topic)
         int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i);
         int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i);
         /* A move from such a leader would copy nothing, and would keep others from starting. */
-        int32_t leader = bytes <= REPLICA_SIZE_EMPTY_LEADER ? NO_BROKER : partition->leader;
+        int32_t leader = bytes <= REPLICA_SIZE_WAITING_LEADER ? NO_BROKER : partition->leader;
         job->partitions[at] = (struct placement_partition){
             .topic = first,
             .leader = leader,
@@ -340,7 +340,7 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
     enum obstacle cause = (enum obstacle)blocked->cause;
     if (blocked->cause == PLACEMENT_CAUSE_OFFLINE && blocked->partition >= 0) {
         int64_t size = job->partitions[blocked->partition].size_bytes;
-        cause = size == REPLICA_SIZE_EMPTY_LEADER         ? OBSTACLE_EMPTY_LEADER
+        cause = size == REPLICA_SIZE_WAITING_LEADER       ? OBSTACLE_WAITING_LEADER
                 : size == REPLICA_SIZE_NO_REMOTE_METADATA ? OBSTACLE_REMOTE_METADATA
                                                           : cause;
     }

@@ -16,6 +16,7 @@
 #include "broker/replica/leader/isr.h"
 
 #include "broker/log/repair/damage.h"
+#include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader/compaction_progress.h"
 #include "broker/replica/leader/follower_tracking.h"
@@ -120,6 +121,25 @@ void isr_propose_unchanged(struct replica *replica, enum isr_change change)
     propose_change(replica, change, ids, isr->count);
 }
 
+static bool is_running_follower(const struct replica *replica, int32_t id)
+{
+    const struct image_broker *broker = replicas_broker(replica->manager, id);
+    return id != replica->leader_id && broker != NULL && !broker->fenced;
+}
+
+/* Unless a follower joins the ISR, the partition would stay RECOVERING, and each restart would wait
+ * for the stopped replicas and the object store again. A pending restore relies on that state. */
+static bool must_end_recovery(const struct replica *replica,
+                              const struct image_partition *partition)
+{
+    return partition->recovery == IMAGE_RECOVERING &&
+           (replica->replica_count > 1
+                ? !restores_is_pending(replica->manager->image, &replica->key.topic_id)
+                : replica->backup != NULL) &&
+           !ARRAY_ANY(id, replica->replica_ids, replica->replica_count,
+                      is_running_follower(replica, *id));
+}
+
 void isr_maybe_confirm(struct replica *replica)
 {
     struct isr *isr = &replica->isr;
@@ -135,10 +155,7 @@ void isr_maybe_confirm(struct replica *replica)
     bool ends_move = partition->removing.count == partition->replicas.count - 1 &&
                      partition->removing.count > 0 &&
                      !ids_contain(partition->removing, isr->ids[0]);
-    /* No follower will end this state, so every later election would wait for the object store. */
-    bool ends_recovery = partition->recovery == IMAGE_RECOVERING && replica->replica_count == 1 &&
-                         replica->backup != NULL;
-    if (ends_move || ends_recovery) {
+    if (ends_move || must_end_recovery(replica, partition)) {
         isr_propose_unchanged(replica, ISR_CONFIRMING);
     }
 }

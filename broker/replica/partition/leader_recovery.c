@@ -12,9 +12,10 @@
  * epoch. A replica that has been in an ISR with others since its log was opened needs no recovery.
  *
  * Failure modes:
- * - A replica does not answer within leader.recovery.timeout.ms. The leader begins its epoch, but
- *   until it appends a record it keeps asking, and pauses again to copy. After that, the late
- * replica keeps its committed records and reports them (follower.c).
+ * - A replica does not answer. If the controller could not prove the leader's log complete, the
+ *   leader waits until an operator accepts the loss. Otherwise it begins its epoch after
+ *   leader.recovery.timeout.ms, but until it appends a record it keeps asking, and pauses again to
+ *   copy. After that, the late replica keeps its committed records and reports them (follower.c).
  * - The source fails during the copy. The leader asks again, and waits without a timeout if it has
  *   learned that committed records are missing.
  * - The source is damaged. The leader waits until the range is repaired or skipped, because the
@@ -226,12 +227,11 @@ static bool is_unanswered(const struct replica *replica, const struct recovery_p
            ids_contain((struct image_ids){replica->replica_ids, replica->replica_count}, peer->id);
 }
 
-/* The last known leader may have lost the partition's directory. It must not hand out the offsets
- * from 0 again while a replica that has them is only stopped. */
-static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_id)
+/* The last known leader has an old copy of its disk, or may have lost files or unsynced writes. It
+ * must not assign offsets again while a replica that has them is only silent (KIP-966). */
+static bool needs_every_answer(const struct replica *replica)
 {
-    return log_end(replica->log) == 0 && partition_of(replica)->recovery == IMAGE_RECOVERING &&
-           !accepts_loss(replica) && !is_unfenced(replica, peer_id);
+    return partition_of(replica)->recovery == IMAGE_RECOVERING && !accepts_loss(replica);
 }
 
 static bool is_awaited(const struct leader_recovery *recovery, const struct recovery_peer *peer,
@@ -242,6 +242,9 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
     if (!is_unanswered(replica, peer) || (was_elected_uncleanly(replica) && !unfenced)) {
         return false;
     }
+    if (needs_every_answer(replica) && peer->state != PEER_OFFLINE) {
+        return true;
+    }
     if (peer->state == PEER_OPENING && unfenced &&
         now < recovery->started_ms + OPENING_TIMEOUTS * timeout_ms(replica)) {
         return true;
@@ -250,8 +253,7 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
     bool is_absent = peer->absent_since_ms >= 0 &&
                      replicas_broker(replica->manager, peer->id)->epoch == peer->absent_epoch;
     return peer->state != PEER_OFFLINE && now < recovery->deadline_ms &&
-           !(is_absent && now >= peer->absent_since_ms + timeout_ms(replica) &&
-             !is_needed_by_empty_log(replica, peer->id));
+           !(is_absent && now >= peer->absent_since_ms + timeout_ms(replica));
 }
 
 /* Returns the first replica that has not answered and, if `awaited`, is worth waiting for. */
@@ -267,9 +269,9 @@ bool replica_awaits_stopped_broker(const struct replica *replica)
 {
     const struct leader_recovery *recovery =
         replica->role == REPLICA_LEADER ? NULL : replica->recovery;
-    return recovery != NULL &&
+    return recovery != NULL && needs_every_answer(replica) &&
            ARRAY_ANY(peer, recovery->peers, recovery->peer_count,
-                     is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id));
+                     is_unanswered(replica, peer) && !is_unfenced(replica, peer->id));
 }
 
 /* Logs why a partition is still unavailable. The rate is limited for the whole broker. */
@@ -294,10 +296,10 @@ static void report_delay(const struct leader_recovery *recovery, int32_t peer_id
             "unclean.leader.election.enable=true to accept their loss",
             replica->topic, replica->key.partition, (long long)log_end(replica->log),
             (long long)recovery->committed_end - 1, peer_id);
-    } else if (is_needed_by_empty_log(replica, peer_id)) {
+    } else if (needs_every_answer(replica)) {
         replica_log_line(replica, LOGGER_WARN,
-                         "%s-%d is unavailable because its leader's log is empty and may have been "
-                         "lost; start broker %d, or set the topic's "
+                         "%s-%d is unavailable while its leader, which may have lost records, "
+                         "waits for the log of broker %d; start that broker, or set the topic's "
                          "unclean.leader.election.enable=true to accept the loss of its records",
                          replica->topic, replica->key.partition, peer_id);
     } else {
@@ -361,10 +363,6 @@ static void record_accepted_loss(const struct leader_recovery *recovery)
 static void check_waiting(struct leader_recovery *recovery, int64_t now)
 {
     struct replica *replica = recovery->replica;
-    if (replica_awaits_stopped_broker(replica)) {
-        recovery->deadline_ms = now + timeout_ms(replica);
-    }
-
     const struct recovery_peer *awaited = find_unanswered(recovery, true, now);
     const struct recovery_peer *unanswered = find_unanswered(recovery, false, now);
     struct recovery_peer *source = choose_source(recovery);

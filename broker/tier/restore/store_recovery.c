@@ -6,9 +6,8 @@
  * rest. Markers then end the transactions whose own markers were lost.
  *
  * Failure modes:
- * - The store does not answer in time. The leader continues with its own log.
- * - The store fails later. The leader now knows that committed records are missing, so it retries,
- *   unless the topic accepts losses. Leader recovery treats a broker in the same way.
+ * - The store fails or does not answer. The leader retries, and gives up after the timeout only if
+ *   the topic accepts losses. Leader recovery treats a broker in the same way.
  * - The description is from another history of the metadata (backup_timeline.c). Its leader epochs
  *   say nothing about this log, so the leader loads nothing.
  * - An object is missing or damaged. The load ends before it.
@@ -38,6 +37,7 @@ struct store_recovery {
     int64_t verified_end;   /* The needed segments below this offset were read and are intact. */
     int32_t verified_bytes; /* The most that any attempt has read of the next one. */
     bool is_stored_prefix;  /* The log has no record that the stored copy lacks. */
+    bool is_stamp_ahead;    /* The description is newer than the metadata; see check_stamp(). */
     struct backup_partition at_end; /* Only its open transactions are set. */
 };
 
@@ -325,16 +325,18 @@ static void apply_comparison(struct partition_restore *r)
     }
 }
 
-/* A stamp that stays ahead of the image ends in the timeout. */
+/* A stamp that stays ahead of the image until the timeout is from another history too. */
 static void check_stamp(struct partition_restore *r)
 {
     const struct backup_partition *stored = &r->attempt.plan.description;
     enum stamp_verdict verdict =
         timeline_judge(r->tier, STAMP_OF(stored), &(struct stamp_doubt){0});
+    r->recovery->is_stamp_ahead =
+        verdict == STAMP_AHEAD && stored->leader_epoch <= r->target.leader_epoch;
     if (verdict == STAMP_FOREIGN) {
         note_progress(r);
         end_recovery(r);
-    } else if (verdict == STAMP_OWN || stored->leader_epoch > r->target.leader_epoch) {
+    } else if (!r->recovery->is_stamp_ahead) {
         apply_comparison(r);
     }
 }
@@ -361,7 +363,9 @@ static void check_timeout(struct partition_restore *r)
         return;
     }
     bool is_incomplete = recovery->log_end < recovery->required_end;
-    bool may_end = !is_incomplete || configured_timeout_ms(r->tier) == 0;
+    bool may_end =
+        configured_timeout_ms(r->tier) == 0 ||
+        (!is_incomplete && (recovery->is_stamp_ahead || r->target.accepts_loss(r->target.replica)));
     if (may_end && recovery->phase == PHASE_COMPARING) {
         recovery_log_line(
             r, LOGGER_WARN,
@@ -369,17 +373,17 @@ static void check_timeout(struct partition_restore *r)
             "(%s). If it has more records, \"barnabas backup list %s\" will show them",
             (long long)recovery->log_end, cause, r->topic.name.data);
         end_recovery(r);
-    } else if (may_end && (is_incomplete || r->target.accepts_loss(r->target.replica))) {
+    } else if (may_end) {
         report_loss(r, cause);
         end_recovery(r);
     } else if (logger_limit_is_first(&r->tier->recovery_warning, env_now_ms(r->tier->env),
                                      TIER_WARNING_INTERVAL_MS)) {
         recovery_log_line(
             r, LOGGER_WARN,
-            "the partition is unavailable until its leader has loaded the records "
-            "below offset %lld (%s); check the object store and __remote_log_metadata, "
+            "the partition is unavailable until its leader has loaded any stored records "
+            "from offset %lld on (%s); check the object store and __remote_log_metadata, "
             "or set %s to accept their loss",
-            (long long)MAX(recovery->stored_end, recovery->required_end), cause,
+            (long long)recovery->log_end, cause,
             is_incomplete ? "the cluster's remote.backup.election.timeout.ms=0"
                           : "the topic's unclean.leader.election.enable=true");
     }

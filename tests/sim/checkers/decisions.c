@@ -126,6 +126,14 @@ void decisions_check_election(const struct partition_change *change,
     }
 }
 
+static bool lacks_proof_and_consent(const struct replica *leader)
+{
+    const struct image_partition *partition = replica_metadata(leader);
+    return partition->recovery == IMAGE_RECOVERING &&
+           partition->clean_since_epoch != partition->leader_epoch &&
+           !leader->settings->log.unclean_election;
+}
+
 /* A recovery that still exists has not heard from every replica. */
 void __wrap_replica_begin_leading(struct replica *replica)
 {
@@ -137,7 +145,8 @@ void __wrap_replica_begin_leading(struct replica *replica)
         int64_t waited_ms = decisions_waited_ms(recovery, peer);
         if (peer->state == PEER_UNKNOWN && replicas_broker(manager, peer->id) != NULL &&
             ids_contain(replica_metadata(replica)->replicas, peer->id) &&
-            waited_ms < manager->config.replication.leader_recovery_timeout_ms) {
+            (waited_ms < manager->config.replication.leader_recovery_timeout_ms ||
+             lacks_proof_and_consent(replica))) {
             report_violation(
                 &observed->status,
                 "broker %d leads %s-%d after waiting only %lld ms for the log of broker %d",

@@ -133,9 +133,9 @@
     X(UNCLEAN_ELECTION_LOSS, EXCUSED,                                                              \
       "A reported unclean election after a loss of data may lose records.")                        \
     LIMIT(UNCONSULTED_REPLICA, EXCUSED, "limits.md#limit-unconsulted-replica",                     \
-          "A leader cannot recover records from a replica that did not answer.")                   \
+          "A leader does without an offline log, or a silent one if its topic accepts losses.")    \
     LIMIT(UNCONSULTED_STORE, EXCUSED, "limits.md#limit-unconsulted-store",                         \
-          "A leader that a fault keeps from its backup waits for "                                 \
+          "If its topic accepts losses, a leader waits for its backup only for "                   \
           "remote.backup.election.timeout.ms.")                                                    \
     X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
       "A leader cannot recover while the replica that it copies has irreparable damage.")          \
@@ -152,7 +152,7 @@
     LIMIT(DIFFERENT_COMPACTION, EXCUSED, "limits.md#limit-different-compaction",                   \
           "Intact batches cannot repair a replica that was compacted to a different offset.")      \
     LIMIT(LATE_REPLICAS, EXCUSED, "limits.md#limit-late-replicas",                                 \
-          "A restored leader waits only for leader.recovery.timeout.ms.")                          \
+          "A leader whose old disk looks intact waits only for leader.recovery.timeout.ms.")       \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
     X(RESTORED_SEGMENT, EXCUSED,                                                                   \
       "The simulator undoes damage in __remote_log_metadata that no replica can repair.")          \

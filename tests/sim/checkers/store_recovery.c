@@ -12,7 +12,6 @@ enum { FASTEST_CLOCK_PERCENT = 112, TOO_SHORT_TIMEOUT_MS = 1 };
 /* A leader's wait for its backup, as last seen. */
 struct store_wait {
     int32_t leader_epoch;
-    bool has_compared;    /* The leader has read the description. */
     bool accepts_loss;    /* The topic permits unclean elections. */
     bool awaits_metadata; /* The load has reached, or has failed at, __remote_log_metadata. */
 };
@@ -72,7 +71,6 @@ static void watch_wait(struct backup_report *report, const struct server *server
     bool has_failed_at_metadata = wait->leader_epoch == replica->leader_epoch &&
                                   wait->awaits_metadata && restore->backoff.message != NULL;
     *wait = (struct store_wait){.leader_epoch = replica->leader_epoch,
-                                .has_compared = restore->status.end_offset > 0,
                                 .accepts_loss = replica->settings->log.unclean_election,
                                 .awaits_metadata =
                                     restore->attempt.remote != NULL || has_failed_at_metadata};
@@ -82,14 +80,14 @@ static void watch_wait(struct backup_report *report, const struct server *server
     }
 }
 
-/* Whatever the cause, a leader that has found the backup gives up only if its topic accepts losses.
+/* Whatever the cause, a leader gives up only if its topic accepts losses.
  * A tiered one also needs __remote_log_metadata, which a fault of any server may delay. */
 static bool has_timeout_cause(const struct simulation *run, const struct backup_report *report,
                               const struct replica *leader)
 {
     int at = leader->manager->config.broker_id - 1;
     const struct store_wait *wait = &report->waits[at];
-    if (wait->leader_epoch == leader->leader_epoch && wait->has_compared && !wait->accepts_loss &&
+    if (!(wait->leader_epoch == leader->leader_epoch && wait->accepts_loss) &&
         !leader->settings->log.unclean_election) {
         return false;
     }

@@ -302,9 +302,8 @@ static int32_t find_dead_destination(const struct simulation *run,
 
 /* Such a partition is offline, and the stopped destination may have the only copy of its records.
  * A cancellation would delete that copy. */
-static bool is_awaited_by_empty_leader(const struct simulation *run,
-                                       const struct image_topic *topic,
-                                       const struct image_partition *partition)
+static bool is_awaited_by_leader(const struct simulation *run, const struct image_topic *topic,
+                                 const struct image_partition *partition)
 {
     const struct replica *leader = server_find_replica(&run->servers[partition->leader - 1],
                                                        topic->name, partition->partition);
@@ -331,7 +330,7 @@ static bool redirect_if_stuck(void *ctx, const struct image_topic *topic,
                                    partition->partition)) {
         int32_t id = find_dead_destination(run, partition);
         if (id > 0 && stored_table_has_drain(checker_committed_image(run->checker), id)) {
-            if (exempt(EXEMPT_STUCK_PARTITION, is_awaited_by_empty_leader(run, topic, partition))) {
+            if (exempt(EXEMPT_STUCK_PARTITION, is_awaited_by_leader(run, topic, partition))) {
                 return true;
             }
             err_set(&run->healing->pending,

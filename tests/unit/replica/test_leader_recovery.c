@@ -389,24 +389,34 @@ static void test_restarted_follower_sets_its_records_aside(void **state)
     fixture_free(s.f);
 }
 
-static void test_empty_last_known_leader_waits(void **state)
+/* Broker 2 is first stopped, and then running but silent. */
+static void test_last_known_leader_waits_for_every_replica(void **state UNUSED)
 {
-    (void)state;
-    struct scene s;
-    struct record_list list = {0};
-    begin(&s, 0, 0);
-    log_truncate(replica_log(s.replica), 0);
-    put_fencing(&list, 2, 2, 1);
-    fixture_apply(s.f, &list);
-    change(&s, -1, 0, 1, IMAGE_RECOVERED);
-    change(&s, 1, 0, 0, IMAGE_RECOVERING);
-    fixture_run(s.f, 3 * TIMEOUT_MS);
-    assert_false(leads(&s));
-    put_fencing(&list, 2, 2, -1);
-    fixture_apply(s.f, &list);
-    fixture_run(s.f, 2 * TIMEOUT_MS);
-    assert_true(leads(&s));
-    fixture_free(s.f);
+    for (int accepts_loss = 0; accepts_loss < 2; accepts_loss++) {
+        struct scene s;
+        struct record_list list = {0};
+        begin(&s, 0, 0);
+        change(&s, -1, 0, 1, IMAGE_RECOVERED);
+        change(&s, 1, 0, 0, IMAGE_RECOVERING);
+        answer(&s, 3, KAFKA_NONE, same);
+        for (int8_t fenced = 1; fenced >= -1; fenced -= 2) {
+            put_fencing(&list, 2, 2, fenced);
+            fixture_apply(s.f, &list);
+            fixture_run(s.f, 3 * TIMEOUT_MS);
+            assert_false(leads(&s));
+        }
+        if (accepts_loss) {
+            s.f->unclean_election = true;
+            replicas_reconfigure(s.f->replicas);
+            fixture_run(s.f, 100);
+        } else {
+            answer(&s, 2, KAFKA_NONE, longer);
+            send_records(&s, 2, 9, 8);
+        }
+        assert_true(leads(&s));
+        assert_int_equal(log_end(replica_log(s.replica)), accepts_loss ? LOCAL_END : 9);
+        fixture_free(s.f);
+    }
 }
 
 /* A replica that was passed over would count as having no copy. */
@@ -547,7 +557,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_repair_asks_each_replica_although_their_order_changes),
-        cmocka_unit_test(test_empty_last_known_leader_waits),
+        cmocka_unit_test(test_last_known_leader_waits_for_every_replica),
         cmocka_unit_test(test_copies_from_the_longest_log),
         cmocka_unit_test(test_does_not_wait_for_kafka_or_an_offline_log),
         cmocka_unit_test(test_waits_longer_for_a_log_that_is_opening),
