@@ -55,6 +55,17 @@ bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset)
     return true;
 }
 
+void log_adopt_epochs(struct log *log, const struct epochs *epochs, int64_t first_offset)
+{
+    for (size_t i = epochs->count; i > 0 && epochs->entries[i - 1].start_offset >= first_offset;
+         i--) {
+        const struct epoch_entry *entry = &epochs->entries[i - 1];
+        if (entry->start_offset < log->assigned && entry->epoch <= epochs_last(&log->epochs)) {
+            log->epoch_file.dirty |= epochs_insert(&log->epochs, entry->epoch, entry->start_offset);
+        }
+    }
+}
+
 static int64_t end_of_segment(const struct log *log, size_t i)
 {
     return i + 1 < log->segment_count ? log->segments[i + 1]->base_offset

@@ -18,6 +18,9 @@ const struct epochs *log_leader_epochs(const struct log *log);
  * must not be lower. `start_offset` is raised to the log start offset, and `epoch` must exceed the
  * log's epoch there. Returns false, and changes nothing, during a truncation or after a failure. */
 bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset);
+/* Adds those of another replica's leader epochs that start among the offsets which have just been
+ * appended, from `first_offset` on. */
+void log_adopt_epochs(struct log *log, const struct epochs *epochs, int64_t first_offset);
 
 struct log_segment_info {
     int64_t base_offset;

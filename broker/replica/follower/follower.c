@@ -11,6 +11,7 @@
  *   the follower keeps its log, reports the conflict and stays out of sync until an operator acts.
  * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
  * - After OFFSET_MOVED_TO_TIERED_STORAGE, it skips the remote records (tiered_follower.c).
+ * - If a leader epoch starts in a gap between batches, it asks where with OffsetForLeaderEpoch.
  * - A new or restored replica that does not fit on its disk discards the response, and waits.
  * - So does any replica whose disk has too many records to store (receive_budget.h).
  * - Any other error causes a backoff.
@@ -33,6 +34,7 @@
 #include "common/wire/legacy_message.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */
@@ -40,6 +42,7 @@ enum { ISOLATION_MS = 60000, SLOW_WRITE_MS = 50, RECOVERING_LEADER_RETRY_MS = 20
 enum { SPACE_WAIT_MS = 5000 }; /* Each retry fetches records that may be discarded again. */
 /* ListOffsets v4 adds the leader epoch, and v9 has both timestamps of tiered storage. */
 enum { PROBE_MIN_VERSION = 4, PROBE_MAX_VERSION = 9 };
+enum { EPOCH_PROBE_VERSION = 4 };
 
 static bool writes_finished(const struct replica *replica)
 {
@@ -176,6 +179,9 @@ static void truncate_log(struct replica *replica, int64_t offset)
             (long long)replica->high_watermark);
     }
     record_loss(replica, first_removed);
+    if (replica->following != NULL) {
+        epochs_free(&replica->following->source_epochs);
+    }
     /* After a crash, the high watermark may be far below the acknowledged records. The leader lacks
      * them after an unclean election, or if it was restored while this broker was down. */
     if (offset < replica->high_watermark || !replica->log_confirmed ||
@@ -325,6 +331,7 @@ static void probe_free(struct probe **slot)
         rpc_cancel(&probe->call);
         follower_state_cancel(probe->load);
         log_remote_state_free(&probe->state);
+        epochs_free(&probe->epochs);
         arena_free(&probe->arena);
         mem_free(probe);
         *slot = NULL;
@@ -407,6 +414,96 @@ static void on_probe(struct rpc_call *call, const struct client_result *result)
     follower_probe_end(replica);
 }
 
+static follower_probe_done on_epoch_start;
+
+static void ask_epoch_start(struct probe *probe)
+{
+    const struct replica *replica = probe->replica;
+    struct offset_for_leader_epoch_request *request = arena_alloc(&probe->arena, sizeof *request);
+    wire_defaults(&wire_offset_for_leader_epoch_request, request);
+    request->replica_id = replica->manager->config.broker_id;
+    struct offset_for_leader_epoch_request_topic *topic =
+        ITEMS_NEW(&probe->arena, request->topics, 1);
+    topic->topic = wire_str(replica->topic);
+    topic->recovering_topic_id = replica->recovery != NULL ? replica->key.topic_id : uuid_zero();
+    *ITEMS_NEW(&probe->arena, topic->partitions, 1) =
+        (struct offset_for_leader_epoch_request_partition){.partition = replica->key.partition,
+                                                           .current_leader_epoch =
+                                                               replica->leader_epoch,
+                                                           .leader_epoch = probe->epoch - 1};
+    probe->call = (struct rpc_call){.broker_id = replica->following->source,
+                                    .channel = RPC_CHANNEL_LOOKUP,
+                                    .api_key = WIRE_OFFSET_FOR_LEADER_EPOCH,
+                                    .min_version = EPOCH_PROBE_VERSION,
+                                    .max_version = EPOCH_PROBE_VERSION,
+                                    .request = request,
+                                    .done = on_epoch_start};
+    replicas_send(replica->manager, &probe->call);
+}
+
+/* The response names the preceding epoch, so the lookups go back to the end of the local log. */
+static void on_epoch_start(struct rpc_call *call, const struct client_result *result)
+{
+    struct probe *probe = CONTAINER_OF(call, struct probe, call);
+    struct replica *replica = probe->replica;
+    const struct offset_for_leader_epoch_response *response = result->response;
+    bool has_part = result->error == ERR_NONE && response->topics.count == 1 &&
+                    response->topics.items->partitions.count == 1;
+    const struct offset_for_leader_epoch_response_partition *part =
+        has_part ? response->topics.items->partitions.items : NULL;
+    if (part == NULL || part->error_code != KAFKA_NONE) {
+        follower_probe_end(replica);
+        follower_back_off(replica, part != NULL ? kafka_error_name(part->error_code)
+                                                : "it has not said where a leader epoch starts");
+        return;
+    }
+    int64_t end = log_assigned_end(replica->log);
+    if (part->end_offset >= 0 && part->end_offset < probe->epoch_limit) {
+        (void)epochs_insert(&probe->epochs, probe->epoch, MAX(part->end_offset, end));
+        if (part->end_offset > end && part->leader_epoch < probe->epoch &&
+            part->leader_epoch > MAX(log_last_epoch(replica->log), 0)) {
+            probe->epoch = part->leader_epoch;
+            probe->epoch_limit = part->end_offset;
+            ask_epoch_start(probe);
+            return;
+        }
+    }
+    epochs_free(&replica->following->source_epochs);
+    replica->following->source_epochs = probe->epochs;
+    probe->epochs = (struct epochs){0};
+    follower_probe_end(replica);
+}
+
+/* Apache Kafka and release 0.11.0 can compact away the batches that show where an epoch starts. A
+ * replica that assumed a later start would, as the leader, accept a follower with other records at
+ * those offsets (KIP-279). Returns true if the batches must be fetched again after a lookup. */
+static bool look_up_hidden_epochs(struct replica *replica, const uint8_t *data, size_t size)
+{
+    int32_t known =
+        MAX(log_last_epoch(replica->log), epochs_last(&replica->following->source_epochs));
+    int64_t next = log_assigned_end(replica->log);
+    struct epoch_entry hidden = {0};
+    struct batch batch;
+    for (size_t at = 0; known < replica->leader_epoch &&
+                        batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        if (batch.partition_leader_epoch > known && batch.base_offset > next) {
+            hidden = (struct epoch_entry){batch.partition_leader_epoch, batch.base_offset};
+        }
+        known = MAX(known, batch.partition_leader_epoch);
+        next = batch_next_offset(&batch);
+    }
+    if (hidden.epoch == 0) {
+        return false;
+    }
+    struct probe *probe = follower_probe_start(replica);
+    probe->epoch = hidden.epoch;
+    probe->epoch_limit = hidden.start_offset + 1;
+    (void)epochs_assign(&probe->epochs, hidden.epoch, hidden.start_offset);
+    ask_epoch_start(probe);
+    return true;
+}
+
 /* Queued records keep their whole response in memory, which the fetcher's window does not count. */
 static bool has_slow_write(const struct replica *replica)
 {
@@ -470,10 +567,14 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
     int64_t before = log_assigned_end(replica->log);
     int64_t next = before;
     size_t size = size_up_to_epoch(records, replica->leader_epoch);
+    if (look_up_hidden_epochs(replica, records->data, size)) {
+        return 0;
+    }
     struct buf *buf = records_buffer(records, has_slow_write(replica) ? NULL : frame, &offset);
     log_set_has_followers(replica->log, false);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
+    log_adopt_epochs(replica->log, &replica->following->source_epochs, before);
     counters_add(replica->manager->env->counters, METRIC_REPLICATION_BYTES_IN, (int64_t)size);
     if (size == 0 && legacy_message_is_valid(records->data, (size_t)records->size)) {
         follower_back_off(replica, LEGACY_MESSAGE_ERROR);
@@ -913,6 +1014,7 @@ void follower_stop(struct replica *replica)
     if (following->behind && replica->log != NULL) { /* The log is NULL during replicas_free. */
         log_set_separate_commit(replica->log, false);
     }
+    epochs_free(&following->source_epochs);
     mem_free(following);
     replica->following = NULL;
 }

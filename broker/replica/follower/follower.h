@@ -17,8 +17,11 @@ enum { LATEST = -1, EARLIEST = -2, EARLIEST_LOCAL = -4, LATEST_TIERED = -5 };
 struct probe {
     struct replica *replica;
     struct rpc_call call;
-    struct arena arena; /* The requests. */
-    int64_t leader_end; /* The leader's log end offset; -1 until ListOffsets has returned it. */
+    struct arena arena;   /* The requests. */
+    int64_t leader_end;   /* The leader's log end offset; -1 until ListOffsets has returned it. */
+    int32_t epoch;        /* The leader epoch whose start is being looked up. */
+    int64_t epoch_limit;  /* That epoch has no records of its own unless it starts below this. */
+    struct epochs epochs; /* The starts that have been found. */
     /* The remaining fields are for tiered_follower.c. */
     int64_t timestamp;          /* Of the current attempt. */
     int64_t fallback_timestamp; /* Of the attempt that follows if it fails, or 0. */
@@ -103,6 +106,8 @@ struct following {
     int64_t leader_log_start;
     /* The leader's removed offset when this log last was a valid start for copying its log. */
     int64_t accepted_removed_offset;
+    /* Where the source's leader epochs start, if compaction has removed their first batches. */
+    struct epochs source_epochs;
     struct probe *probe; /* The lookup in progress, or NULL. */
     /* The lookup of follower_request_log_start(), which does not delay fetches, or NULL. */
     struct probe *start_probe;

@@ -553,9 +553,47 @@ static void test_repair_adopts_the_removed_offset_of_its_source(void **state)
     fixture_free(s.f);
 }
 
+static void send_batch(struct scene *s, int64_t offset, int32_t epoch)
+{
+    struct buf *batch = fixture_batch(-1, -1, "a value");
+    struct fetch_response_partition part;
+    wire_struct_defaults(&wire_struct_fetch_response_partition, &part);
+    batch_set_base_offset(batch->data, offset);
+    batch_set_leader_epoch(batch->data, epoch);
+    part.records.data = batch->data;
+    part.records.size = (int32_t)batch->size;
+    respond_to_fetch(s, 2, &part);
+    buf_unref(batch);
+}
+
+/* Broker 2 has compacted away all of epoch 1, from offset 6, and the start of epoch 2 at offset 12.
+ * Broker 3 has records of epoch 0 up to offset 9. */
+static void test_copy_of_a_compacted_log_finds_a_conflict(void **state UNUSED)
+{
+    struct scene s;
+    begin(&s, LOCAL_END, 2);
+    change(&s, 2, 0, 0, IMAGE_RECOVERED);
+    send_batch(&s, 20, 2);
+    answer(&s, 2, KAFKA_NOT_LEADER_OR_FOLLOWER, same);
+    send_batch(&s, 20, 2);
+    answer(&s, 2, KAFKA_NONE, (struct log_position){.shared_epoch = 1, .shared_end_offset = 12});
+    answer(&s, 2, KAFKA_NONE, (struct log_position){.shared_epoch = 0, .shared_end_offset = 6});
+    send_batch(&s, 20, 2);
+    assert_int_equal(log_epoch_at(replica_log(s.replica), 12), 2);
+    change(&s, LOCAL_BROKER, 0, 0, IMAGE_RECOVERING);
+    struct replica_fetch fetch = {.replica_id = 3,
+                                  .broker_epoch = 3,
+                                  .current_leader_epoch = replica_leader_epoch(s.replica),
+                                  .fetch_offset = 9};
+    assert_false(replica_follower_fetch(s.replica, &fetch));
+    assert_int_equal(fetch.diverging_end_offset, 6);
+    fixture_free(s.f);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_copy_of_a_compacted_log_finds_a_conflict),
         cmocka_unit_test(test_repair_asks_each_replica_although_their_order_changes),
         cmocka_unit_test(test_last_known_leader_waits_for_every_replica),
         cmocka_unit_test(test_copies_from_the_longest_log),
