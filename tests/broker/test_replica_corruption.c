@@ -7,7 +7,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/broker/three_broker_fixture.h"
+#include "tests/broker/transaction_fixture.h"
 #include "tests/support/replica_access.h"
 #include "tests/support/test_main.h"
 
@@ -381,6 +381,61 @@ static void test_batch_without_copy(void **state)
     assert_int_equal(result, ERR_NONE);
     check_fully_replicated(t, "t", RECORDS);
     three_brokers_free(t);
+}
+
+static void produce_sequences(struct txn_fixture *f, uint16_t flags, int32_t first, int32_t end)
+{
+    for (int32_t sequence = first; sequence < end; sequence++) {
+        struct produce_request *request = txn_produce_request(f, 0, sequence, flags);
+        assert_int_equal(produce_error(call_leader(f, "t", WIRE_PRODUCE, 9, request)), KAFKA_NONE);
+    }
+}
+
+/* Broker 1 forgets the last two batches, and stores their retries while broker 2 is offline. */
+static void check_retries_of_forgotten_batches(uint16_t flags, bool skips)
+{
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    struct three_brokers *t = f->cluster;
+    brokers_set_min_isr(t, "t", "1");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 3000);
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    produce_sequences(f, flags, 0, RECORDS);
+    brokers_stop(t, 2);
+    await_checkpoints(t);
+    struct log *log = replica_log(brokers_replica(t, 1, "t"));
+    if (skips) {
+        enum err result = ERR_TIMEOUT;
+        damage_batches(t, 1, RECORDS - 2, RECORDS);
+        brokers_run(t, 11000);
+        log_skip_damage(log, RECORDS - 2, RECORDS, on_skipped, &result);
+        brokers_run(t, 1000);
+        assert_int_equal(result, ERR_NONE);
+    }
+    /* A replay of the producer state across the damage has this effect. */
+    producer_table_edit(&log_edit_producers(log)->table, f->id, INT64_MAX)->count -= 2;
+    produce_sequences(f, flags, RECORDS - 2, RECORDS);
+    assert_int_equal(log_end(log), RECORDS + 2);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    assert_int_equal(stats_of(t, 2).found, 0);
+    brokers_cycle_power(t);
+    brokers_await_isr(t, 1, "t", 2);
+    brokers_stop(t, 1);
+    brokers_run(t, 1000);
+    assert_int_equal(brokers_read(t, 2, "t", 0), skips ? RECORDS : RECORDS + 2);
+    txn_fixture_free(f);
+}
+
+static void test_retry_of_a_skipped_batch_is_stored_once(void **state UNUSED)
+{
+    check_retries_of_forgotten_batches(0, true);
+    check_retries_of_forgotten_batches(BATCH_TRANSACTIONAL, true);
+}
+
+static void test_repeated_batch_stays_if_the_leader_has_it(void **state UNUSED)
+{
+    check_retries_of_forgotten_batches(0, false);
 }
 
 /* While the only intact copy is offline, consumers get a retriable error. */
@@ -1279,6 +1334,8 @@ static void test_unknown_epoch_is_not_guessed(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        SLOW_TEST(cmocka_unit_test(test_retry_of_a_skipped_batch_is_stored_once)),
+        SLOW_TEST(cmocka_unit_test(test_repeated_batch_stays_if_the_leader_has_it)),
         cmocka_unit_test(test_corruption_found_at_startup),
         SLOW_TEST(cmocka_unit_test(test_damaged_tail_hides_leader_epoch)),
         cmocka_unit_test(test_corruption_on_full_disk),

@@ -31,6 +31,7 @@ struct log_damage {
     int64_t size;
     bool missing;          /* The segment file is gone, and those bytes are only a placeholder. */
     bool precedes_segment; /* The next segment begins at next_offset. */
+    bool is_repeated;      /* The range is one intact batch; see log_check_repeated_batches(). */
     int64_t found_ms;      /* Unix time */
     enum log_damage_state state;
 };
@@ -82,6 +83,15 @@ struct log_damage_stats log_dir_damage_stats(const struct log_dir *dir);
 /* Rereads the segment that contains `offset` in the background, through the page cache, and lists
  * its damaged ranges. Repeated calls for a segment are merged while its check is pending. */
 void log_check_segment(struct log *log, int64_t offset);
+
+/* Looks for batches that repeat one of this log among the `size` bytes that a follower is about to
+ * append. The leader stores such a retry if an operator has skipped the original. Each original is
+ * listed as a range, so that a repair replaces it with whatever the leader has at its offsets.
+ *
+ * Batches below *checked_end are ignored, and it is advanced past those that are found. Returns
+ * true until their originals have been dealt with; the caller must not append meanwhile. */
+bool log_check_repeated_batches(struct log *log, const uint8_t *records, size_t size,
+                                int64_t *checked_end);
 
 /* Reports the end of a change to a damaged range. It runs once, later, unless the log is freed
  * first. `text` explains an error, and is valid during the call.

@@ -207,6 +207,7 @@ void damage_list_free(struct log *log)
     if (log->damage != NULL) {
         env_timer_cancel(log->env, &log->damage->timer);
         mem_free(log->damage->check);
+        mem_free(log->damage->repeated.items);
         mem_free(log->damage->entries);
         mem_free(log->damage->check_offsets);
         mem_free(log->damage);
@@ -232,6 +233,40 @@ void log_check_segment(struct log *log, int64_t offset)
     }
     *MEM_PUSH(list->check_offsets, list->check_count, list->check_capacity) = offset;
     damage_schedule(log);
+}
+
+bool log_check_repeated_batches(struct log *log, const uint8_t *records, size_t size,
+                                int64_t *checked_end)
+{
+    struct damage_list *list = log->damage;
+    if (list != NULL &&
+        (list->repeated.count > 0 ||
+         ARRAY_ANY(entry, list->entries, list->count,
+                   entry->range.is_repeated && entry->range.state == LOG_DAMAGE_REPAIRING))) {
+        return true;
+    }
+    size_t found = 0;
+    struct batch batch;
+    for (size_t at = 0; producers_count(log->producers) > 0 && found < LOG_DAMAGE_MAX &&
+                        batch_parse(records + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        const struct producer_batch *original = NULL;
+        if (batch.producer_id >= 0 && batch.base_sequence >= 0 && batch.records_count > 0 &&
+            batch.base_offset >= MAX(*checked_end, log->assigned)) {
+            struct producer_append append = producer_append_of(&batch, NULL);
+            (void)producers_check(log->producers, &append, &original);
+        }
+        if (original != NULL && original->first_offset >= log->local_start &&
+            log_segment_index(log, original->first_offset) < log->segment_count) {
+            struct offset_list *repeated = &damage_list_of(log)->repeated;
+            *MEM_PUSH(repeated->items, repeated->count, repeated->capacity) =
+                original->first_offset;
+            log_check_segment(log, original->first_offset);
+            *checked_end = batch_next_offset(&batch);
+            found++;
+        }
+    }
+    return found > 0;
 }
 
 void damage_list_delay(struct log *log, struct task *task)
@@ -268,6 +303,13 @@ static void describe_range(const struct log *log, const struct log_damage *range
                 "%s has no records with the offsets %" PRId64 " to %" PRId64
                 ", and no file shows that compaction removed them",
                 log->path, range->first_offset, range->next_offset - 1);
+        return;
+    }
+    if (range->is_repeated) {
+        err_set(text,
+                "the leader of %s has stored a retry of the batch at offset %" PRId64
+                ", and may have skipped the original",
+                log->name, range->first_offset);
         return;
     }
     if (range->missing) {
@@ -307,6 +349,11 @@ bool log_has_deleted_damage(const struct log *log)
            log->segments[0]->base_offset < log->damage->deleted_end;
 }
 
+static bool may_be_intact(const struct log_damage *range)
+{
+    return log_damage_is_unconfirmed(range) || range->is_repeated;
+}
+
 static void add_entry(struct log *log, const struct damage_entry *found)
 {
     struct damage_entry entry = *found;
@@ -315,7 +362,7 @@ static void add_entry(struct log *log, const struct damage_entry *found)
         log_segment_by_base(log, entry.range.next_offset) < log->segment_count;
     entry.range.found_ms = env_timestamp_ms(log->env);
     splice_entries(damage_list_of(log), index_from(log, entry.range.first_offset), 0, &entry, 1);
-    log->dir->damage_stats.found += !log_damage_is_unconfirmed(&entry.range);
+    log->dir->damage_stats.found += !may_be_intact(&entry.range);
     /* Nothing else in this segment may be served without a check either. */
     size_t at = log_segment_index(log, entry.range.first_offset);
     ASSERT(at < log->segment_count);
@@ -335,7 +382,7 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
             continue;
         }
         describe_range(log, &findings->entries[i].range, &description);
-        bool is_unconfirmed = log_damage_is_unconfirmed(&findings->entries[i].range);
+        bool is_unconfirmed = may_be_intact(&findings->entries[i].range);
         bool has_cause = i == 0 && !findings->entries[i].range.missing && !is_unconfirmed;
         err_set(text, "%s%s%s", description.text, has_cause ? "; " : "",
                 has_cause ? findings->cause->text : "");

@@ -38,6 +38,7 @@ struct damage_list {
     int64_t *check_offsets; /* an offset in each segment that is waiting for a check */
     size_t check_count;
     size_t check_capacity;
+    struct offset_list repeated; /* the base offsets of the repeated batches that those look for */
     struct segment_check *check; /* the check in progress, or NULL */
     struct repair_task *repair;  /* the repair that is waiting or running, or NULL */
     bool producers_outdated;     /* Batches that the producer state lacks have become readable. */

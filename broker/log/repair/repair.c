@@ -194,7 +194,7 @@ static void report_result(struct log *log, const struct repair_task *t)
         return;
     }
     stats->repaired_bytes += (int64_t)t->patch.batches.size;
-    stats->repaired += t->placement.rest_count == 0;
+    stats->repaired += t->placement.rest_count == 0 && !range->is_repeated;
     log_report(log, t->placement.rest_count == 0 ? LOGGER_INFO : LOGGER_DEBUG,
                "repaired the offsets %" PRId64 " to %" PRId64 " of %s with %zu bytes from %s",
                t->patch.first_offset, t->patch.next_offset - 1, log->name, t->patch.batches.size,

@@ -22,6 +22,7 @@ struct check_task {
     struct task task;
     struct segment_reader reader;
     struct env_file *file;
+    struct offset_list repeated; /* as in struct damage_list */
     int64_t position;
     int64_t next_offset;
 };
@@ -31,6 +32,22 @@ static void check_release(struct task *task)
     struct check_task *t = CONTAINER_OF(task, struct check_task, task);
     segment_reader_free(&t->reader);
     env_file_unref(t->file);
+    mem_free(t->repeated.items);
+}
+
+static void note_if_repeated(struct check_task *t, const struct scanned_batch *found)
+{
+    struct damage_findings *findings = &t->reader.findings;
+    if (ARRAY_ANY(offset, t->repeated.items, t->repeated.count,
+                  *offset == found->batch.base_offset)) {
+        struct damaged_range range = {.first_offset = found->batch.base_offset,
+                                      .next_offset = batch_next_offset(&found->batch),
+                                      .position = found->position,
+                                      .size = found->batch.size,
+                                      .single_batch = true};
+        damage_findings_add(findings, t->reader.context.base_offset, &range, &t->task.text);
+        findings->entries[findings->count - 1].range.is_repeated = true;
+    }
 }
 
 static void check_run(struct task *task, struct env_fs *fs)
@@ -49,6 +66,9 @@ static void check_run(struct task *task, struct env_fs *fs)
     checker->next_offset = t->next_offset;
     while ((e == ERR_NONE || e == ERR_CORRUPT) && checker->scan.at < stop) {
         e = segment_reader_next(&t->reader, &found, &task->text);
+        if (e == ERR_NONE) {
+            note_if_repeated(t, &found);
+        }
     }
     t->position = checker->scan.at;
     t->next_offset = checker->next_offset;
@@ -58,6 +78,9 @@ static void check_run(struct task *task, struct env_fs *fs)
 static void end_check(struct damage_list *list)
 {
     MEM_FREE_AND_NULL(list->check);
+    if (list->check_count == 0) {
+        list->repeated.count = 0;
+    }
 }
 
 static void check_finished(struct task *task)
@@ -101,6 +124,9 @@ static void submit_step(struct log *log, struct segment_check *check, const stru
     segment_reader_prepare(&t->reader, log, segment);
     t->position = check->position;
     t->next_offset = check->next_offset;
+    FOR_EACH_ITEM(offset, log->damage->repeated) {
+        *MEM_PUSH(t->repeated.items, t->repeated.count, t->repeated.capacity) = *offset;
+    }
     check->running = true;
     arbiter_submit(&t->task, ACCESS_SCAN, segment, log_queue(log, LOG_QUEUE_BULK));
 }

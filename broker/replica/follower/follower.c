@@ -21,6 +21,7 @@
 #include "broker/env/history_event.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/follower/compaction_copy.h"
@@ -570,6 +571,12 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
     if (look_up_hidden_epochs(replica, records->data, size)) {
         return 0;
     }
+    if (replica->following->checks_repeats &&
+        log_check_repeated_batches(replica->log, records->data, size,
+                                   &replica->following->repeats_checked_end)) {
+        follower_back_off(replica, "a batch that the leader has stored again is being replaced");
+        return 0;
+    }
     struct buf *buf = records_buffer(records, has_slow_write(replica) ? NULL : frame, &offset);
     log_set_has_followers(replica->log, false);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
@@ -980,6 +987,7 @@ void follower_start(struct replica *replica, int32_t source)
     replica->following = following;
     following->replica = replica;
     following->source = source;
+    following->checks_repeats = internal_topic_by_name(replica->topic) == NULL;
     following->conflict_offset = -1;
     list_init(&following->pending);
     list_init(&following->writing);

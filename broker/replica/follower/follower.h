@@ -108,7 +108,9 @@ struct following {
     int64_t accepted_removed_offset;
     /* Where the source's leader epochs start, if compaction has removed their first batches. */
     struct epochs source_epochs;
-    struct probe *probe; /* The lookup in progress, or NULL. */
+    bool checks_repeats; /* False for a coordinator's topic, whose batches all have sequence 0. */
+    int64_t repeats_checked_end; /* See log_check_repeated_batches(). */
+    struct probe *probe;         /* The lookup in progress, or NULL. */
     /* The lookup of follower_request_log_start(), which does not delay fetches, or NULL. */
     struct probe *start_probe;
 };

@@ -600,7 +600,7 @@ static void ask_next_source(struct repair *repair)
         read_remote(repair);
         return;
     }
-    if (broker_id < 0 && !repair->tried_locally && !repair->unanswered) {
+    if (broker_id < 0 && !repair->tried_locally && (!repair->unanswered || range->is_repeated)) {
         log_repair_locally(repair->replica->log, repair->offset, on_repaired_locally, repair);
         return;
     }
@@ -667,7 +667,7 @@ static void start_range(struct repair *repair, int64_t offset)
     prefer_complete_leader(repair);
     repair->reasons.text[0] = '\0';
     repair->tried_locally = false;
-    if (log_damage_has_unknown_epoch(log, repair->offset)) {
+    if (range->is_repeated || log_damage_has_unknown_epoch(log, repair->offset)) {
         ask_next_source(repair);
     } else {
         log_repair_locally(log, repair->offset, on_repaired_locally, repair);

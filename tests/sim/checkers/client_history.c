@@ -114,11 +114,6 @@ static void check_stream(struct client_history *history, int part, int writer, i
     struct history_record *n = &stream->numbers[number];
     const char *name = history->parts[part].name;
     if (n->offset >= 0 && n->offset != offset) {
-        if (exempt(EXEMPT_SKIPPED_BATCH_RETURNS,
-                   n->was_pending_at_loss && offset < n->offset &&
-                       history->parts[part].entries[offset].was_lost)) {
-            return;
-        }
         report_violation(history->status,
                          "duplicate: record %lld of producer %d is at offsets %lld and %lld of %s",
                          (long long)number, writer, (long long)n->offset, (long long)offset, name);
@@ -278,27 +273,11 @@ void history_lost(struct client_history *history, const char *name, int64_t firs
     }
 }
 
-/* No client may have seen the range yet, so any unacknowledged record can be in it. */
-static void mark_lost_range(struct history_part *part, int64_t first, int64_t next)
-{
-    for (int64_t offset = first; offset < next; offset++) {
-        entry_at(part, offset)->was_lost = true;
-    }
-    FOR_EACH(stream, part->streams, HISTORY_WRITERS_MAX) {
-        FOR_EACH_MUTABLE(record, stream->numbers, stream->count) {
-            record->was_pending_at_loss |= !record->acked;
-        }
-    }
-}
-
 void history_on_loss(struct client_history *history, const char *name, int64_t first, int64_t next)
 {
     history_lost(history, name, first, next);
     FOR_EACH_MUTABLE(part, history->parts, history->part_count) {
         if (strcmp(part->name, name) == 0) {
-            if (next < OFFSETS_MAX) {
-                mark_lost_range(part, first, next);
-            }
             part->has_loss = true;
             part->divergence = next == INT64_MAX ? MIN(part->divergence, first) : part->divergence;
             part->high = MIN(part->high, part->divergence);

@@ -9,7 +9,6 @@
 struct history_entry {
     int32_t writer;
     int64_t number;
-    bool was_lost; /* The offset is in an excused range that no running replica could read. */
 };
 
 struct history_record {
@@ -17,7 +16,6 @@ struct history_record {
     int32_t attempts; /* Produce attempts that were not rejected. */
     int32_t copies;   /* Number of offsets at which the record was seen. */
     bool acked;
-    bool was_pending_at_loss; /* It was sent but unacknowledged when such a range was excused. */
 };
 
 /* One producer's records in one partition. */

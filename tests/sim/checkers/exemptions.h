@@ -20,8 +20,6 @@
     X(ACKS_ONE_LOSS, EXCUSED, "A cluster may lose a record that was acknowledged with acks=1.")    \
     X(RETRY_OF_LOST_BATCH, SKIPPED,                                                                \
       "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
-    LIMIT(SKIPPED_BATCH_RETURNS, EXCUSED, "limits.md#limit-skipped-batch-returns",                 \
-          "A replica that was offline during a skip keeps a batch whose retry was stored since.")  \
     X(STALE_GROUP_COORDINATOR, EXCUSED,                                                            \
       "A replaced coordinator returns superseded offsets until it learns of its successor.")       \
     X(EXPIRED_OWNER, EXCUSED,                                                                      \
