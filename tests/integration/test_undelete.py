@@ -153,3 +153,16 @@ def test_a_recreated_topic_does_not_wait_for_a_stopped_replica():
         conn.create_topic('orders', 1, 2)
         cluster.kcat('-P', '-t', 'orders', '-X', 'message.timeout.ms=60000', data=b'paid\n')
         assert conn.call('Metadata', 7, Topics=[dict(Name='orders')])['Topics'][0]['Partitions'][0]['LeaderEpoch'] == 1
+
+
+@pytest.mark.slow
+def test_a_partition_that_is_added_to_an_undeleted_topic_is_new():
+    """It starts above leader epoch 0, like the partitions that must have files."""
+    cluster = Cluster(1).start()
+    cluster.command('topic', 'create', 'orders', '1')
+    cluster.command('topic', 'delete', 'orders', '--confirm', 'orders')
+    cluster.command('topic', 'undelete', 'orders')
+    with cluster.broker(1).connect() as conn:
+        conn.call('CreatePartitions', 3, Topics=[{'Name': 'orders', 'Count': 2, 'Assignments': None}], TimeoutMs=30000)
+    cluster.kcat('-P', '-t', 'orders', '-p', '1', data=b'paid\n')
+    assert cluster.kcat('-C', '-t', 'orders', '-p', '1', '-c', '1') == b'paid\n'
