@@ -133,7 +133,7 @@ class Restore(unittest.TestCase):
         self.start(self.nodes[2])
         self.expect(b'old', b'new')
 
-    def test_a_copy_without_its_markers_waits_beyond_the_timeout(self):
+    def test_a_copy_without_its_durability_file_waits_beyond_the_timeout(self):
         self.begin('leader.recovery.timeout.ms=300')
         self.write(b'old')
         self.backup(self.nodes[0])
