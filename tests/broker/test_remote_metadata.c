@@ -507,7 +507,8 @@ static void a_snapshot_that_the_topic_does_not_continue_is_not_trusted(void **st
     assert_int_equal(write_state(segment_of(1, 0, 10), REMOTE_COPY_STARTED), ERR_NONE);
     const struct image *image = brokers_get(cluster, 1)->broker->image;
     memcpy(snapshot.data + TOPIC_ID_AT, &image_topic_by_name(image, TOPIC)->id, 16);
-    for (uint64_t epoch = 0; epoch < 2; epoch++) {
+    uint64_t new_epoch = (uint64_t)image_topic_by_name(image, TOPIC)->partitions[0]->leader_epoch;
+    for (uint64_t epoch = new_epoch; epoch < new_epoch + 2; epoch++) {
         wire_store_be(snapshot.data + EPOCH_AT, epoch, 4);
         wire_store_be(snapshot.data + snapshot.size - 4, crc32c(snapshot.data, snapshot.size - 4),
                       4);

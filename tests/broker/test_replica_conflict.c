@@ -83,6 +83,10 @@ static void restore_leader(struct three_brokers *t)
     dir_image_free(&backup);
     brokers_start(t, 1);
     brokers_run(t, 30000);
+    assert_int_equal(brokers_produce_at(t, 1, "t"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    brokers_set_topic_config(t, "t", "unclean.leader.election.enable", "true");
+    brokers_run(t, 1000);
+    brokers_set_topic_config(t, "t", "unclean.leader.election.enable", "false");
 }
 
 static void a_new_replica_of_a_compacted_log_reveals_the_conflict(void **state UNUSED)

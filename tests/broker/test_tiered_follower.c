@@ -189,7 +189,9 @@ static void followers_recover_from_an_unclean_election(void **state)
     brokers_stop(c.t, old_leader);
     brokers_await_leader(c.t, third, TOPIC, false);
     assert_int_equal(brokers_elect_unclean(c.t, third, TOPIC), 0);
+    brokers_set_topic_config(c.t, TOPIC, "unclean.leader.election.enable", "true");
     brokers_run(c.t, 15000); /* The leader stops waiting for the store. */
+    brokers_set_topic_config(c.t, TOPIC, "unclean.leader.election.enable", "false");
     c.leader = brokers_leader(c.t, TOPIC);
     assert_int_equal(c.leader, c.follower);
     tiered_set_outage(c.t, false);
