@@ -445,6 +445,21 @@ static enum kafka_error apply_policies(struct change *change)
     return error;
 }
 
+static void keep_former_history(const struct change *change)
+{
+    const struct image_config *changed = (const void *)change->changed.data;
+    if (ARRAY_ANY(config, changed, change->changed.size / sizeof *changed,
+                  str_equal(config->key, "remote.backup.history.ms"))) {
+        struct image *next_image =
+            controller_image_with(change->controller, change->records, change->first_record);
+        if (next_image != NULL) {
+            backup_rows_keep_former_history(change->controller, next_image, change->name,
+                                            change->records);
+        }
+        image_free(next_image);
+    }
+}
+
 static const char *describe_erasure(const struct change *change)
 {
     struct image *next_image =
@@ -508,6 +523,9 @@ static struct wire_str finish_resource(struct change *change, enum kafka_error e
                                        bool validate_only)
 {
     log_result(change, error, validate_only);
+    if (error == 0 && change->type == IMAGE_RESOURCE_TOPIC) {
+        keep_former_history(change);
+    }
     bytes_free(&change->summary);
     bytes_free(&change->changed);
     if (error != 0 || validate_only) {

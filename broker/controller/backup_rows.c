@@ -35,13 +35,63 @@ bool backup_rows_has_target(const struct controller *controller, const struct im
                              backups_default_target_ms(controller->image)) > 0;
 }
 
-int64_t backup_rows_history_ms(const struct controller *controller, const struct image_topic *topic)
+static int64_t configured_history_ms(const struct controller *controller,
+                                     const struct image_topic *topic)
 {
     const struct image *image = controller->image;
     return backup_rows_has_target(controller, topic)
                ? backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
                                     default_history_ms(controller))
                : 0;
+}
+
+/* Returns the topic's row of STORED_BACKUP_PURGES, which is zeroed if there is no readable one. */
+static struct stored_purge read_purge_row(const struct image *image, const struct uuid *id,
+                                          struct arena *arena)
+{
+    struct stored_purge row;
+    return stored_row_read(stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(id)), arena,
+                           &row)
+               ? row
+               : (struct stored_purge){0};
+}
+
+int64_t backup_rows_history_ms(const struct controller *controller, const struct image_topic *topic)
+{
+    if (!backup_rows_has_target(controller, topic)) {
+        return 0;
+    }
+    LOCAL_ARENA(arena);
+    int64_t until_ms = read_purge_row(controller->image, &topic->id, &arena).kept_until_ms;
+    int64_t now_ms = env_expiry_ms(controller->env);
+    int64_t former_ms = until_ms > now_ms ? MIN(until_ms - now_ms, INT64_MAX / 4) : 0;
+    return MAX(configured_history_ms(controller, topic), former_ms);
+}
+
+static bool lowers_history(const struct controller *controller, const struct image *next_image,
+                           const struct image_topic *topic)
+{
+    return backups_history_ms(
+               next_image, image_configs(next_image, IMAGE_RESOURCE_TOPIC, topic->name),
+               default_history_ms(controller)) < configured_history_ms(controller, topic);
+}
+
+void backup_rows_keep_former_history(const struct controller *controller,
+                                     const struct image *next_image, const char *name,
+                                     struct record_list *records)
+{
+    const struct image *image = controller->image;
+    const struct image_topic *topic = image_topic_by_name(image, name);
+    /* Half of the table stays free for purges. */
+    if (lowers_history(controller, next_image, topic) &&
+        stored_table_room(image, STORED_BACKUP_PURGES) >
+            stored_table_count(image, STORED_BACKUP_PURGES)) {
+        LOCAL_ARENA(arena);
+        struct stored_purge row = read_purge_row(image, &topic->id, &arena);
+        row.kept_until_ms = MAX(row.kept_until_ms, env_retention_start_ms(controller->env) +
+                                                       configured_history_ms(controller, topic));
+        stored_table_put(records, image, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+    }
 }
 
 const char *backup_rows_describe_erasure(const struct controller *controller,
@@ -58,11 +108,12 @@ const char *backup_rows_describe_erasure(const struct controller *controller,
         }
         /* The controller does not know the values in the brokers' files. */
         if (value == NULL && image_config_value(image, type, name, key) != NULL) {
-            return "; that erases any recovery points beyond the remaining default";
+            return "; that later erases any recovery points beyond the remaining default";
         }
         return value != NULL &&
                        strtoll(value, NULL, 10) < backups_history_ms(image, NULL, default_ms)
-                   ? "; that erases the older recovery points of the topics that use this default"
+                   ? "; that later erases the older recovery points of the topics that use this "
+                     "default"
                    : "";
     }
     const struct image_topic *topic =
@@ -74,9 +125,8 @@ const char *backup_rows_describe_erasure(const struct controller *controller,
     if (backups_target_ms(next, backups_default_target_ms(next_image)) <= 0) {
         return "; that ends the topic's backup";
     }
-    return backups_history_ms(next_image, next, default_ms) <
-                   backup_rows_history_ms(controller, topic)
-               ? "; that erases the topic's older recovery points"
+    return lowers_history(controller, next_image, topic)
+               ? "; that later erases the topic's older recovery points"
                : "";
 }
 
@@ -271,11 +321,8 @@ static enum kafka_error check_purge(const struct controller *controller,
 static void keep_earlier_purges(const struct image *image, const struct uuid *id,
                                 struct stored_purge *row, struct arena *arena)
 {
-    struct stored_purge old;
-    if (!stored_row_read(stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(id)), arena,
-                         &old)) {
-        return;
-    }
+    struct stored_purge old = read_purge_row(image, id, arena);
+    row->kept_until_ms = row->before_ms < INT64_MAX ? old.kept_until_ms : 0;
     struct stored_purge_request last = {old.metadata_offset, old.before_ms};
     ITEMS_RESERVE(arena, row->earlier, BACKUP_EARLIER_PURGES_MAX);
     for (int32_t i = 0; i <= old.earlier.count && i < BACKUP_EARLIER_PURGES_MAX; i++) {

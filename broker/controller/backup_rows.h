@@ -10,6 +10,11 @@ bool backup_rows_has_target(const struct controller *controller, const struct im
  */
 int64_t backup_rows_history_ms(const struct controller *controller,
                                const struct image_topic *topic);
+/* Adds at most one record, so that a deletion of the existing topic `name` does not erase the
+ * points that its lower history in `next_image` still keeps. */
+void backup_rows_keep_former_history(const struct controller *controller,
+                                     const struct image *next_image, const char *name,
+                                     struct record_list *records);
 /* Checks a change of the cluster's default target, and accepts any other config. `value` is NULL
  * for a removal. Returns INVALID_CONFIG and sets `text` if the change is refused. */
 enum kafka_error backup_rows_check_config(const struct controller *controller,

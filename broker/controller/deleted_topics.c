@@ -201,7 +201,8 @@ enum kafka_error deleted_topics_check(const struct controller *controller,
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
                         "the cluster keeps the recovery points of too many topics that this user "
                         "has deleted; erase some with "
-                        "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0",
+                        "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0 and "
+                        "run `barnabas backup purge`",
                         topic->name);
     }
     if (count_records_left(budget, records) <=

@@ -54,6 +54,7 @@ struct cluster_description {
     struct backup_checkpoints checkpoints;
     bool has_listed_checkpoints; /* And no put or deletion has failed since. */
     struct token_bucket checkpoint_rate;
+    struct history_setting history;
 };
 
 /* The description that a new writer finds. One job reads it, and the next one replaces it. */
@@ -226,6 +227,16 @@ static void add_settings(struct cluster_task *task)
     }
 }
 
+static void add_history(struct cluster_task *task)
+{
+    struct history_setting *history = &task->cluster->history;
+    *history = backup_history_next_setting(*history, task->history_ms, task->expiry_ms,
+                                           task->content.time_ms);
+    task->content.history_ms = history->configured_ms;
+    task->content.former_history_ms = history->former_ms;
+    task->content.former_until_ms = history->former_until_ms;
+}
+
 static void describe_cluster(struct cluster_task *task)
 {
     const struct image *image = task->image;
@@ -256,6 +267,7 @@ static void describe_cluster(struct cluster_task *task)
         add_quota(task, entry);
     }
     add_rows(task);
+    add_history(task);
     add_deleted_topics(task);
     backup_offsets_describe(&task->cluster->offsets, out, &task->arena);
 }
@@ -297,6 +309,7 @@ static enum err succeed_predecessor(struct cluster_task *task, const struct remo
     const struct predecessor *old = &task->old;
     int64_t epoch = backup_timeline_epoch(old->timeline + old->is_foreign, cluster->first_offset);
     cluster->cursor.epoch = MAX(cluster->cursor.epoch, epoch);
+    cluster->history = HISTORY_SETTING_OF(&old->content);
     if (old->is_foreign) {
         return keep_foreign_backup(task, call, location);
     }
@@ -328,7 +341,8 @@ static int64_t oldest_cut_ms(const struct cluster_task *task)
     FOR_EACH_ITEM(topic, task->content.deleted_topics) {
         time_ms = MIN(time_ms, topic->deleted_ms);
     }
-    return MAX(time_ms - CHECKPOINT_MARGIN_MS, 0) - task->history_ms;
+    return MAX(time_ms - CHECKPOINT_MARGIN_MS, 0) -
+           MAX(task->history_ms, task->content.former_history_ms);
 }
 
 static enum err adopt_if_late(struct cluster_task *task, const struct remote_call *call,

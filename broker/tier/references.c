@@ -60,6 +60,7 @@ struct history_policy references_history_policy(const struct tiered_partition *p
         policy.earlier_purges[i] = purge.earlier.items[i];
     }
     keep_file_history(partition, &policy);
+    backup_history_delay_reduction(&partition->description->content, &policy);
     return policy;
 }
 

@@ -790,7 +790,7 @@ static void a_file_without_the_history_does_not_shorten_it(void **state UNUSED)
     assert_int_equal(references_history_policy(leader()->backup).history_ms, TWO_WEEKS_MS);
     configure("remote.backup.history.ms", "1");
     brokers_run(t, 1000);
-    assert_int_equal(references_history_policy(leader()->backup).history_ms, 1);
+    assert_int_equal(references_history_policy(leader()->backup).setting.configured_ms, 1);
 }
 
 static void retention_waits_for_the_upload_until_the_target_is_missed(void **state UNUSED)
@@ -1270,6 +1270,63 @@ static void test_undescribed_copy_is_kept_until_it_is_replaced(void **state)
     assert_null(remote_log_segment(leader()->backup->remote, &undescribed));
 }
 
+static void purge_backup_before(int64_t before_ms)
+{
+    struct txn_fixture f = {.cluster = t};
+    call_leader(&f, "t", WIRE_PURGE_BACKUP, 0,
+                &(struct purge_backup_request){leader()->key.topic_id, .before_ms = before_ms});
+    arena_free(&f.arena);
+}
+
+/* Leaves one segment, which only an earlier point has. */
+static void lower_history(void)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("remote.backup.history.ms", "40000");
+    brokers_produce(t, "t", 1);
+    brokers_run(t, TARGET_MS);
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){1}), KAFKA_NONE);
+    configure("remote.backup.history.ms", "1");
+    brokers_run(t, TARGET_MS);
+    configure("remote.backup.history.ms", "0");
+    purge_backup_before(1);
+}
+
+static void a_lower_history_applies_once_the_former_has_passed(void **state UNUSED)
+{
+    lower_history();
+    brokers_cycle_power(t);
+    brokers_run(t, 20000);
+    assert_int_equal(tiered_object_count(t), OBJECTS);
+    assert_int_equal(described_cluster()->former_history_ms, 40000 + TARGET_MS);
+    brokers_run(t, 25000);
+    assert_int_equal(tiered_object_count(t), 0);
+    assert_int_equal(references_history_policy(leader()->backup).history_ms, 0);
+}
+
+static void a_deletion_keeps_the_former_history(void **state UNUSED)
+{
+    lower_history();
+    brokers_delete_topic(t, "t");
+    brokers_run(t, 30000);
+    assert_int_equal(tiered_object_count(t), OBJECTS);
+    tiered_await_objects(t, 0);
+}
+
+static void a_purge_ends_the_former_history(void **state UNUSED)
+{
+    lower_history();
+    purge_backup_before(INT64_MAX);
+    brokers_run(t, 2 * TARGET_MS);
+    assert_int_equal(tiered_object_count(t), 0);
+    assert_int_equal(references_history_policy(leader()->backup).history_ms, 0);
+    struct uuid id = leader()->key.topic_id;
+    brokers_delete_topic(t, "t");
+    brokers_run(t, TARGET_MS);
+    assert_false(backups_keep_deleted(first_tier()->config.image, &id));
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -1331,6 +1388,9 @@ TEST_MAIN()
         cmocka_unit_test_teardown(exposure_includes_the_time_before_a_config_change, end_cluster),
         SLOW_TEST(cmocka_unit_test_teardown(test_undescribed_copy_is_kept_until_it_is_replaced,
                                             end_cluster)),
+        cmocka_unit_test_teardown(a_lower_history_applies_once_the_former_has_passed, end_cluster),
+        cmocka_unit_test_teardown(a_deletion_keeps_the_former_history, end_cluster),
+        cmocka_unit_test_teardown(a_purge_ends_the_former_history, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -514,10 +514,18 @@ static void a_sole_replica_waits_only_once(void **state UNUSED)
     assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NONE);
 }
 
+static void remove_history(void)
+{
+    configure("remote.backup.history.ms", "0");
+    struct purge_backup_request purge = {brokers_replica(t, 1, "t")->key.topic_id,
+                                         .before_ms = INT64_MAX};
+    call_leader(&f, "t", WIRE_PURGE_BACKUP, 0, &purge);
+}
+
 /* In release 0.10.0, the backup shrank to the stale leader's log. */
 static void the_point_before_a_loss_stays_until_it_is_purged(void **state UNUSED)
 {
-    configure("remote.backup.history.ms", "0");
+    remove_history();
     fall_behind();
     elect(2, HANG);
     accept_loss();
@@ -565,7 +573,7 @@ static void a_loss_is_recognized_after_the_descriptions_return(void **state UNUS
 {
     struct bytes objects[2] = {{0}};
     const char *keys[2];
-    configure("remote.backup.history.ms", "0");
+    remove_history();
     fall_behind();
     const char *folder =
         arena_printf(&f.arena, "/%s/0/", UUID_TEXT(&brokers_replica(t, 1, "t")->key.topic_id));

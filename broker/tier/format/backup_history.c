@@ -197,6 +197,34 @@ static bool is_purged(const struct history_policy *policy, int64_t metadata_offs
                      metadata_offset < purge->metadata_offset && time_ms < purge->before_ms);
 }
 
+struct history_setting backup_history_next_setting(struct history_setting old,
+                                                   int64_t configured_ms, int64_t expiry_ms,
+                                                   int64_t start_ms)
+{
+    struct history_setting next =
+        old.former_until_ms > expiry_ms ? old : (struct history_setting){0};
+    if (old.configured_ms > configured_ms) {
+        next.former_ms = MAX(next.former_ms, old.configured_ms);
+        next.former_until_ms =
+            MAX(next.former_until_ms, start_ms + MIN(old.configured_ms, INT64_MAX / 2));
+    }
+    next.configured_ms = configured_ms;
+    next.former_ms = MIN(next.former_ms, INT64_MAX / 2);
+    return next;
+}
+
+void backup_history_delay_reduction(const struct backup_partition *description,
+                                    struct history_policy *policy)
+{
+    bool has_points = (description->has_target || description->points.count > 0 ||
+                       description->archives.count > 0) &&
+                      !is_purged(policy, description->metadata_offset, policy->replaced_ms);
+    policy->setting = backup_history_next_setting(
+        has_points ? HISTORY_SETTING_OF(description) : (struct history_setting){0},
+        policy->history_ms, policy->expiry_ms, policy->replaced_ms);
+    policy->history_ms = MAX(policy->history_ms, policy->setting.former_ms);
+}
+
 static bool is_past_history(const struct history_policy *policy, int64_t replaced_ms)
 {
     return policy->history_ms == 0 || replaced_ms <= policy->expiry_ms - policy->history_ms;
@@ -247,6 +275,9 @@ void backup_history_switch_timeline(struct backup_partition *description, int32_
 bool backup_history_is_due(const struct backup_partition *description,
                            const struct history_policy *policy)
 {
+    if (description->history_ms != policy->setting.configured_ms) {
+        return true;
+    }
     /* Without this write, a purge would also take the newest point as soon as it is replaced. */
     if (description->metadata_offset < policy->purge_offset ||
         (description->unread_since_ms > 0 && !keeps_unread(policy, description))) {
@@ -482,6 +513,9 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
     next->generation = old->generation;
     next->first_epoch = old->first_epoch;
     next->timeline = old->timeline;
+    next->history_ms = policy->setting.configured_ms;
+    next->former_history_ms = policy->setting.former_ms;
+    next->former_until_ms = policy->setting.former_until_ms;
     next->file_history_ms = policy->file_history_ms;
     next->unread_since_ms = keeps_unread(policy, old) ? old->unread_since_ms : 0;
     next->unread_records =

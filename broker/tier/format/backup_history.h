@@ -10,8 +10,27 @@
 /* The generation of whatever was in the store before the history began. */
 enum { BACKUP_UNREAD_GENERATION = -1 };
 
+/* A lower remote.backup.history.ms takes effect once the former value has passed. The descriptions
+ * store this struct, so the rule also holds for a cluster that has lost its newer settings. */
+struct history_setting {
+    int64_t configured_ms;
+    int64_t former_ms; /* 0 if no former value applies. */
+    int64_t former_until_ms;
+};
+
+#define HISTORY_SETTING_OF(description)                                                            \
+    ((struct history_setting){(description)->history_ms, (description)->former_history_ms,         \
+                              (description)->former_until_ms})
+
+/* Returns the successor of `old`, which may have any values. See env_expiry_ms() and
+ * env_retention_start_ms() for the two times. */
+struct history_setting backup_history_next_setting(struct history_setting old,
+                                                   int64_t configured_ms, int64_t expiry_ms,
+                                                   int64_t start_ms);
+
 struct history_policy {
-    int64_t history_ms;  /* remote.backup.history.ms */
+    struct history_setting setting;
+    int64_t history_ms;  /* The remote.backup.history.ms that is in effect. */
     int64_t expiry_ms;   /* See env_expiry_ms(). */
     int64_t replaced_ms; /* See env_retention_start_ms(). */
     /* A purge gives up the points from before this metadata offset and this time. 0 if none. */
@@ -22,6 +41,11 @@ struct history_policy {
     int64_t keyless_end;     /* See log_keyless_end(). Thinning must not drop such records. */
     bool is_being_restored;  /* A restore may be reading any point, so none is given up. */
 };
+
+/* Sets policy->setting from the configured policy->history_ms, and raises that to a former value
+ * which still applies to `description`. A purge of all points ends such a value. */
+void backup_history_delay_reduction(const struct backup_partition *description,
+                                    struct history_policy *policy);
 
 /* Gives `next`, which has only a new newest point, the history of its predecessor `old`. That has a
  * partition count of 0 if the store had no description. `has_loss` says that the log lacks records
@@ -38,7 +62,7 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
 void backup_history_switch_timeline(struct backup_partition *description, int32_t leader_epoch,
                                     int64_t metadata_offset);
 
-/* Returns true if the description should be written again only to give up points. */
+/* Returns true if the description should be written again without a new point. */
 bool backup_history_is_due(const struct backup_partition *description,
                            const struct history_policy *policy);
 

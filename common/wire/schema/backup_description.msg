@@ -92,6 +92,10 @@ data backup_partition versions 0 flexible 0- key 20001
   metadata_epoch int32 0- tag 10490 0-
   epoch_checksum int64 0- tag 10491 0-
   timeline int32 0- tag 10492 0-  # See backup_timeline_epoch(). Readers take it from the names of the versions.
+  # See struct history_setting. They are 0 in 0.11.0.
+  history_ms int64 0- tag 10600 0-
+  former_history_ms int64 0- tag 10601 0-
+  former_until_ms int64 0- tag 10602 0-
 
 data backup_cluster versions 0 flexible 0- key 20002
   time_ms int64 0-
@@ -161,6 +165,9 @@ data backup_cluster versions 0 flexible 0- key 20002
   omission string 0- tag 10053 0-  # Why groups are missing, or empty.
   metadata_epoch int32 0- tag 10490 0-  # As in backup_partition.
   epoch_checksum int64 0- tag 10491 0-
+  history_ms int64 0- tag 10600 0-  # Likewise, for the checkpoints.
+  former_history_ms int64 0- tag 10601 0-
+  former_until_ms int64 0- tag 10602 0-
 
 data backup_owner versions 0 flexible 0- key 20003
   cluster_id string 0-

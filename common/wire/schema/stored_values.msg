@@ -59,6 +59,8 @@ data stored_purge versions 0 flexible 0- key 20021
   earlier []request 0- tag 10000 0-  # The purges with later times, which an offline partition has yet to apply.
     metadata_offset int64 0-
     before_ms int64 0-
+  # If remote.backup.history.ms was lowered: until when a deletion of the topic keeps its points. A row without a purge has offset 0.
+  kept_until_ms int64 0- tag 10600 0-
 
 # See controller/topic_purges.c.
 data stored_topic_purge versions 0 flexible 0- key 20022

@@ -3,13 +3,14 @@
 #include "broker/metadata/image.h"
 #include "common/base/assert.h"
 #include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 200, OUTAGE_THINK_MS = 40, IN_FLIGHT_MAX = 4 };
 enum { SMALL_VALUE_BYTES = 8, SEGMENT_BYTES = 64 << 10 };
-enum { CREATE_PERCENT = 2, DELETE_ONE_IN = 200 };
+enum { CREATE_PERCENT = 2, DELETE_ONE_IN = 200, LOWER_HISTORY_PERCENT = 3 };
 
 struct stored_topics {
     struct actor actor;
@@ -93,6 +94,32 @@ static void delete_topic(struct stored_topics *self, const char *name)
     send(self, call, cluster_any());
 }
 
+static bool has_backed_up_record(const struct store_scenario *scenario,
+                                 const struct image_topic *topic, int32_t partition)
+{
+    return ARRAY_ANY(record, scenario->sent.items, scenario->sent.count,
+                     record->is_reported && record->partition == partition &&
+                         uuid_equal(&record->topic_id, &topic->id));
+}
+
+/* The former history outlasts the run, but applies only to partitions that have a point. */
+static void lower_history(struct stored_topics *self, const struct image_topic *topic)
+{
+    if (FIND_INDEX(i, topic->partition_count,
+                   !has_backed_up_record(self->actor.simulation->scenario, topic, i)) >= 0) {
+        return;
+    }
+    struct call *call =
+        call_new(self->actor.client, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, on_response, self);
+    struct incremental_alter_configs_request *body = call->body;
+    __auto_type resource = ALLOC_ITEMS(&call->arena, body->resources, 1);
+    resource->resource_type = IMAGE_RESOURCE_TOPIC;
+    resource->resource_name = wire_str(arena_strdup(&call->arena, topic->name));
+    ALLOC_ITEMS(&call->arena, resource->configs, 1)->name = wire_str("remote.backup.history.ms");
+    resource->configs.items->value = wire_str("0");
+    send(self, call, cluster_any());
+}
+
 static struct wire_records build_batch(struct actor *actor, struct arena *arena, uint32_t *hash)
 {
     struct simulation *run = actor->simulation;
@@ -147,6 +174,9 @@ static void act(struct stored_topics *self)
         create_topic(self);
     } else if (may_delete(run->scenario) && random_below(run, DELETE_ONE_IN) == 0) {
         delete_topic(self, names[1 + random_below(run, STORED_TOPICS_MAX - 1)]);
+    } else if (topic != NULL && may_delete(run->scenario) &&
+               random_chance(run, LOWER_HISTORY_PERCENT)) {
+        lower_history(self, topic);
     } else if (topic != NULL) {
         produce(self, topic, (int32_t)random_below(run, topic->partition_count));
     }
