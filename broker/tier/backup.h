@@ -67,6 +67,8 @@ struct description_state {
     struct open_transactions at_end;   /* At the end of the chain. */
     struct open_transactions uploaded; /* At the end of the last uploaded segment. */
     bool has_new_outcome;
+    struct retention_limits limits; /* At the last review. */
+    bool has_raised_limits;         /* The store must have them in case the cluster is reverted. */
     /* The last copy that omitted damage below the log start offset, and its local segment's size.
      */
     struct uuid partial_upload_id;
@@ -136,6 +138,7 @@ struct lost_topics {
         char name[BACKUP_TOPIC_MAX_BYTES + 1];
         int32_t partition_count;
         struct metadata_stamp stamp; /* Of one of its partitions. */
+        bool needs_foreign_stamp; /* Nothing else suggests that this deleted topic was undeleted. */
     } * items;
     size_t count;
     size_t capacity;

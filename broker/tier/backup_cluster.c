@@ -541,12 +541,21 @@ static int64_t longest_history_ms(const struct tier *tier)
     return env_deadline_ms(history_ms, target_ms);
 }
 
-/* Returns NULL, and ends the round, if this broker may no longer write. */
+/* The search for lost topics writes nothing. It precedes the end of the watch, after which brokers
+ * delete the objects of a topic whose deletion has expired here, but was undone in the lost
+ * history. */
+static bool may_begin_round(const struct cluster_description *cluster)
+{
+    return ownership_permits(cluster->tier) ||
+           (!cluster->is_written && cluster->tier->ownership.watch.state == WATCH_QUIET);
+}
+
+/* Returns NULL, and ends the round, if this broker may not go on. */
 static struct cluster_task *new_task(struct cluster_description *cluster,
-                                     const struct env_task_ops *ops)
+                                     const struct env_task_ops *ops, bool is_permitted)
 {
     struct tier *tier = cluster->tier;
-    if (is_replaced(cluster) || !ownership_permits(tier) || tier->is_stopping) {
+    if (is_replaced(cluster) || !is_permitted || tier->is_stopping) {
         cluster->is_running = false;
         return NULL;
     }
@@ -560,7 +569,7 @@ static void submit_write(struct cluster_description *cluster, struct predecessor
 {
     static const struct env_task_ops ops = {cluster_run, cluster_finished, cluster_release};
     struct tier *tier = cluster->tier;
-    struct cluster_task *task = new_task(cluster, &ops);
+    struct cluster_task *task = new_task(cluster, &ops, ownership_permits(tier));
     if (task == NULL) {
         return;
     }
@@ -635,6 +644,7 @@ static void load_finished(void *ctx)
         task->error = judge_topics(task);
     }
     if (task->error == ERR_NONE) {
+        task->cluster->lost.count = 0;
         submit_write(task->cluster, &task->old);
     } else {
         cluster_finished(task);
@@ -650,7 +660,7 @@ static void on_offsets_fetched(struct backup_offsets *offsets)
         submit_write(cluster, &(struct predecessor){0});
         return;
     }
-    struct cluster_task *task = new_task(cluster, &ops);
+    struct cluster_task *task = new_task(cluster, &ops, may_begin_round(cluster));
     if (task != NULL) {
         task->image = image_clone(cluster->tier->config.image);
         tier_submit(cluster->tier, ENV_WORKER_REMOTE_DELETE, &task->task);
@@ -696,7 +706,7 @@ void cluster_description_review(struct tier *tier)
     }
     if (is_replaced(cluster)) {
         cluster_description_free(tier);
-    } else if (ownership_permits(tier) && now_ms >= tier->cluster_backoff.due_ms &&
+    } else if (may_begin_round(cluster) && now_ms >= tier->cluster_backoff.due_ms &&
                (cluster->started_ms < 0 ||
                 now_ms - cluster->started_ms >= tier_backup_interval_ms(tier))) {
         cluster->is_running = true;

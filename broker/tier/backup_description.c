@@ -156,7 +156,7 @@ static int64_t write_due_ms(const struct description_state *description, const s
     const struct tiered_partition *partition = description->partition;
     struct history_policy policy = references_history_policy(partition);
     if (!description->is_written || description->is_in_doubt || description->has_new_outcome ||
-        !is_suffix(chain, &description->stored) ||
+        description->has_raised_limits || !is_suffix(chain, &description->stored) ||
         backup_history_is_due(&description->content, &policy)) {
         return 0;
     }
@@ -235,6 +235,14 @@ static enum description_step prepare_transactions(struct description_state *desc
                                                                                 : STEP_REPLAY;
 }
 
+static void note_limits(struct description_state *description)
+{
+    struct retention_limits limits = references_retention_limits(description->partition);
+    description->has_raised_limits |=
+        backup_history_compare_limits(description->limits, limits) != 0;
+    description->limits = limits;
+}
+
 /* Returns the step that is due. The caller zeroes `chain`, and frees its items. */
 static enum description_step prepare_step(struct description_state *description,
                                           struct chain *chain)
@@ -266,6 +274,7 @@ static enum description_step prepare_step(struct description_state *description,
         if (!prepare_chain(description, chain)) {
             return STEP_NONE;
         }
+        note_limits(description);
         step = prepare_transactions(description, chain);
         due_ms = MAX(due_ms, write_due_ms(description, chain));
     }
@@ -516,6 +525,26 @@ static bool has_unknown_end(const struct tiered_partition *partition, const stru
            chain_segment(partition->remote, &chain->items[chain->count - 1]) == NULL;
 }
 
+/* A history that has changed no metadata leaves this cluster's own stamps. Its last segment is then
+ * one that the remote log metadata has neither recorded nor deleted. */
+static bool has_unrecorded_end(const struct tiered_partition *partition, const struct chain *chain)
+{
+    struct remote_lineage none = {.epochs = &(struct epochs){0}};
+    return has_unknown_end(partition, chain) && remote_log_is_complete(partition->remote) &&
+           remote_log_deleted_end(partition->remote, none) < chain->end_offset;
+}
+
+static void revert_limits(const struct tiered_partition *partition,
+                          struct backup_partition *content)
+{
+    backup_history_revert_limits(content, references_retention_limits(partition));
+    if (content->reverted_cleanup != 0) {
+        tier_log_line(partition, LOGGER_WARN, "%s",
+                      "the cluster has lost a newer retention or cleanup.policy, which kept more "
+                      "records; set it again");
+    }
+}
+
 /* A segment that both histories know is older than the revert. The restart has ended its leader
  * epoch, so every record of that epoch in this log was also in the other history. */
 static bool shares_last_epoch(const struct tiered_partition *partition,
@@ -559,6 +588,11 @@ static void adopt_content(struct description_state *description, struct descript
         content->has_target |= description->has_loss;
         backup_history_switch_timeline(content, description->leader_epoch,
                                        image_offset(description->partition->tier->config.image));
+        revert_limits(description->partition, content);
+    } else if (content->has_target && !description->has_loss) {
+        description->may_have_loss = has_unrecorded_end(description->partition, chain);
+        description->shares_last_epoch =
+            content->end_offset > log_start(description->partition->log);
     }
     /* After a loss, the same offset may follow other transactions. */
     if (chain->count > 0 && !description->has_loss && !description->may_have_loss) {
@@ -776,6 +810,7 @@ static void start_step(struct description_state *description)
         task->policy.keyless_end = log_keyless_end(description->partition->log);
         description->is_in_doubt = true;
         description->has_new_outcome = false;
+        description->has_raised_limits = false;
     }
     /* A thread for copies may be busy for minutes. */
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);

@@ -209,6 +209,23 @@ static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partitio
     return limit;
 }
 
+/* A broker may have started from a snapshot. It can tell whether the backup has other records only
+ * while its log has the last backed-up offset. Damage can prevent the write that settles this. */
+static bool awaits_comparison(const struct tiered_partition *partition, int64_t target_ms)
+{
+    const struct description_state *description = tiered_partition_description(partition);
+    if (env_now_ms(partition->tier->env) - partition->start.attached_ms >= DELETION_GRACE_MS ||
+        log_disk_is_full(partition->log) || log_damage_count(partition->log) > 0 ||
+        partition->damage.count > 0) {
+        return false;
+    }
+    if (description == NULL || !description->is_loaded) {
+        return target_ms > 0 || partition->tier->ownership.watch.state > WATCH_CLEAR;
+    }
+    return description->may_have_loss ||
+           (target_ms > 0 && !description->is_written && description->stored.count > 0);
+}
+
 /* An outage of the store must not fill the disk, so the wait ends with the target. */
 int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
                                          int64_t high_watermark)
@@ -220,6 +237,9 @@ int64_t tiered_partition_retention_limit(const struct tiered_partition *partitio
     const struct image_configs *configs =
         image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition));
     int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
+    if (awaits_comparison(partition, target_ms)) {
+        return MIN(high_watermark, log_start(partition->log));
+    }
     if (target_ms <= 0 || tier_history_ms(tier, configs) == 0 || log_disk_is_full(partition->log)) {
         return high_watermark;
     }

@@ -8,6 +8,7 @@
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
  * writer keeps what it finds, and goes on in the next timeline (format/backup_objects.h). The
  * controller records the topics that only the store has as deleted topics that never expire. */
+#include "broker/metadata/held_topics.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_check.h"
@@ -214,13 +215,17 @@ enum err timeline_compare_end(const struct remote_call *call,
 }
 
 /* A topic that is deleted here may have been undeleted in the other history. */
-static bool is_lost(const struct image *image, const struct backup_cluster *stored,
-                    const struct uuid *id)
+static bool may_be_lost(const struct image *image, const struct backup_cluster *stored,
+                        const struct uuid *id, bool *needs_foreign_stamp)
 {
-    return backups_may_be_lost(image, id) &&
-           (!backups_keep_deleted(image, id) ||
-            ARRAY_ANY(topic, stored->topics.items, stored->topics.count,
-                      uuid_equal(&topic->topic_id, id) && topic->deleted_ms == 0));
+    if (!backups_may_be_lost(image, id)) {
+        return false;
+    }
+    const struct backup_cluster_topic *listed = ARRAY_FIND(
+        topic, stored->topics.items, stored->topics.count, uuid_equal(&topic->topic_id, id));
+    bool is_deleted = backups_keep_deleted(image, id);
+    *needs_foreign_stamp = is_deleted && (listed == NULL || listed->deleted_ms > 0);
+    return !is_deleted || listed != NULL || held_topic_exists(image, id);
 }
 
 enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
@@ -235,8 +240,9 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
         LOCAL_ARENA(arena);
         char *id = arena_strdup(&arena, folders.entries[i].name);
         id[strlen(id) - 1] = '\0';
+        bool needs_foreign_stamp = false;
         if (!uuid_parse(id, &location.topic_id) || uuid_is_zero(&location.topic_id) ||
-            !is_lost(image, stored, &location.topic_id)) {
+            !may_be_lost(image, stored, &location.topic_id, &needs_foreign_stamp)) {
             continue;
         }
         struct backup_partition last = {0};
@@ -246,7 +252,8 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
             struct wire_str name = last.new_name.size > 0 ? last.new_name : last.topic;
             struct lost_topic *lost = MEM_PUSH(out->items, out->count, out->capacity);
             *lost = (struct lost_topic){location.topic_id, .partition_count = last.partition_count,
-                                        .stamp = STAMP_OF(&last)};
+                                        .stamp = STAMP_OF(&last),
+                                        .needs_foreign_stamp = needs_foreign_stamp};
             snprintf(lost->name, sizeof lost->name, "%.*s", name.size, name.data);
         }
         if (e == ERR_ACCESS) { /* The denial may end, and must not hide a lost topic. */
@@ -269,9 +276,10 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
 static enum stamp_verdict judge_topic(struct tier *tier, const struct backup_cluster *own,
                                       const struct lost_topic *topic, struct stamp_doubt *doubt)
 {
-    if (topic->stamp.offset <= own->metadata_offset ||
-        ARRAY_ANY(known, own->topics.items, own->topics.count,
-                  uuid_equal(&known->topic_id, &topic->id))) {
+    if (own == NULL && !topic->needs_foreign_stamp) {
+        return STAMP_FOREIGN;
+    }
+    if (own != NULL && topic->stamp.offset <= own->metadata_offset) {
         return STAMP_OWN;
     }
     /* An old stamp must not end the doubt about another topic. */
@@ -286,8 +294,7 @@ bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster
     size_t count = 0;
     FOR_EACH_ITEM(topic, *topics) {
         if (count < LOST_TOPICS_MAX && backups_may_be_lost(tier->config.image, &topic->id)) {
-            enum stamp_verdict verdict =
-                own != NULL ? judge_topic(tier, own, topic, doubt) : STAMP_FOREIGN;
+            enum stamp_verdict verdict = judge_topic(tier, own, topic, doubt);
             is_decided &= verdict != STAMP_AHEAD;
             topics->items[count] = *topic;
             count += verdict == STAMP_FOREIGN;

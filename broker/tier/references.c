@@ -35,6 +35,17 @@ static void keep_file_history(const struct tiered_partition *partition,
     }
 }
 
+struct retention_limits references_retention_limits(const struct tiered_partition *partition)
+{
+    const struct log_config *config = log_configuration(partition->log);
+    return (struct retention_limits){
+        .ms =
+            config->cleanup_delete && config->retention_ms >= 0 ? config->retention_ms : INT64_MAX,
+        .bytes = config->cleanup_delete && config->retention_bytes >= 0 ? config->retention_bytes
+                                                                        : INT64_MAX,
+        .is_uncompacted = !config->compacted};
+}
+
 struct history_policy references_history_policy(const struct tiered_partition *partition)
 {
     const struct tier *tier = partition->tier;
@@ -49,6 +60,7 @@ struct history_policy references_history_policy(const struct tiered_partition *p
     struct history_policy policy = {
         .history_ms = tier_history_ms(
             tier, image_configs(image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition))),
+        .limits = references_retention_limits(partition),
         .expiry_ms = env_expiry_ms(tier->env),
         .replaced_ms = env_retention_start_ms(tier->env),
         .purge_offset = purge.metadata_offset <= image_offset(image) ? purge.metadata_offset : 0,

@@ -346,6 +346,8 @@ void upload_dispatch(struct tier *tier);
  * thread. */
 int64_t tier_backup_target_ms(const struct tier *tier, const struct image_configs *configs);
 int64_t tier_history_ms(const struct tier *tier, const struct image_configs *configs);
+/* Requires a replica. */
+struct retention_limits references_retention_limits(const struct tiered_partition *partition);
 /* Requires a loaded description. */
 struct history_policy references_history_policy(const struct tiered_partition *partition);
 struct lent_range references_lent_range(const struct tiered_partition *partition);

@@ -29,10 +29,10 @@ static struct files snapshots[THREE_BROKERS];
 
 static void start_cluster(uint64_t seed, int count)
 {
-    t = tiered_brokers_new(seed, count,
-                           (const char *[]){"remote.backup.interval.ms=1000",
-                                            "remote.backup.target.min.ms=1",
-                                            "remote.backup.history.ms=20000", NULL});
+    t = tiered_brokers_new(
+        seed, count,
+        (const char *[]){"remote.backup.interval.ms=1000", "remote.backup.target.min.ms=1",
+                         "log.initial.task.delay.ms=0", "remote.backup.history.ms=20000", NULL});
 }
 
 static int end_cluster(void **state UNUSED)
@@ -218,7 +218,7 @@ static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSE
     }
 }
 
-static void an_undeleted_topic_outlasts_its_old_deletion(void **state UNUSED)
+static void lose_undelete(bool is_described, int64_t age_ms)
 {
     start_cluster(1, ONE_BROKER);
     struct uuid id = create_topic("t", 3);
@@ -227,18 +227,39 @@ static void an_undeleted_topic_outlasts_its_old_deletion(void **state UNUSED)
     brokers_delete_topic(t, "t");
     brokers_run(t, SETTLE_MS);
     take_snapshots();
+    if (!is_described) {
+        sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                             .key_part = "/cluster/",
+                                                             .error = ERR_ACCESS});
+    }
     const struct alter_deleted_topic_response *response =
         call(WIRE_ALTER_DELETED_TOPIC, &(struct alter_deleted_topic_request){.topic_id = id});
     assert_int_equal(response->error_code, KAFKA_NONE);
     brokers_run(t, SETTLE_MS);
     brokers_produce(t, "t", 7);
-    brokers_run(t, SETTLE_MS);
+    brokers_run(t, age_ms);
     struct files objects = find_objects(UUID_TEXT(&id));
     revert();
-    brokers_run(t, 200000);
+    tiered_set_outage(t, false);
+    brokers_run(t, 200000 - age_ms);
     assert_no_failure();
     assert_unchanged(objects);
     assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
+}
+
+static void an_undeleted_topic_outlasts_its_old_deletion(void **state UNUSED)
+{
+    lose_undelete(true, SETTLE_MS);
+}
+
+static void an_undelete_that_only_the_partition_shows_is_reported(void **state UNUSED)
+{
+    lose_undelete(false, SETTLE_MS);
+}
+
+static void an_undelete_is_reported_after_the_old_deletion_has_expired(void **state UNUSED)
+{
+    lose_undelete(true, 120000);
 }
 
 static void a_failed_read_does_not_skip_the_watch(void **state UNUSED)
@@ -512,6 +533,89 @@ static void restarts_and_deletions_are_no_other_history(void **state UNUSED)
     assert_int_equal(find_objects(UUID_TEXT(&id)).count, 0);
 }
 
+static void an_older_retention_erases_no_backed_up_record(void **state UNUSED)
+{
+    for (int is_raised_again = 0; is_raised_again < 2; is_raised_again++) {
+        start_cluster(1, ONE_BROKER);
+        struct uuid id = create_topic("t", 0);
+        produce_key("a");
+        brokers_set_topic_config(t, "t", "retention.ms", "80000");
+        brokers_run(t, SETTLE_MS);
+        take_snapshots();
+        brokers_set_topic_config(t, "t", "retention.ms", "-1");
+        brokers_run(t, SETTLE_MS);
+        struct files segments = find_objects(arena_printf(&arena, "t-%s", UUID_TEXT(&id)));
+        revert();
+        brokers_run(t, RESUME_MS);
+        assert_null(find_loss("t"));
+        if (is_raised_again) {
+            brokers_set_topic_config(t, "t", "retention.ms", "90000");
+        }
+        restart(1);
+        brokers_run(t, RESUME_MS);
+        assert_int_equal(described("t")->log_start_offset, 1);
+        assert_int_equal(find_loss("t") == NULL, is_raised_again);
+        if (!is_raised_again) {
+            assert_unchanged(segments);
+        }
+        end_cluster(NULL);
+    }
+}
+
+static void an_older_history_erases_no_point(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    struct uuid id = create_topic("t", 3);
+    struct files segments = find_objects(arena_printf(&arena, "t-%s", UUID_TEXT(&id)));
+    assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &(int64_t){3}), KAFKA_NONE);
+    brokers_run(t, SETTLE_MS);
+    take_snapshots();
+    brokers_set_topic_config(t, "t", "remote.backup.history.ms", "3600000");
+    brokers_run(t, SETTLE_MS);
+    revert();
+    brokers_run(t, RESUME_MS);
+    assert_int_equal(described("t")->timeline, 1);
+    assert_unchanged(segments);
+}
+
+static void retention_waits_for_the_comparison(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 0);
+    brokers_set_topic_config(t, "t", "retention.ms", "30000");
+    produce_key("a");
+    take_snapshots();
+    restart(1);
+    assert_int_equal(described("t")->end_offset, 1);
+    tiered_set_outage(t, true);
+    revert();
+    brokers_run(t, RESUME_MS);
+    tiered_set_outage(t, false);
+    brokers_run(t, RESUME_MS);
+    assert_int_equal(described("t")->log_start_offset, 1);
+    assert_null(find_loss("t"));
+}
+
+static void a_loss_is_reported_without_a_stamp_or_an_epoch(void **state UNUSED)
+{
+    t = tiered_brokers_new(1, ONE_BROKER,
+                           (const char *[]){"remote.backup.target.min.ms=1",
+                                            "remote.backup.history.ms=0",
+                                            "metadata.max.idle.interval.ms=0", NULL});
+    create_topic("t", 3);
+    take_snapshots();
+    brokers_produce(t, "t", 2);
+    brokers_run(t, SETTLE_MS);
+    tiered_set_outage(t, true);
+    revert();
+    brokers_produce(t, "t", 4);
+    assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &(int64_t){6}), KAFKA_NONE);
+    tiered_set_outage(t, false);
+    brokers_run(t, RESUME_MS);
+    assert_int_equal(described("t")->timeline, 0);
+    assert_non_null(find_loss("t"));
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -532,6 +636,14 @@ TEST_MAIN()
                                   end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
         cmocka_unit_test_teardown(restarts_and_deletions_are_no_other_history, end_cluster),
+        cmocka_unit_test_teardown(an_undelete_that_only_the_partition_shows_is_reported,
+                                  end_cluster),
+        cmocka_unit_test_teardown(an_undelete_is_reported_after_the_old_deletion_has_expired,
+                                  end_cluster),
+        cmocka_unit_test_teardown(an_older_retention_erases_no_backed_up_record, end_cluster),
+        cmocka_unit_test_teardown(an_older_history_erases_no_point, end_cluster),
+        cmocka_unit_test_teardown(retention_waits_for_the_comparison, end_cluster),
+        cmocka_unit_test_teardown(a_loss_is_reported_without_a_stamp_or_an_epoch, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -272,6 +272,46 @@ void backup_history_switch_timeline(struct backup_partition *description, int32_
     }
 }
 
+int8_t backup_history_compare_limits(struct retention_limits limits, struct retention_limits other)
+{
+    return (int8_t)((limits.ms < other.ms || limits.bytes < other.bytes ? STRICTER_RETENTION : 0) |
+                    (other.is_uncompacted && !limits.is_uncompacted ? STRICTER_COMPACTION : 0));
+}
+
+static struct retention_limits limits_of(const struct backup_partition *description)
+{
+    return (struct retention_limits){description->retention_ms, description->retention_bytes,
+                                     description->is_uncompacted};
+}
+
+static void set_limits(struct backup_partition *description, struct retention_limits limits)
+{
+    description->retention_ms = limits.ms;
+    description->retention_bytes = limits.bytes;
+    description->is_uncompacted = limits.is_uncompacted;
+}
+
+void backup_history_revert_limits(struct backup_partition *description,
+                                  struct retention_limits limits)
+{
+    description->reverted_cleanup =
+        (int8_t)(description->reverted_cleanup |
+                 backup_history_compare_limits(limits, limits_of(description)));
+    set_limits(description, limits);
+}
+
+/* Sets the limits of `next`. Returns true if reverted settings have removed records of `old`. */
+static bool advance_limits(const struct backup_partition *old, struct retention_limits limits,
+                           struct backup_partition *next)
+{
+    int applied = (next->log_start_offset > old->log_start_offset ? STRICTER_RETENTION : 0) |
+                  (next->mapped_offset > old->mapped_offset ? STRICTER_COMPACTION : 0);
+    int raised = (uint8_t)backup_history_compare_limits(limits_of(old), limits);
+    set_limits(next, limits);
+    next->reverted_cleanup = (int8_t)(old->reverted_cleanup & ~(applied | raised));
+    return (old->reverted_cleanup & applied) != 0;
+}
+
 bool backup_history_is_due(const struct backup_partition *description,
                            const struct history_policy *policy)
 {
@@ -421,7 +461,8 @@ static struct backup_partition *end_generation(const struct backup_partition *ol
     entry.object =
         wire_str(backup_archive_name(next->leader_epoch, old->generation, old->time_ms, arena));
     entry.cause = (int8_t)cause;
-    bool has_target = old->has_target || next->has_target;
+    bool has_target =
+        old->has_target || next->has_target || (has_loss && old->reverted_cleanup != 0);
     entry.precedes_loss = has_target && has_loss && old->end_offset > old->log_start_offset;
     entry.replaced_ms = entry.serves_until_ms = policy->replaced_ms;
     if (entry.precedes_loss) { /* An operator who purged earlier cannot have meant this point. */
@@ -526,6 +567,7 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
             next->archives.items[next->archives.count++] = *entry;
         }
     }
+    has_loss |= advance_limits(old, policy->limits, next);
     if (old->partition_count > 0) {
         enum backup_archive_cause cause = find_archive_cause(old, has_loss, policy, next);
         if (cause == ARCHIVE_NONE) {

@@ -28,7 +28,20 @@ struct history_setting backup_history_next_setting(struct history_setting old,
                                                    int64_t configured_ms, int64_t expiry_ms,
                                                    int64_t start_ms);
 
+/* What a log's settings keep. INT64_MAX stands for no limit. */
+struct retention_limits {
+    int64_t ms;
+    int64_t bytes;
+    bool is_uncompacted;
+};
+
+enum stricter_cleanup { STRICTER_RETENTION = 1, STRICTER_COMPACTION = 2 };
+
+/* Returns the bits of enum stricter_cleanup by which `limits` keep less than `other`. */
+int8_t backup_history_compare_limits(struct retention_limits limits, struct retention_limits other);
+
 struct history_policy {
+    struct retention_limits limits;
     struct history_setting setting;
     int64_t history_ms;  /* The remote.backup.history.ms that is in effect. */
     int64_t expiry_ms;   /* See env_expiry_ms(). */
@@ -61,6 +74,11 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
  * by a leader of `leader_epoch` whose image ends at `metadata_offset`. */
 void backup_history_switch_timeline(struct backup_partition *description, int32_t leader_epoch,
                                     int64_t metadata_offset);
+
+/* Notes in such a description whether the log's `limits` are stricter than those of its writer.
+ * Unless they are raised, the first records that they remove count as a loss. */
+void backup_history_revert_limits(struct backup_partition *description,
+                                  struct retention_limits limits);
 
 /* Returns true if the description should be written again without a new point. */
 bool backup_history_is_due(const struct backup_partition *description,

@@ -96,6 +96,11 @@ data backup_partition versions 0 flexible 0- key 20001
   history_ms int64 0- tag 10600 0-
   former_history_ms int64 0- tag 10601 0-
   former_until_ms int64 0- tag 10602 0-
+  # See struct retention_limits. They are 0 in 0.11.0.
+  retention_ms int64 0- tag 10603 0-
+  retention_bytes int64 0- tag 10604 0-
+  is_uncompacted bool 0- tag 10605 0-
+  reverted_cleanup int8 0- tag 10606 0-  # enum stricter_cleanup, compared with settings that the cluster has lost.
 
 data backup_cluster versions 0 flexible 0- key 20002
   time_ms int64 0-

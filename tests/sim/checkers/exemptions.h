@@ -219,8 +219,6 @@
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
     LIMIT(EMPTY_DESCRIPTION, EXCUSED, "limits.md#limit-empty-description",                         \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
-    LIMIT(EXPIRED_BEFORE_COMPARISON, EXCUSED, "limits.md#limit-expired-before-comparison",         \
-          "After a revert, a leader cannot tell whether it had records that have since expired.")  \
     LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "limits.md#limit-no-space-to-rejoin",                       \
           "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
     LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "limits.md#limit-full-without-backlog",                   \

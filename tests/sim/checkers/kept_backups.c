@@ -4,7 +4,6 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
-#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/stored_points.h"
 
@@ -20,9 +19,6 @@ struct kept_partition {
      */
     int64_t lost_end_offset;
     uint32_t lost_hash;
-    int32_t lost_epoch;
-    bool awaits_comparison; /* This history has not written a point since. */
-    bool has_expired_end;   /* Its first point began at or after that end. */
     bool may_be_lost_topic; /* The lost history has described it, and no snapshot has its deletion.
                              */
     struct stored_record *items; /* The records that must stay. */
@@ -103,10 +99,9 @@ static bool may_have_loss(const struct store_scenario *scenario,
                           const struct kept_partition *partition)
 {
     return partition->lost_end_offset > 0 &&
-           (!ARRAY_ANY(sent, scenario->sent.items, scenario->sent.count,
-                       sent->hash == partition->lost_hash &&
-                           sent->offset == partition->lost_end_offset - 1) ||
-            exempt(EXEMPT_EXPIRED_BEFORE_COMPARISON, partition->has_expired_end));
+           !ARRAY_ANY(sent, scenario->sent.items, scenario->sent.count,
+                      sent->hash == partition->lost_hash &&
+                          sent->offset == partition->lost_end_offset - 1);
 }
 
 /* Returns true if a new record has taken a backed-up offset. That need not happen, because an
@@ -137,11 +132,6 @@ static void check_partition(struct simulation *run, struct kept_partition *parti
              stored->timeline, stored->metadata_offset, stored->archives.count);
     FOR_EACH_ITEM(record, *partition) {
         check_record(run, partition, record);
-    }
-    if (partition->awaits_comparison &&
-        (stored->timeline > 0 || stored->leader_epoch != partition->lost_epoch)) {
-        partition->awaits_comparison = false;
-        partition->has_expired_end = stored->log_start_offset >= partition->lost_end_offset;
     }
     if (reports_loss(partition) && !may_have_loss(run->scenario, partition)) {
         report_violation(&run->status,
@@ -217,8 +207,6 @@ void kept_backups_on_revert(struct simulation *run, const struct lost_history *l
         const struct stored_point *newest = partition->points.items;
         if (newest->record_count > 0) {
             partition->lost_end_offset = newest->end_offset;
-            partition->lost_epoch = partition->points.description.leader_epoch;
-            partition->awaits_comparison = true;
             partition->lost_hash = newest->records[newest->record_count - 1].hash;
         }
         partition->may_be_lost_topic =
@@ -337,7 +325,6 @@ static bool is_loss_reported(const struct simulation *run, const struct kept_par
     const struct image *image = checker_committed_image(run->checker);
     if (image_topic_by_id(image, &partition->topic_id) != NULL) {
         return !has_loss(run->scenario, partition) || reports_loss(partition) ||
-               exempt(EXEMPT_EXPIRED_BEFORE_COMPARISON, partition->has_expired_end) ||
                ERR_FAIL(why, false, "the loss of records in %s is not reported", partition->name);
     }
     return !partition->may_be_lost_topic || backups_keep_deleted(image, &partition->topic_id) ||
