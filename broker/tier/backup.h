@@ -49,6 +49,7 @@ struct description_state {
     bool is_written;       /* This leader has written `stored`. */
     bool is_in_doubt;      /* The store may have a later version than `stored`. */
     bool is_unlisted;      /* The store denied the read, as it may for a topic without a target. */
+    bool has_stale_memory; /* The store has shown that this leader was resumed from a snapshot. */
     bool has_loss;         /* The log lacks records of `content`. */
     /* `content` is from another history, which may have other records with the same offsets and
      * leader epochs. The next write compares them. */
@@ -196,6 +197,11 @@ static inline struct backup_location tier_locate_description(const struct tier *
 {
     return (struct backup_location){tier->storage.key_prefix, tier->backup_id, key.topic_id,
                                     key.partition};
+}
+
+static inline struct backup_cursor tier_new_cursor(const struct tier *tier)
+{
+    return (struct backup_cursor){.writer_id = env_now_ms(tier->env) + 1};
 }
 
 static inline struct remote_call tier_call(const struct tier *tier, struct env_fs *fs)

@@ -45,6 +45,9 @@ struct cluster_description {
     struct stamp_doubt topic_doubt;
     struct lost_topics lost; /* Those that the controller has yet to record. */
     bool is_written;
+    int64_t written_offset; /* Of the image at the last write that has succeeded. */
+    /* The store had a later version, so a description from this offset on is foreign. 0 if none. */
+    int64_t foreign_offset;
     struct tiered_key *described; /* The last partition of each backed-up topic. */
     size_t described_count;
     size_t described_capacity;
@@ -409,6 +412,8 @@ static enum err write_cluster(struct cluster_task *task, const struct remote_cal
     if (!cluster->is_written) {
         RETURN_IF_ERROR(fence_predecessors(task, call, location));
         cluster->is_written = true;
+        cluster->foreign_offset = 0;
+        cluster->written_offset = task->content.metadata_offset;
     }
     if (task->has_late_offsets) {
         /* They may be newer than this round's log end offsets, so the next round saves them. */
@@ -416,6 +421,7 @@ static enum err write_cluster(struct cluster_task *task, const struct remote_cal
         return ERR_NONE;
     }
     RETURN_IF_ERROR(backup_write(call, location, &cluster->cursor, &task->content, &task->text));
+    cluster->written_offset = task->content.metadata_offset;
     cluster->has_listed_checkpoints = false;
     double rate = 1000.0 / ROUNDS_PER_CHECKPOINT / (double)MAX(task->interval_ms, 1);
     token_bucket_set_rate(&cluster->checkpoint_rate, rate, CHECKPOINT_BURST, cluster->started_ms);
@@ -490,6 +496,19 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     task->error = write_cluster(task, &call, &location);
 }
 
+/* A writer that was resumed from a snapshot of its memory starts again as a new one. */
+static void note_later_version(struct cluster_description *cluster, enum err error)
+{
+    if (error == ERR_STALE || (error == ERR_IN_USE && cluster->is_written)) {
+        cluster->foreign_offset =
+            MAX(cluster->written_offset, cluster->first_offset) + (error == ERR_IN_USE);
+        cluster->cursor = tier_new_cursor(cluster->tier);
+        cluster->is_written = false;
+        cluster->has_listed_checkpoints = false;
+        timeline_note_error(cluster->tier, error);
+    }
+}
+
 static void cluster_finished(void *ctx)
 {
     struct cluster_task *task = ctx;
@@ -504,6 +523,7 @@ static void cluster_finished(void *ctx)
         tier_reset_backoff(&tier->cluster_backoff);
         return;
     }
+    note_later_version(cluster, task->error);
     cluster->started_ms = -1;
     err_wrap(text, "cannot update the description of the cluster");
     env_log(tier->env, tier->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
@@ -605,7 +625,11 @@ static enum err judge_predecessor(struct cluster_task *task)
                         folder);
     }
     enum stamp_verdict verdict = timeline_judge(tier, STAMP_OF(old), &task->cluster->doubt);
-    task->old.is_foreign = verdict == STAMP_FOREIGN;
+    /* A resumed controller stays in its epoch, so the image can pass a foreign stamp. */
+    int64_t foreign_offset = task->cluster->foreign_offset;
+    task->old.is_foreign =
+        verdict == STAMP_FOREIGN || (foreign_offset > 0 && old->metadata_offset >= foreign_offset &&
+                                     !is_replaced(task->cluster));
     return verdict != STAMP_AHEAD ? ERR_NONE
                                   : ERR_FAIL(&task->text, ERR_IN_USE,
                                              "%s is newer than this broker's metadata", folder);
@@ -697,6 +721,7 @@ void cluster_description_review(struct tier *tier)
             .started_ms = -1,
             .tier = tier,
             .topic_id = topic->id,
+            .cursor = tier_new_cursor(tier),
             .first_offset = image_offset(image),
             .offsets = {.tier = tier, .done = on_offsets_fetched},
             .current.id = image_offset(image) * CHECKPOINT_IDS_PER_WRITER};

@@ -298,6 +298,8 @@ void description_review(struct tiered_partition *partition)
 void description_update_role(struct tiered_partition *partition)
 {
     struct description_state *description = partition->description;
+    int32_t stale_epoch =
+        description != NULL && description->has_stale_memory ? description->leader_epoch : -1;
     if (description != NULL && tiered_partition_description(partition) == NULL) {
         description->is_retired = true;
         description->is_to_be_deleted &= partition->log == NULL;
@@ -316,6 +318,8 @@ void description_update_role(struct tiered_partition *partition)
         description = partition->description = mem_zalloc(sizeof *description);
         description->partition = partition;
         description->leader_epoch = state.leader_epoch;
+        description->cursor = tier_new_cursor(partition->tier);
+        description->has_stale_memory = stale_epoch == state.leader_epoch;
         description->current_ms = env_now_ms(partition->tier->env);
         description->upload_offset = -1;
         list_init(&description->node);
@@ -581,8 +585,9 @@ static void adopt_content(struct description_state *description, struct descript
     if (is_foreign) {
         description->may_have_loss =
             !description->has_loss && has_unknown_end(description->partition, chain);
-        description->shares_last_epoch =
-            description->may_have_loss && shares_last_epoch(description->partition, task);
+        description->shares_last_epoch = description->may_have_loss &&
+                                         !description->has_stale_memory &&
+                                         shares_last_epoch(description->partition, task);
         /* The point has the only trace of the lost segments, also of a topic that is only tiered.
          */
         content->has_target |= description->has_loss;
@@ -616,7 +621,10 @@ static enum stamp_verdict judge_content(struct description_state *description,
     enum stamp_verdict verdict =
         timeline_judge(partition->tier, STAMP_OF(content), &description->doubt);
     /* The image has passed the writer's, so it would have the writer's leader epoch. */
-    return verdict == STAMP_OWN && state != NULL && content->leader_epoch > state->leader_epoch
+    return verdict == STAMP_OWN && state != NULL &&
+                   (content->leader_epoch > state->leader_epoch ||
+                    (description->has_stale_memory &&
+                     state->leader_epoch == description->leader_epoch))
                ? STAMP_FOREIGN
                : verdict;
 }
@@ -662,10 +670,14 @@ static void finish_write(struct description_state *description, struct descripti
         task->chain.items = NULL;
         description->min_end_offset = task->chain.end_offset;
         description->is_written = true;
+        description->has_stale_memory = false;
         description->has_loss = false;
         description->may_have_loss = false;
         description->written_ms = now_ms;
         set_content(description, task);
+    } else if (task->error == ERR_STALE || (task->error == ERR_IN_USE && description->is_written)) {
+        description->has_stale_memory = task->error == ERR_STALE;
+        description->is_retired = true; /* The next review starts as a new leader does. */
     } else if (description->is_unlisted && task->error == ERR_ACCESS) {
         description->is_loaded = false; /* The store denies everything, so it may have a history. */
     } else if (description->backoff.message != NULL &&

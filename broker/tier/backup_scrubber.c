@@ -195,6 +195,8 @@ static void scrub_task_finished(void *ctx)
         apply_scrub(description, &task->scrub);
     } else {
         tier_back_off(tier, &check->backoff, task->text.text);
+        /* The later leader may be of a history that this cluster has lost. */
+        description->is_retired = task->error == ERR_IN_USE;
     }
 }
 

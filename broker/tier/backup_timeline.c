@@ -139,7 +139,7 @@ void timeline_note_description(struct tier *tier, const struct backup_cluster *s
 
 void timeline_note_error(struct tier *tier, enum err error)
 {
-    if (error == ERR_IN_USE && tier->ownership.watch.state == WATCH_CLEAR) {
+    if ((error == ERR_IN_USE || error == ERR_STALE) && tier->ownership.watch.state == WATCH_CLEAR) {
         enter(tier, WATCH_UNREAD);
     }
 }

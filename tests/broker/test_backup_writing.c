@@ -168,8 +168,10 @@ static void a_segment_costs_one_put_and_an_idle_partition_none(void **state)
     assert_int_equal(described()->end_offset, 3 * SEGMENT);
     assert_in_range(after.calls[SIM_STORE_PUT] - before.calls[SIM_STORE_PUT], 3 * OBJECTS + 1,
                     3 * OBJECTS + 3);
-    assert_int_equal(after.calls[SIM_STORE_GET], before.calls[SIM_STORE_GET]);
-    assert_int_equal(after.calls[SIM_STORE_LIST], before.calls[SIM_STORE_LIST]);
+    /* Each description follows a read of its slot, and the first use of a slot also a listing. */
+    assert_int_equal(after.calls[SIM_STORE_GET] - before.calls[SIM_STORE_GET],
+                     after.calls[SIM_STORE_PUT] - before.calls[SIM_STORE_PUT] - 3 * OBJECTS);
+    assert_in_range(after.calls[SIM_STORE_LIST] - before.calls[SIM_STORE_LIST], 0, 1);
 }
 
 static void remove_descriptions(void)

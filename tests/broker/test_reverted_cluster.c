@@ -616,6 +616,54 @@ static void a_loss_is_reported_without_a_stamp_or_an_epoch(void **state UNUSED)
     assert_non_null(find_loss("t"));
 }
 
+/* A second run of the seed has the memory of the first at the snapshot, and gets its bucket. */
+static void a_resumed_cluster_keeps_its_newer_backup(void **state UNUSED)
+{
+    enum { SAME_SLOTS, LATER_SLOTS, LATER_EPOCH };
+    for (int variant = SAME_SLOTS; variant <= LATER_EPOCH; variant++) {
+        start_cluster(1, ONE_BROKER);
+        struct uuid id = create_topic("t", 3);
+        restart(variant == LATER_EPOCH);
+        if (variant == LATER_SLOTS) {
+            sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                                 .key_part = BACKUP_FOLDER,
+                                                                 .error = ERR_UNREACHABLE});
+        }
+        brokers_produce(t, "t", 7);
+        brokers_run(t, 3000);
+        tiered_set_outage(t, false);
+        struct uuid new_id = create_topic("new", 3);
+        struct files bucket = find_objects("");
+        struct files new_objects = find_objects(UUID_TEXT(&new_id));
+        struct files segments = find_objects(arena_printf(&arena, "t-%s", UUID_TEXT(&id)));
+        three_brokers_free(t);
+
+        start_cluster(1, ONE_BROKER);
+        create_topic("t", 3);
+        sim_reseed(t->sim, 2);
+        struct files older = find_objects("");
+        FOR_EACH_ITEM(object, older) {
+            sim_store_remove(t->sim, object->path);
+        }
+        put_objects(bucket);
+        for (int i = 0; i < 12; i++) {
+            produce_key("other");
+        }
+        for (char name[] = "a"; name[0] < 't'; name[0]++) {
+            brokers_create_topic(t, name); /* The metadata offset passes the backup's. */
+        }
+        brokers_run(t, RESUME_MS);
+        assert_no_failure();
+        assert_int_equal(described("t")->end_offset, 15);
+        const struct backup_partition_archive *loss = find_loss("t");
+        assert_int_equal(loss != NULL ? loss->end_offset : -1, 10);
+        assert_unchanged(segments);
+        assert_unchanged(new_objects);
+        assert_true(backups_keep_deleted(image(), &new_id));
+        end_cluster(NULL);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -644,6 +692,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(an_older_history_erases_no_point, end_cluster),
         cmocka_unit_test_teardown(retention_waits_for_the_comparison, end_cluster),
         cmocka_unit_test_teardown(a_loss_is_reported_without_a_stamp_or_an_epoch, end_cluster),
+        cmocka_unit_test_teardown(a_resumed_cluster_keeps_its_newer_backup, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

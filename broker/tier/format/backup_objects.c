@@ -355,24 +355,89 @@ void backup_replace_versions(struct backup_cursor *cursor)
     cursor->is_settled = false;
 }
 
+static bool is_header_of(const struct backup_header *header, const struct backup_location *location)
+{
+    return wire_str_is(header->cluster_id, location->cluster_id) &&
+           uuid_equal(&header->topic_id, &location->topic_id) &&
+           header->partition == location->partition;
+}
+
+/* Returns ERR_STALE if the version is from the cursor's future, and ERR_NOT_FOUND if it cannot be
+ * judged. */
+static enum err check_version(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_cursor *cursor, int32_t slot,
+                              struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    const struct wire_message *type = description_type(location);
+    const char *key = version_key(backup_folder(location, BACKUP_OF_DESCRIPTION, &arena),
+                                  cursor->epoch, slot, &arena);
+    struct backup_header header = {0};
+    enum err e = get_description(call, key, type, &header,
+                                 arena_alloc(&arena, wire_message_size(type)), &arena, text);
+    if (e == ERR_NONE && is_header_of(&header, location) && header.writer_id == cursor->writer_id &&
+        header.sequence > cursor->sequence) {
+        return ERR_FAIL(text, ERR_STALE,
+                        "%s is newer than this broker's memory, as after a revert to a snapshot; "
+                        "the broker will read the backup again",
+                        key);
+    }
+    return e == ERR_ACCESS || e == ERR_INVALID || backup_classify_error(e, &(int8_t){0})
+               ? ERR_NOT_FOUND
+               : e;
+}
+
+/* Checks the last two listed versions of the cursor's epoch, except for the one that it has just
+ * written if `was_settled`. */
+static enum err check_listed_versions(const struct remote_call *call,
+                                      const struct backup_location *location,
+                                      const struct backup_cursor *cursor,
+                                      const struct object_listing *listing, bool was_settled,
+                                      struct err_text *text)
+{
+    int count = 0;
+    for (size_t i = listing->count; cursor->writer_id != 0 && count < 2 && i-- > 0;) {
+        struct backup_cursor version;
+        if (parse_version(listing->entries[i].name, &version) && version.epoch == cursor->epoch &&
+            !(was_settled && version.slot == (cursor->slot ^ 1))) {
+            count++;
+            enum err e = check_version(call, location, cursor, version.slot, text);
+            RETURN_IF_ERROR(e == ERR_NOT_FOUND ? ERR_NONE : e);
+        }
+    }
+    return ERR_NONE;
+}
+
 enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text)
 {
     LOCAL_ARENA(arena);
     struct object_listing listing = {0};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
+    bool was_settled = cursor->is_settled;
+    if (was_settled && cursor->writer_id != 0) {
+        /* Any later write has replaced or deleted this slot. */
+        enum err checked = check_version(call, location, cursor, cursor->slot, text);
+        RETURN_IF_ERROR(checked == ERR_NOT_FOUND ? ERR_NONE : checked);
+        cursor->is_settled = checked == ERR_NONE;
+    }
     enum err listed =
         cursor->is_settled ? ERR_NONE : object_store_list(&call->objects, folder, &listing, text);
     enum err e = listed == ERR_NONE || listed == ERR_ACCESS
-                     ? skip_used_pairs(folder, &listing, cursor, text)
+                     ? check_listed_versions(call, location, cursor, &listing, was_settled, text)
                      : listed;
+    if (e == ERR_NONE) {
+        e = skip_used_pairs(folder, &listing, cursor, text);
+    }
     if (e == ERR_NONE) {
         struct backup_header header = {.cluster_id = wire_str(location->cluster_id),
                                        .topic_id = location->topic_id,
                                        .partition = location->partition,
                                        .epoch = cursor->epoch,
                                        .slot = cursor->slot,
-                                       .sequence = ++cursor->sequence};
+                                       .sequence = ++cursor->sequence,
+                                       .writer_id = cursor->writer_id};
         const char *key = version_key(folder, cursor->epoch, cursor->slot, &arena);
         e = put_description(call, key, description_type(location), &header, description, text);
         cursor->slot = e == ERR_NONE ? cursor->slot ^ 1 : (cursor->slot | 1) + 1;
@@ -436,13 +501,6 @@ enum err backup_write_copy(const struct remote_call *call, const struct backup_l
                                    .partition = location->partition,
                                    .epoch = -1};
     return put_description(call, key, description_type(location), &header, description, text);
-}
-
-static bool is_header_of(const struct backup_header *header, const struct backup_location *location)
-{
-    return wire_str_is(header->cluster_id, location->cluster_id) &&
-           uuid_equal(&header->topic_id, &location->topic_id) &&
-           header->partition == location->partition;
 }
 
 enum err backup_read_copy(const struct remote_call *call, const struct backup_location *location,

@@ -37,11 +37,12 @@ char *backup_folder(const struct backup_location *location, enum backup_level le
 int64_t backup_timeline_epoch(int32_t timeline, int64_t writer_epoch);
 
 /* The state that a writer keeps between its puts of one description, also failed ones. A new
- * writer sets `epoch` and zeroes the rest. */
+ * writer sets `epoch` and `writer_id`, and zeroes the rest. */
 struct backup_cursor {
     /* Above that of any other broker which wrote the description before: backup_timeline_epoch() of
      * the leader epoch, or of the metadata offset at which this broker became the writer. */
     int64_t epoch;
+    int64_t writer_id; /* Tells the cursors of one epoch apart. 0 skips the check for ERR_STALE. */
     int64_t sequence;
     int32_t slot;
     int64_t unread_epoch; /* The versions of lower epochs were never read, and are not deleted. */
@@ -52,8 +53,9 @@ struct backup_cursor {
  * call, and the one after a failure, also lists the folder and deletes older versions, unless
  * listing is denied; the next call then tries again, and until one succeeds a version from an
  * earlier cursor of the same epoch can hide the new one. Returns ERR_IN_USE if it lists a higher
- * epoch. Returns ERR_TOO_LARGE above BACKUP_OBJECT_MAX_BYTES, and ERR_INVALID for a description
- * that backup_read() would reject. */
+ * epoch. Reads the slot first, and returns ERR_STALE if this cursor has already written later
+ * versions, as after a revert to a snapshot of the memory. Returns ERR_TOO_LARGE above
+ * BACKUP_OBJECT_MAX_BYTES, and ERR_INVALID for a description that backup_read() would reject. */
 enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text);
 /* Returns the key of the cursor's last write, which must have succeeded. Does not block. */

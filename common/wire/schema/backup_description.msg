@@ -9,6 +9,7 @@ data backup_header versions 0 flexible 0- key 20000
   epoch int64 0-
   slot int32 0-
   sequence int64 0-
+  writer_id int64 0- tag 10600 0-  # See struct backup_cursor.
 
 # The untagged fields are the newest recovery point, which is all that a backup of release 0.10.0 has.
 data backup_partition versions 0 flexible 0- key 20001
