@@ -102,9 +102,12 @@ static int64_t hold_time_ms(const struct controller *controller, const struct im
 
 /* Reports of lost replicas do not end a hold, because their brokers may only lack a disk for now.
  */
-static int64_t expiry_ms(const struct held_topic *topic, int64_t limit_ms)
+static int64_t expiry_ms(const struct controller *controller, const struct held_topic *topic,
+                         int64_t limit_ms)
 {
-    return limit_ms == 0 ? 0 : topic->deleted_ms + MIN(topic->retention_ms, limit_ms);
+    return limit_ms == 0 ? 0
+                         : MAX(topic->deleted_ms + MIN(topic->retention_ms, limit_ms),
+                               backups_incomplete_until_ms(controller->image, &topic->topic_id));
 }
 
 static int32_t count_lost(const struct image *image, const struct held_topic_state *state)
@@ -322,7 +325,7 @@ static void prune_former_names(const struct image *image, struct record_list *re
 static const char *explain_expiry(const struct controller *controller,
                                   const struct held_topic *topic)
 {
-    if (expiry_ms(topic, INT64_MAX) <= env_expiry_ms(controller->env)) {
+    if (expiry_ms(controller, topic, INT64_MAX) <= env_expiry_ms(controller->env)) {
         return "deleted.topic.retention.ms has passed";
     }
     return find_older_node(controller, false) >= 0
@@ -373,7 +376,8 @@ static void purge_topics(struct controller *controller, bool is_crowded)
     int64_t limit_ms = hold_limit_ms(controller);
     int64_t kept = 0;
     FOR_EACH_ITEM(entry, list) {
-        bool is_expired = expiry_ms(&entry->topic, limit_ms) <= env_expiry_ms(controller->env);
+        bool is_expired =
+            expiry_ms(controller, &entry->topic, limit_ms) <= env_expiry_ms(controller->env);
         kept += is_expired ? 0 : MAX(entry->topic.part_count, PARTS_PER_TOPIC);
         /* Unless the room is needed now, many expired topics are spread over several checks. */
         if (is_crowded ? is_expired || kept > KEPT_PARTS
@@ -573,16 +577,17 @@ static void list_deleted(struct controller *controller, struct api_call *call)
                       stored_table_count(controller->image, STORED_DELETED_BACKUPS));
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;
-        if (expiry_ms(topic, limit_ms) > 0 && (name == NULL || wire_str_is(topic->name, name))) {
+        if (expiry_ms(controller, topic, limit_ms) > 0 &&
+            (name == NULL || wire_str_is(topic->name, name))) {
             response->topics.items[response->topics.count++] =
-                (struct list_deleted_topics_response_topic){topic->name,
-                                                            topic->topic_id,
-                                                            topic->partition_count,
-                                                            topic->lost_partition_count,
-                                                            topic->deleted_by,
-                                                            topic->deleted_ms,
-                                                            .expires_ms =
-                                                                expiry_ms(topic, limit_ms)};
+                (struct list_deleted_topics_response_topic){
+                    topic->name,
+                    topic->topic_id,
+                    topic->partition_count,
+                    topic->lost_partition_count,
+                    topic->deleted_by,
+                    topic->deleted_ms,
+                    .expires_ms = expiry_ms(controller, topic, limit_ms)};
         }
     }
     if (request->includes_backups) {

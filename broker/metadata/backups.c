@@ -2,6 +2,7 @@
 
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/restores.h"
+#include "common/wire/messages/stored_values.h"
 #include "common/wire/restore.h"
 
 enum { NEW_CLUSTER_HISTORY_MS = 7 * 24 * 3600 * 1000 };
@@ -49,6 +50,15 @@ bool backups_keep_deleted(const struct image *image, const struct uuid *id)
     return held_topic_exists(image, id) ||
            (stored_table_count(image, STORED_DELETED_BACKUPS) > 0 &&
             stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)));
+}
+
+int64_t backups_incomplete_until_ms(const struct image *image, const struct uuid *id)
+{
+    LOCAL_ARENA(arena);
+    struct stored_deleted_backup row;
+    bool is_kept = stored_row_read(stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)),
+                                   &arena, &row);
+    return is_kept && row.incomplete_partition_count > 0 ? row.expires_ms : 0;
 }
 
 static bool is_lost(const struct image *image, const struct uuid *id)

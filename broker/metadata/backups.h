@@ -24,6 +24,9 @@ int64_t backups_final_upload_offset(const struct image *image, const struct uuid
 /* Returns true if the topic is deleted, and a hold or its recovery points still need its objects.
  */
 bool backups_keep_deleted(const struct image *image, const struct uuid *id);
+/* Returns the Unix time until which the points of a deleted topic are kept if they may lack its
+ * newest records, and otherwise 0. The topic's hold lasts at least as long. */
+int64_t backups_incomplete_until_ms(const struct image *image, const struct uuid *id);
 /* A topic that was lost with metadata counts as deleted, with this expiry, until it is purged. */
 #define BACKUP_LOST_EXPIRY_MS (INT64_MAX / 2)
 /* Like backups_keep_deleted(), but false for such a topic, which can still be adopted. */

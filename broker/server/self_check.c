@@ -6,6 +6,7 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
 #include "broker/log/trim/tiering.h"
@@ -15,6 +16,7 @@
 #include "broker/server/hung_disks.h"
 #include "broker/metadata/backups.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"
 #include "broker/share/share.h"
 #include "common/base/quantity.h"
@@ -32,6 +34,7 @@ struct self_check {
     struct condition_state states[NODE_CONDITION_COUNT];
     int32_t recovery_slot; /* These two are positions in replicas_changes(). */
     int32_t compaction_slot;
+    struct stored_key backup_key; /* The position in STORED_DELETED_BACKUPS. */
     struct histogram_window loop_delays;
     struct histogram_window syncs;
     struct own_login_cache logins;
@@ -390,6 +393,34 @@ static void check_lost_topics(struct self_check *self)
     }
 }
 
+/* As in check_replicas(), the position stays on an affected topic. */
+static void check_deleted_backups(struct self_check *self)
+{
+    enum { ROWS_PER_SAMPLE = 1024 };
+    LOCAL_ARENA(arena);
+    const struct image *image = self->broker->image;
+    struct stored_key from = self->backup_key;
+    int count = 0;
+    FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, from.text) {
+        struct stored_deleted_backup backup;
+        struct held_topic held;
+        bool has_gap = stored_row_read(row, &arena, &backup) &&
+                       backup.incomplete_partition_count > 0 &&
+                       (!held_topic_get(image, &row->parts.topic_id, &arena, &held) ||
+                        held.lost_partition_count > 0);
+        if (has_gap) {
+            observe(self, NODE_INCOMPLETE_BACKUP,
+                    "a restore of deleted topic %.*s may lack its newest records", backup.name.size,
+                    backup.name.data);
+        }
+        if (has_gap || ++count == ROWS_PER_SAMPLE) {
+            snprintf(self->backup_key.text, sizeof self->backup_key.text, "%s", row->key);
+            return;
+        }
+    }
+    self->backup_key.text[0] = '\0';
+}
+
 static void take_sample(struct env_timer *timer)
 {
     struct self_check *self = CONTAINER_OF(timer, struct self_check, timer);
@@ -410,6 +441,7 @@ static void take_sample(struct env_timer *timer)
     if (quorum_leader(broker->quorum) == broker->node_id) {
         check_purges(self);
         check_lost_topics(self);
+        check_deleted_backups(self);
     }
     for (int id = 0; id < NODE_CONDITION_COUNT; id++) {
         if ((self->now_ms - self->states[id].last_ms) / 1000 > node_condition_rules[id].window_s) {

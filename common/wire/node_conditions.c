@@ -25,6 +25,7 @@ const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
     [NODE_CLOCK_LEAP] = {"clock_unconfirmed", "has an unconfirmed time", 0, 0},
     [NODE_EXPIRY_DELAYED] = {"expiry_delayed", "delays expiry", 0, 0},
     [NODE_LOST_TOPICS] = {"topics_lost", "has lost topics", 0, 0},
+    [NODE_INCOMPLETE_BACKUP] = {"deleted_backup_incomplete", "has an incomplete backup", 0, 0},
     [NODE_START_FAILS] = {"restart_would_fail", "would fail after a restart", 0, 0},
     [NODE_STORES_REFUSED] = {"certificate_not_loaded", "has not loaded its new certificates", 0, 0},
     [NODE_SECOND_CLUSTER] = {"second_cluster", "may lead a second cluster", 0, 0},

@@ -1,13 +1,14 @@
 /* Tests when a node starts and stops reporting the conditions that it detects itself. */
 #include "broker/log/state/log_dir.h"
 #include "broker/log/scrub/scrubber.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/self_check.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/produce.h"
-#include "tests/broker/three_broker_fixture.h"
+#include "tests/broker/tiered_fixture.h"
 #include "tests/support/test_main.h"
 
 enum { MINUTE_MS = 60000 };
@@ -230,6 +231,28 @@ static void test_waiting_compaction(UNUSED void **state)
     three_brokers_free(t);
 }
 
+static void test_incomplete_backup_is_held_or_reported(UNUSED void **state)
+{
+    struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, NULL);
+    struct broker *b = start_check(t, 1);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "1000");
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.history.ms", "60000");
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.target.ms", "600000");
+    for (int is_incomplete = 0; is_incomplete < 2; is_incomplete++) {
+        struct uuid id = brokers_create_topic(t, "t");
+        brokers_run(t, 3000);
+        brokers_produce(t, "t", 1);
+        tiered_set_outage(t, is_incomplete);
+        brokers_delete_topic(t, "t");
+        assert_int_equal(run(t, b, 11000), 0);
+        assert_int_equal(held_topic_exists(b->image, &id), is_incomplete);
+    }
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "0");
+    assert_int_equal(run(t, b, 11000), 1 << NODE_INCOMPLETE_BACKUP);
+    assert_int_equal(run(t, b, MINUTE_MS), 0);
+    three_brokers_free(t);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +261,7 @@ TEST_MAIN()
         cmocka_unit_test(test_disk_verdicts),
         cmocka_unit_test(test_disk_at_limit),
         cmocka_unit_test(test_stalled_scrubber),
+        cmocka_unit_test(test_incomplete_backup_is_held_or_reported),
         SLOW_TEST(cmocka_unit_test(test_waiting_compaction)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 
 #include "broker/env/audit.h"
 #include "broker/log/set_aside/held_logs.h"
+#include "broker/metadata/backups.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/manager/held_replicas.h"
 #include "broker/replica/manager/set_aside_judge.h"
@@ -199,7 +200,8 @@ static struct set_aside_facts gather_facts(struct replica_manager *manager,
         int64_t hold_ms =
             MIN(held->retention_ms, manager->config.hold_limit_ms(manager->config.ctx));
         facts.deleted_offset = held->deleted_offset;
-        facts.hold_expires_ms = held->deleted_ms + hold_ms;
+        facts.hold_expires_ms = MAX(held->deleted_ms + hold_ms,
+                                    backups_incomplete_until_ms(manager->image, &held->topic_id));
     } else if (item->kind == SET_ASIDE_HELD) {
         facts.history = held_replicas_compare_mark(manager, item->mark);
     }

@@ -968,6 +968,13 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .advice = "take their ids from barnabas topic list-deleted; run backup restore ID, and "
             "then topic purge ID",
         .no_alert = "No metric counts them."},
+    [MODEL_REASON_INCOMPLETE_BACKUP] = {
+        .key = "deleted_backup_incomplete", .severity = MODEL_HEALTH_WARNING,
+        .what = "deleted topics not fully backed up",
+        .cause = "the last upload was not confirmed, and no complete copy is held",
+        .advice = "take their ids from barnabas topic list-deleted; restore those that you need, "
+            "and then run topic purge ID",
+        .no_alert = "No metric counts them."},
     [MODEL_REASON_OLD_CRL] = {
         .key = "revocation_list_outdated", .severity = MODEL_HEALTH_WARNING,
         .what = "revocation lists outdated",
