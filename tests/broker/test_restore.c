@@ -1491,7 +1491,8 @@ static void a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment(void **
     replace_cluster(ONE_BROKER);
     restore_with_history();
     truncate_topic("t", SEGMENT);
-    const struct description *description = brokers_replica(f.cluster, 1, "t")->backup->description;
+    const struct description_state *description =
+        brokers_replica(f.cluster, 1, "t")->backup->description;
     assert_null(description->check.problem);
     const char *key = old_log_key(0);
     sim_store_remove(f.cluster->sim, key);

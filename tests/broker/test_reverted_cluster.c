@@ -155,7 +155,7 @@ static void assert_unchanged(struct files objects)
 static const struct backup_partition *described(const char *topic)
 {
     struct tier *tier = tier_of(brokers_leader(t, topic));
-    const struct description *description =
+    const struct description_state *description =
         tier_find_partition(tier, &image_topic_by_name(image(), topic)->id, 0)->description;
     assert_true(description->is_written);
     assert_null(description->backoff.message);

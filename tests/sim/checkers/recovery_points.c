@@ -191,7 +191,7 @@ static void note_report(struct simulation *run, struct backed_up_partition *part
                         const struct replica *leader)
 {
     const struct backup_partition *stored = &partition->points.description;
-    const struct description *description = tiered_partition_description(leader->backup);
+    const struct description_state *description = tiered_partition_description(leader->backup);
     /* The bucket may have a later point, whose put has not returned. */
     if (partition->is_reported || partition->points.count == 0 ||
         stored->leader_epoch != leader->leader_epoch ||
