@@ -245,7 +245,8 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
     }
     quorum->follower.tried_fast_election = false;
     quorum_end_restart_wait(quorum);
-    if (quorum->old_copy.is_detected && !quorum_state_is_durable(quorum)) {
+    if (quorum->old_copy_store == OLD_COPY_STORE_BEFORE_FETCH ||
+        (quorum->old_copy.is_detected && !quorum_state_is_durable(quorum))) {
         return; /* After a crash, a longer log would no longer show that the disk is an old copy. */
     }
     if (partition->diverging_epoch.epoch >= 0) {

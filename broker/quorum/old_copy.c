@@ -1,8 +1,16 @@
 #include "broker/quorum/old_copy.h"
 
 #include "broker/quorum/peer_table.h"
+#include "broker/quorum/voter_set.h"
 
 enum { STORE_INTERVAL_MS = 60000 };
+
+static void store_soon(struct quorum *quorum)
+{
+    if (quorum->old_copy_store == OLD_COPY_STORE_NOTHING) {
+        quorum->old_copy_store = OLD_COPY_STORE_SOON;
+    }
+}
 
 static void advance(struct quorum *quorum, int64_t end_offset)
 {
@@ -13,7 +21,7 @@ static void advance(struct quorum *quorum, int64_t end_offset)
     quorum->old_copy.replicated_end = end_offset;
     if (now_ms >= quorum->old_copy_store_at_ms) {
         quorum->old_copy_store_at_ms = now_ms + STORE_INTERVAL_MS;
-        quorum_state_file_refresh(quorum);
+        store_soon(quorum);
     }
 }
 
@@ -24,7 +32,7 @@ void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset)
     /* A removed voter returns if its removal is truncated. */
     bool is_changing = history->voters_count > 0 &&
                        history->voters[history->voters_count - 1]->offset >= quorum->high_watermark;
-    if (!is_changing && quorum_has_remote_voters(quorum)) {
+    if (!is_changing && quorum->voter_count > 1) {
         advance(quorum, end_offset);
     }
 }
@@ -43,18 +51,28 @@ void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark 
     }
 }
 
+/* A node that lags may not know yet that it has been removed. */
+static bool is_voter_for_both(const struct quorum *quorum, const struct quorum_history_mark *mark)
+{
+    const struct quorum_config *config = &quorum->config;
+    FOR_EACH_VOTER(quorum, i) {
+        if (quorum_voter_key_matches(&quorum->peers[i].voter, config->node_id,
+                                     &config->directory_id)) {
+            return ARRAY_ANY(id, mark->voter_ids.items, mark->voter_ids.count,
+                             *id == config->node_id);
+        }
+    }
+    return false;
+}
+
 void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
                           const struct quorum_history_mark *mark)
 {
     int64_t end_offset = mark->replicated_end;
     peer->is_old_copy = mark->is_old_copy ||
                         (mark->log_end >= 0 && mark->log_end < quorum->old_copy.replicated_end);
-    /* A node that lags may not know yet that it has been removed. */
-    bool is_voter =
-        quorum_self_is_voter(quorum) &&
-        ARRAY_ANY(id, mark->voter_ids.items, mark->voter_ids.count, *id == quorum->config.node_id);
     bool has_won_pre_vote = quorum->role == QUORUM_CANDIDATE || quorum->role == QUORUM_LEADER;
-    if (!quorum->voting_enabled || !is_voter || has_won_pre_vote) {
+    if (!quorum->voting_enabled || !is_voter_for_both(quorum, mark) || has_won_pre_vote) {
         return;
     }
     int64_t log_end_offset = log_assigned_end(quorum->log);
@@ -72,7 +90,7 @@ void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
              "start the other controllers, or see " RUNBOOK_LOST_QUORUM,
              quorum->config.node_id, log_end_offset, end_offset);
     quorum->old_copy.is_detected = true;
-    quorum_state_file_write(quorum);
+    quorum->old_copy_store = OLD_COPY_STORE_BEFORE_FETCH;
 }
 
 void old_copy_on_caught_up(struct quorum *quorum)
@@ -84,7 +102,7 @@ void old_copy_on_caught_up(struct quorum *quorum)
         env_info(quorum->env, "quorum: node %" PRId32 " has caught up, and its vote counts again",
                  quorum->config.node_id);
         state->is_detected = false;
-        quorum_state_file_refresh(quorum);
+        store_soon(quorum);
     }
 }
 

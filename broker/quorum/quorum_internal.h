@@ -41,6 +41,9 @@ struct quorum_old_copy {
     bool is_detected;       /* This node's disk is an old copy, and has not caught up. */
 };
 
+/* What old_copy.c needs from the next quorum_poll(). */
+enum old_copy_store { OLD_COPY_STORE_NOTHING, OLD_COPY_STORE_SOON, OLD_COPY_STORE_BEFORE_FETCH };
+
 enum quorum_epoch_source { EPOCH_IN_REQUEST, EPOCH_IN_RESPONSE };
 
 struct quorum {
@@ -70,6 +73,7 @@ struct quorum {
      * yet allowed to vote. See "Wiped disks" in quorum.h. */
     bool voting_enabled;
     struct quorum_old_copy old_copy;
+    enum old_copy_store old_copy_store;
     int64_t old_copy_store_at_ms; /* the earliest monotonic time at which it is stored again */
     int64_t high_watermark;       /* -1 if unknown */
     int64_t deadline_ms;          /* when the current role times out; INT64_MAX for never */

@@ -130,9 +130,20 @@ static void continue_download(struct quorum *quorum)
     }
 }
 
+static void store_old_copy_state(struct quorum *quorum)
+{
+    if (quorum->old_copy_store == OLD_COPY_STORE_BEFORE_FETCH) {
+        quorum_state_file_write(quorum);
+    } else if (quorum->old_copy_store == OLD_COPY_STORE_SOON) {
+        quorum_state_file_refresh(quorum);
+    }
+    quorum->old_copy_store = OLD_COPY_STORE_NOTHING;
+}
+
 static void poll_role(struct quorum *quorum)
 {
     struct quorum_peer *leader;
+    store_old_copy_state(quorum);
     switch (quorum->role) {
     case QUORUM_UNATTACHED:
     case QUORUM_VOTED:
