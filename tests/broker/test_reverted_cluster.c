@@ -6,6 +6,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_points.h"
+#include "common/base/crc32c.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/purge_backup.h"
@@ -438,7 +439,19 @@ static void a_topic_that_the_cluster_has_not_described_is_reported(void **state 
     assert_false(backups_keep_deleted(image(), &deleted_id));
 }
 
-/* Starts a new writer, whose reads of a deleted topic's description fail. Returns the topic id. */
+static struct slice make_envelope_of_retired_key_pair(void)
+{
+    LOCAL_WIRE_OUT(out);
+    bytes_append(&out.bytes, "BBKE", 4);
+    struct backup_envelope envelope = {.key_pair_id = wire_str("retired")};
+    assert_int_equal(wire_encode(&wire_backup_envelope, 0, &envelope, &out), ERR_NONE);
+    wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
+    return (struct slice){.data = arena_dup(&arena, out.bytes.data, out.bytes.size),
+                          .size = out.bytes.size};
+}
+
+/* Starts a new writer, whose reads of a deleted topic's description fail with the store's `error`,
+ * or else for lack of the key pair. Returns the topic id. */
 static struct uuid leave_unreadable_description(enum err error)
 {
     start_cluster(1, ONE_BROKER);
@@ -449,6 +462,9 @@ static struct uuid leave_unreadable_description(enum err error)
     brokers_set_topic_config(t, "deleted", "deleted.topic.retention.ms", "0");
     brokers_delete_topic(t, "deleted");
     brokers_run(t, 2 * RESUME_MS);
+    for (size_t i = 0; error == ERR_NONE && i < left_over.count; i++) {
+        left_over.items[i].content = make_envelope_of_retired_key_pair();
+    }
     put_objects(left_over);
     sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
                                                          .key_part = folder,
@@ -459,10 +475,9 @@ static struct uuid leave_unreadable_description(enum err error)
     return id;
 }
 
-/* ERR_INVALID is also the result for a description whose key pair has been retired. */
 static void an_unreadable_left_over_description_does_not_stop_the_backup(void **state UNUSED)
 {
-    leave_unreadable_description(ERR_INVALID);
+    leave_unreadable_description(ERR_NONE);
     assert_no_failure();
 }
 
