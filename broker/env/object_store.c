@@ -289,9 +289,14 @@ enum err object_store_list_after(const struct object_call *call, const char *fol
     return ERR_NONE;
 }
 
+bool object_store_is_narrow_denial(const struct object_store *store, enum err error)
+{
+    return error == ERR_ACCESS && store->accepts_credentials;
+}
+
 bool object_store_forbids_listing(const struct object_store *store, enum err error)
 {
-    return error == ERR_ACCESS && !store->has_listed;
+    return object_store_is_narrow_denial(store, error) && !store->has_listed;
 }
 
 static enum err check_round_trip(const struct object_call *call, const char *key,
@@ -310,7 +315,7 @@ static enum err check_round_trip(const struct object_call *call, const char *key
     return ERR_NONE;
 }
 
-enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
+static enum err check_calls(const struct object_call *call, const char *key, struct err_text *text)
 {
     struct short_key short_key;
     /* This reveals a wrong bucket. A put would not, because SeaweedFS then creates the bucket. */
@@ -325,4 +330,12 @@ enum err object_store_check(const struct object_call *call, const char *key, str
     enum err deleted = object_store_delete(call, key, e == ERR_NONE ? text : NULL);
     RETURN_IF_ERROR(e);
     return deleted;
+}
+
+enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
+{
+    enum err e = check_calls(call, key, text);
+    /* Deletions must go on in a full store. */
+    call->store->accepts_credentials = e == ERR_NONE || e == ERR_NO_SPACE;
+    return e;
 }

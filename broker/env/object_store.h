@@ -11,15 +11,15 @@
  *
  * A call retries temporary failures a few times, and then returns one of these errors:
  *   ERR_NOT_FOUND    The bucket exists, but the object does not.
- *   ERR_ACCESS       There are no credentials, or the store rejects them or denies the operation.
- *                    S3 may say so of a missing object. Azure never does, and returns ERR_IO.
- *   ERR_INVALID      The key, the bucket or a setting is wrong.
- *   ERR_TOO_LARGE    The store does not accept the key.
+ *   ERR_ACCESS       The store denies this operation on this key. S3 may say so of a missing
+ * object, and some of its servers of a wrong secret. On Azure, the object is protected. ERR_INVALID
+ * The key, the bucket or a setting is wrong. ERR_TOO_LARGE    The store does not accept the key.
  *   ERR_CORRUPT      A checksum, size or range differs from the expected one.
  *   ERR_CANCELLED    The call or the store was cancelled.
- *   any other        The store is unreachable, slow, full or failing. Try again later.
- * `text` (if not NULL) receives the operation, the location, the key, the cause and the remedy, and
- * never a secret. A put or a deletion that failed may still take effect, even later. */
+ *   any other        The store is unreachable, slow, full or failing, or the credentials are
+ * missing or rejected. Try again later. `text` (if not NULL) receives the operation, the location,
+ * the key, the cause and the remedy, and never a secret. A put or a deletion that failed may still
+ * take effect, even later. */
 #pragma once
 
 #include "broker/env/env.h"
@@ -85,6 +85,7 @@ struct object_store {
     const char *location; /* For messages: "bucket logs at https://s3.example.com". */
     _Atomic bool cancelled;
     _Atomic bool has_listed;
+    _Atomic bool accepts_credentials; /* According to the last object_store_check(). */
 };
 
 /* Creates a store without any I/O, and copies what it needs from `config`. Event loop only. */
@@ -186,8 +187,12 @@ enum err object_store_list(const struct object_call *call, const char *folder,
 enum err object_store_list_after(const struct object_call *call, const char *folder,
                                  const char *start_after, struct object_listing *listing,
                                  struct err_text *text);
-/* Returns true if `error` is ERR_ACCESS, and no listing has succeeded since the store was opened.
- * After a success, a denial is a fault, which must not be taken for a narrow access policy. */
+/* Returns true if `error` is ERR_ACCESS although the last object_store_check() was allowed. Only
+ * then can the cause be a narrow access policy, and not a store that denies every request. */
+bool object_store_is_narrow_denial(const struct object_store *store, enum err error);
+/* Returns true if `error` is such a denial, and no listing has succeeded since the store was
+ * opened. After a success, a denial is a fault, which must not be taken for a narrow access policy.
+ */
 bool object_store_forbids_listing(const struct object_store *store, enum err error);
 /* Returns the entry with this name, or NULL. */
 const struct object_entry *object_listing_find(const struct object_listing *listing,

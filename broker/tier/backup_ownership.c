@@ -67,6 +67,14 @@ static void note_description(struct ownership_task *task)
     }
 }
 
+/* Without s3:ListBucket, Amazon S3 denies the read of a missing object. Revoked credentials can
+ * look the same, so the store must pass a check after the first denial. */
+static bool may_be_concealed(const struct tier *tier, enum err error)
+{
+    return object_store_is_narrow_denial(tier->store, error) &&
+           tier->check.finished_ms > tier->ownership.denied_since_ms;
+}
+
 static void ownership_finished(void *ctx)
 {
     struct ownership_task *task = ctx;
@@ -85,8 +93,12 @@ static void ownership_finished(void *ctx)
             is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
     }
     note_description(task);
-    /* Without s3:ListBucket, Amazon S3 denies the read of a missing object. */
-    bool is_doubtful = task->error == ERR_ACCESS || task->error == ERR_CORRUPT;
+    if (task->error != ERR_ACCESS) {
+        ownership->denied_since_ms = 0;
+    } else if (ownership->denied_since_ms == 0) {
+        ownership->denied_since_ms = env_now_ms(tier->env);
+    }
+    bool is_doubtful = may_be_concealed(tier, task->error) || task->error == ERR_CORRUPT;
     if (ownership->foreign_owner != NULL) {
         err_set(
             &task->text,

@@ -58,6 +58,7 @@ static void check_finished(void *ctx)
     if (tier->is_stopping) {
         return;
     }
+    check->finished_ms = env_now_ms(tier->env);
     if (task->error != ERR_NONE) {
         env_log(tier->env, was_failing ? LOGGER_DEBUG : LOGGER_ERROR,
                 "tiered storage: the object store is not usable, so segments stay on the local "

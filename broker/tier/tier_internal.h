@@ -156,6 +156,7 @@ struct copier {
 
 struct store_check {
     bool is_running;
+    int64_t finished_ms;
     struct backoff backoff;
     struct env_timer timer;
 };
@@ -209,6 +210,7 @@ struct ownership {
     bool is_running;
     int64_t read_ms; /* When the last read of the owner object began. */
     int64_t permitted_until_ms;
+    int64_t denied_since_ms; /* 0 unless the store has denied the last read. */
     char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
     struct backoff backoff;
     struct logger_limit warning;

@@ -566,6 +566,27 @@ static void tiering_needs_no_listing(void **state)
     tiered_await_objects(t, 0);
 }
 
+static void only_a_narrow_policy_excuses_an_unread_owner(void **state UNUSED)
+{
+    struct sim_store_fault narrow = {.op_mask = 1U << SIM_STORE_LIST | 1U << SIM_STORE_GET,
+                                     .key_part = BACKUP_FOLDER,
+                                     .error = ERR_ACCESS};
+    start_cluster(ONE_BROKER);
+    brokers_run(t, 3000);
+    assert_true(ownership_permits(first_tier()));
+    sim_store_set_fault(t->sim,
+                        (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .error = ERR_ACCESS});
+    brokers_run(t, ownership_permit_ms(first_tier()) + 100);
+    assert_false(ownership_permits(first_tier()));
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    brokers_run(t, 3000);
+    assert_false(ownership_permits(first_tier()));
+    sim_store_set_fault(t->sim, narrow);
+    brokers_run(t, 15000);
+    assert_true(ownership_permits(first_tier()));
+}
+
 static void check_deletion_outlasts_denial(enum sim_store_op op)
 {
     start_cluster(ONE_BROKER);
@@ -1359,6 +1380,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
+        cmocka_unit_test_teardown(only_a_narrow_policy_excuses_an_unread_owner, end_cluster),
         cmocka_unit_test_teardown(a_denied_deletion_of_a_description_is_repeated, end_cluster),
         cmocka_unit_test_teardown(a_denied_listing_only_delays_the_deletion_of_a_description,
                                   end_cluster),

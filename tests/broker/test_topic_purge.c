@@ -270,6 +270,27 @@ static void the_store_is_awaited_and_searched(UNUSED void **state)
     assert_null(tiered_find_object(t, UUID_TEXT(&id), ""));
 }
 
+/* Some S3 servers have one error code for a wrong secret and for a missing permission. */
+static void a_store_that_denies_everything_is_awaited(UNUSED void **state)
+{
+    t = tiered_brokers_new(1, ONE_BROKER,
+                           (const char *const[]){"deleted.topic.retention.ms=3600000", NULL});
+    id = tiered_create_topic(t, "t");
+    brokers_run(t, 5000);
+    const char *key = arena_printf(&arena, "t-%s/0/late.log", UUID_TEXT(&id));
+    sim_store_put(t->sim, key, SECRET, sizeof SECRET);
+    brokers_stop(t, 1);
+    sim_store_set_fault(t->sim,
+                        (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .error = ERR_ACCESS});
+    brokers_start(t, 1);
+    brokers_run(t, 3000);
+    delete_and_purge();
+    brokers_run(t, 15000);
+    tiered_set_outage(t, false);
+    await_erasure();
+    assert_null(sim_store_peek(t->sim, key));
+}
+
 /* Seed 68005950: a broker that could not read the remote log metadata took a finished segment for
  * leftover objects, and deleted them without DELETE_SEGMENT_STARTED. */
 static void objects_are_kept_until_the_metadata_is_read(UNUSED void **state)
@@ -346,6 +367,7 @@ TEST_MAIN()
         TEST(an_offline_directory_is_named),
         TEST(a_broker_of_other_software_is_named),
         TEST(the_store_is_awaited_and_searched),
+        TEST(a_store_that_denies_everything_is_awaited),
         TEST(objects_are_kept_until_the_metadata_is_read),
         TEST(a_full_table_gives_up_only_finished_purges),
         TEST(a_listing_of_several_slices_has_each_purge_once),

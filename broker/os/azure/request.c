@@ -21,10 +21,10 @@ static const struct store_failure FAILURES[] = {
     {"AuthorizationSourceIPMismatch", 0, ERR_ACCESS, false, REMEDY_FIREWALL},
     {"BlobArchived", 0, ERR_IO, false, REMEDY_ARCHIVE},
     {"BlobBeingRehydrated", 0, ERR_IO, false, REMEDY_ARCHIVE},
-    {"BlobImmutableDueToPolicy", 0, ERR_INVALID, false, REMEDY_PROTECTION},
-    {"BlobImmutableDueToLegalHold", 0, ERR_INVALID, false, REMEDY_PROTECTION},
-    {"SnapshotsPresent", 0, ERR_INVALID, false, REMEDY_PROTECTION},
-    {"LeaseIdMissing", 0, ERR_INVALID, false, REMEDY_PROTECTION},
+    {"BlobImmutableDueToPolicy", 0, ERR_ACCESS, false, REMEDY_PROTECTION},
+    {"BlobImmutableDueToLegalHold", 0, ERR_ACCESS, false, REMEDY_PROTECTION},
+    {"SnapshotsPresent", 0, ERR_ACCESS, false, REMEDY_PROTECTION},
+    {"LeaseIdMissing", 0, ERR_ACCESS, false, REMEDY_PROTECTION},
     {"Md5Mismatch", 0, ERR_CORRUPT, true, REMEDY_NETWORK},
     {"OperationTimedOut", 0, ERR_TIMEOUT, true, REMEDY_WAIT},
 };
@@ -134,7 +134,7 @@ const struct store_protocol AZURE_PROTOCOL = {
     .prepare = prepare_request,
     .failures = FAILURES,
     .failure_count = ARRAY_LENGTH(FAILURES),
-    .denial = ERR_IO,
+    .document_max_bytes = 16 << 20, /* Azure lists up to 100,000 staged blocks at once. */
     .remedies = {
         [REMEDY_BUCKET] =
             "create the container, or correct rsm.config.storage.azure.container.name",

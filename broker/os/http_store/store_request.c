@@ -5,9 +5,8 @@
 
 enum {
     ATTEMPTS_MAX = 4,
-    FIRST_BACKOFF_MS = 50,         /* Each later one is four times as long. */
-    RETRY_WINDOW_MS = 45000,       /* No attempt starts later, unless the settings give a limit. */
-    DOCUMENT_MAX_BYTES = 16 << 20, /* Azure lists up to 100,000 staged blocks at once. */
+    FIRST_BACKOFF_MS = 50,   /* Each later one is four times as long. */
+    RETRY_WINDOW_MS = 45000, /* No attempt starts later, unless the settings give a limit. */
     CLOCK_TOLERANCE_MS = 240000
 };
 
@@ -108,6 +107,10 @@ static enum err explain_response(struct store_exchange *x, struct err_text *text
     struct store_failure failure = classify_failure(x);
     const char *code = x->response->code;
     const char *message = xml_find(&x->response->xml, "Message");
+    const char *trailer = strstr(message, "\nRequestId:"); /* Azure appends an id and a time. */
+    if (trailer != NULL) {
+        message = arena_printf(x->arena, "%.*s", (int)(trailer - message), message);
+    }
     bool has_message = message[0] != '\0' && !reveals_credentials(message, &x->credentials);
     const char *remedy = get_remedy(x, failure.remedy);
     if (failure.remedy == REMEDY_CREDENTIALS || failure.remedy == REMEDY_FIREWALL ||
@@ -123,6 +126,9 @@ static enum err explain_response(struct store_exchange *x, struct err_text *text
     if (failure.error == ERR_ACCESS) {
         credentials_note_rejection(&x->store->credentials);
     }
+    x->is_key_denied =
+        failure.remedy == REMEDY_PROTECTION ||
+        (failure.remedy == REMEDY_PERMISSION && x->store->protocol->conceals_missing_objects);
     x->may_retry = correct_clock(x) || failure.is_temporary;
     return failure.error;
 }
@@ -181,12 +187,14 @@ static enum err attempt_request(struct store_exchange *x, int64_t timeout_ms, st
 {
     const struct store_request *request = x->request;
     x->may_retry = false;
+    x->is_key_denied = false;
     x->clock_offset_ms = x->store->clock_offset_ms;
     struct http_request http = {.method = request->method,
                                 .body = request->body,
                                 .body_size = request->body_size,
-                                .max_response_bytes =
-                                    request->out != NULL ? request->max_bytes : DOCUMENT_MAX_BYTES,
+                                .max_response_bytes = request->out != NULL
+                                                          ? request->max_bytes
+                                                          : x->store->protocol->document_max_bytes,
                                 .timeout_ms = timeout_ms,
                                 .cancelled = {&x->call->store->cancelled, x->call->cancelled}};
     RETURN_IF_ERROR(x->store->protocol->prepare(x, &http, text));
@@ -264,7 +272,8 @@ enum err store_request_send(const struct object_call *call, const struct store_r
         delay_ms += now_ms % delay_ms / 2; /* Jobs that failed together do not retry together. */
         elapsed_ms = (now_ms > start_ms ? now_ms - start_ms : 0) + delay_ms;
         if (e == ERR_NONE || !x.may_retry || attempt == ATTEMPTS_MAX || elapsed_ms >= window_ms) {
-            return e == ERR_ACCESS ? store->protocol->denial : e;
+            /* Callers may take ERR_ACCESS for a missing or protected object, and go on. */
+            return e == ERR_ACCESS && !x.is_key_denied ? ERR_IO : e;
         }
         back_off(call, delay_ms);
         if (object_call_is_cancelled(call)) {

@@ -59,6 +59,7 @@ struct store_exchange {
     const char *content_md5;  /* NULL without a body. */
     int64_t clock_offset_ms;  /* With which the attempt is signed. */
     bool may_retry;
+    bool is_key_denied; /* A denial may concern only this key, and not the credentials. */
 };
 
 enum store_remedy {
@@ -101,9 +102,8 @@ struct store_protocol {
     enum err (*prepare)(struct store_exchange *x, struct http_request *http, struct err_text *text);
     const struct store_failure *failures; /* These precede the usual meanings of a status. */
     size_t failure_count;
-    /* The error for missing, rejected or insufficient credentials. Callers may take ERR_ACCESS for
-     * a missing object, so only a service that conceals missing objects uses it. */
-    enum err denial;
+    bool conceals_missing_objects; /* It reports a missing permission in place of their absence. */
+    size_t document_max_bytes;     /* Of an XML response. */
     const char *remedies[STORE_REMEDIES];
 };
 

@@ -290,7 +290,7 @@ static void instance_credentials_are_renewed(void **state)
     reopen();
     setenv("AWS_EC2_METADATA_V1_DISABLED", "true", 1);
     SCRIPT({"PUT *", 0, NULL, NULL});
-    expect(delete_key(), ERR_ACCESS, "no credentials were found; set rsm.config");
+    expect(delete_key(), ERR_IO, "no credentials were found; set rsm.config");
     SCRIPT(token, role, {"GET */role *", 200, TEMPORARY("ONE", "01:00:00"), NULL},
            {"DELETE *security-token:t\n*=ONE/*", 204, NULL, NULL});
     expect(delete_key(), ERR_NONE, "");
@@ -306,7 +306,7 @@ static void instance_credentials_are_renewed(void **state)
     expect(delete_key(), ERR_NONE, "");
     now_ms += 120 * 60000;
     SCRIPT(token, role, {"GET *", 200, TEMPORARY("A\\r\\nB", "09:00:00"), NULL});
-    expect(delete_key(), ERR_ACCESS, "from the instance metadata: the access key id");
+    expect(delete_key(), ERR_IO, "from the instance metadata: the access key id");
 }
 
 static void each_source_precedes_the_previous_ones(void **state)
@@ -349,7 +349,7 @@ static void each_source_precedes_the_previous_ones(void **state)
     setenv("AWS_ROLE_ARN", "arn:r", 1);
     reopen();
     SCRIPT({"POST *", 403, "<ErrorResponse>" ERROR("AccessDenied"), NULL});
-    expect(delete_key(), ERR_ACCESS, "STS responded with HTTP 403 AccessDenied");
+    expect(delete_key(), ERR_IO, "STS responded with HTTP 403 AccessDenied");
     SCRIPT({"POST https://sts.eu-west-1.amazonaws.com/ *RoleArn=arn%3Ar&*Token=a%2Bb", 200,
             "<R><AccessKeyId>WEB</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
             "<Expiration>2013-05-24T01:00:00.5Z</Expiration></R>",
@@ -369,7 +369,7 @@ static void each_source_precedes_the_previous_ones(void **state)
     config.credential_source = AWS_CREDENTIALS_INSTANCE;
     setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
     reopen();
-    expect(delete_key(), ERR_ACCESS, "AWS_EC2_METADATA_DISABLED");
+    expect(delete_key(), ERR_IO, "AWS_EC2_METADATA_DISABLED");
 }
 
 static enum err delete_with_config_file(const char *content)
@@ -410,7 +410,7 @@ static void a_profile_without_keys_leads_to_the_instance(void **state)
            "");
     setenv("AWS_PROFILE", "missing", 1);
     setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
-    expect(delete_with_config_file(""), ERR_ACCESS, "profile missing has no credentials");
+    expect(delete_with_config_file(""), ERR_IO, "profile missing has no credentials");
 }
 
 /* Source: AWS SDK for Java 2.x, ProfileCredentialsUtils at commit 09c61e29. */
@@ -428,7 +428,7 @@ static void an_unusable_profile_ends_the_search(void **state)
         {"[default]\nsso_session=a", "sso_session, which is not supported"},
         {"[default]\ncredential_process=a\n" KEYS("A"), "credential_process, which is not"}};
     for (size_t i = 0; i < sizeof FAILURES / sizeof FAILURES[0]; i++) {
-        expect(delete_with_config_file(FAILURES[i][0]), ERR_ACCESS, FAILURES[i][1]);
+        expect(delete_with_config_file(FAILURES[i][0]), ERR_IO, FAILURES[i][1]);
     }
 }
 
@@ -440,7 +440,7 @@ static void a_rejection_rereads_the_credentials_file(void **state)
     reopen();
     write_file("aws.access.key.id=OLD\nrsm.config.storage.aws.secret.access.key=s\n");
     SCRIPT({"*=OLD/*", 403, ERROR("InvalidAccessKeyId"), NULL});
-    expect(delete_key(), ERR_ACCESS, "come from rsm.config.storage.aws.credentials.file");
+    expect(delete_key(), ERR_IO, "come from rsm.config.storage.aws.credentials.file");
     write_file("aws.access.key.id=NEW\naws.secret.access.key=s\n");
     now_ms += 1000;
     SCRIPT({"*=NEW/*", 204, NULL, NULL});
@@ -495,7 +495,7 @@ static void requests_are_signed_with_the_time_of_the_store(void **state)
     expect(delete_key(), ERR_NONE, "");
     store_date = "";
     SCRIPT({"*", 403, ERROR("RequestTimeTooSkewed"), NULL});
-    expect(delete_key(), ERR_ACCESS, "synchronize the clocks");
+    expect(delete_key(), ERR_IO, "synchronize the clocks");
 }
 
 #define PAGE(content) "<ListBucketResult><Prefix>f/</Prefix>" content "</ListBucketResult>"
@@ -633,8 +633,11 @@ static void an_azure_refusal_is_not_a_missing_object(UNUSED void **state)
     expect(delete_key(), ERR_IO, "renew the credentials from the setting");
     SCRIPT({"*", 403, ERROR("AuthorizationPermissionMismatch"), NULL});
     expect(delete_key(), ERR_IO, "permission to delete (the role");
+    SCRIPT({"*", 403, "<Error><Message>No.\nRequestId:1\nTime:2</Message></Error>", NULL});
+    expect(delete_key(), ERR_IO, "the store says: No.");
+    assert_null(strstr(text.text, "RequestId"));
     SCRIPT({"*", 409, ERROR("SnapshotsPresent"), NULL});
-    expect(delete_key(), ERR_INVALID, "remove the blob's snapshots");
+    expect(delete_key(), ERR_ACCESS, "remove the blob's snapshots");
     store_date = "Fri, 24 May 2013 00:20:00 GMT";
     SCRIPT({"*", 403, ERROR("AuthenticationFailed"), NULL},
            {"*x-ms-date:Fri, 24 May 2013 00:20:00 GMT*", 404, ERROR("BlobNotFound"), NULL});
