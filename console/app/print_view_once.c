@@ -326,8 +326,10 @@ static int64_t allowance_ms(const struct once *o)
 static void on_snapshot(void *ctx, const struct model *m)
 {
     struct once *o = ctx;
-    if (m->loading && allowance_ms(o) > 0) {
-        session_set_deadline(&o->session, o->options->timeout_ms + allowance_ms(o));
+    /* A poll publishes its results only at its end, which frozen nodes delay in every stage. */
+    if (m->loading && !o->options->has_timeout) {
+        session_set_deadline(&o->session, o->options->timeout_ms + options_stage_ms(o->options) +
+                                              allowance_ms(o));
     }
 }
 

@@ -222,6 +222,9 @@ static void check_links(struct search *s)
 static void check_history(struct search *s)
 {
     char text[TEXT_MAX];
+    if (s->m->loading && s->m->history_source_count == 0) {
+        add_gap(s, GAP_INCOMPLETE, "the history could not be read in time");
+    }
     /* add_gap() ignores an empty text. */
     add_gap(s, GAP_INCOMPLETE, "%s", timeline_describe_sources(s->m, HISTORY_UNREAD, text));
     add_gap(s, GAP_INCOMPLETE, "%s", timeline_describe_sources(s->m, HISTORY_MISSING, text));
