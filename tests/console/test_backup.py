@@ -80,12 +80,25 @@ class Backup(unittest.TestCase):
         self.old.run('cluster check', 1)
         self.old.run('cluster check --wait')
         expect_after('topic create views 1 1', 'topic clicks and 1 more have no backup')
-        expect_after('topic alter-config clicks remote.backup.target.ms=-1 --confirm clicks', 'topic views has no backup')
+        expect_after('topic alter-config clicks remote.backup.target.ms=-1', 'topic views has no backup')
         expect_after('topic alter-config views remote.backup.target.ms=15m')
         expect_after('topic alter-config views remote.backup.target.ms remote.log.delete.on.disable=true --confirm views')
         expect_after('topic create carts 1 1', 'topic carts has no backup')
         expect_after('cluster alter-config remote.backup.target.ms=-1 --confirm cluster')
         expect_after('cluster alter-config remote.backup.target.ms=15m --confirm cluster')
+
+    @pytest.mark.slow
+    def test_only_the_end_of_a_possible_backup_needs_a_confirmation(self):
+        def warns(command):
+            return 'backups end' in self.old.attempt(command + ' remote.backup.target.ms=-1 --dry-run').stdout
+        for topic in 'clicks 1 1', 'views 1 1', 'orders 1 1 ' + TARGET, 'carts 1 1 remote.log.delete.on.disable=true':
+            self.old.run('topic create ' + topic)
+        self.assertNotIn('erased', self.old.run('topic alter-config views remote.backup.target.ms=-1'))
+        self.assertFalse(warns('cluster alter-config'))
+        for arguments in 'orders', 'carts', 'clicks remote.log.delete.on.disable=true':
+            self.assertIn('--confirm', self.old.attempt('topic alter-config %s remote.backup.target.ms=-1' % arguments).stderr)
+        self.old.run('cluster alter-config remote.backup.target.ms=15m --confirm cluster')
+        self.assertTrue(warns('topic alter-config clicks') and warns('cluster alter-config'))
 
     def test_set_up_as_in_the_guide(self):
         self.old.run('topic create orders 1 1')

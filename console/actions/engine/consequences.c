@@ -582,6 +582,22 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
     return parts;
 }
 
+/* Such a plan overrides the controller's protection of a backup that the console may not see. */
+static bool permits_erasing_backup(const struct action_plan *plan)
+{
+    bool leaves_no_target = false;
+    bool permits_erasure = false;
+    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
+        if (e->type == EFFECT_CHANGES_SETTING) {
+            leaves_no_target |=
+                record_loss_classify(e->key, NULL, e->new_value) == RETENTION_BACKUP;
+            permits_erasure |= str_equal(e->key, "remote.log.delete.on.disable") &&
+                               config_value_equal(e->new_value, "true");
+        }
+    }
+    return leaves_no_target && permits_erasure;
+}
+
 static void review_effects(struct action_plan *plan, const struct action *a, const struct model *m)
 {
     LOCAL_ARENA(scratch);
@@ -594,6 +610,7 @@ static void review_effects(struct action_plan *plan, const struct action *a, con
         }
     }
     r.stricter &= ~(1u << RETENTION_SETTINGS);
+    r.stricter |= permits_erasing_backup(plan) ? 1u << RETENTION_BACKUP : 0;
     struct survey_needs needs = {.parts = describe_effects(&r, &a->spec)};
     if (needs.parts != 0 && m->survey_id != a->survey_id) {
         request_survey(&r, &needs);

@@ -274,6 +274,10 @@ static bool is_barnabasd_config(const char *key)
         key);
 }
 
+/* barnabasd lists a backup target if the topic or the cluster has one. */
+static const struct model_setting no_backup = {
+    .name = "remote.backup.target.ms", .value = "-1", .source = "default"};
+
 const struct model_setting *alter_configs_find_topic_setting(const struct model_settings *s,
                                                              const char *key)
 {
@@ -282,6 +286,12 @@ const struct model_setting *alter_configs_find_topic_setting(const struct model_
         {.name = "remote.backup.history.ms", .source = "default"},
         {.name = "remote.backup.target.ms", .source = "default"}};
     const struct model_setting *now = model_find_setting(s, key);
+    const struct model_setting *erases = model_find_setting(s, "remote.log.delete.on.disable");
+    /* A Kafka broker omits an inherited target, so the controller must still protect the backup. */
+    if (now == NULL && str_equal(key, no_backup.name) && erases != NULL &&
+        config_value_equal(erases->value, "false")) {
+        return &no_backup;
+    }
     return now != NULL
                ? now
                : ARRAY_FIND(one, unlisted, ARRAY_LENGTH(unlisted), strcmp(one->name, key) == 0);
@@ -300,6 +310,9 @@ static const struct model_setting *find_setting(const struct action_spec *spec,
                                           : model_find_setting(s, key);
     if (now != NULL || resource_of(spec) != CONFIG_RESOURCE_BROKER) {
         return now;
+    }
+    if (str_equal(key, no_backup.name)) {
+        return &no_backup;
     }
     if (starts_with(key, prefix) && strchr(key + strlen(prefix), '.') != NULL) {
         const struct model_setting *base =
