@@ -6,7 +6,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 
-enum { ENDPOINT_CONTROLLERS = 2, USUAL_VOTERS = 3, INTERVAL_MS = 30000 };
+enum { ENDPOINT_CONTROLLERS = 2, USUAL_VOTERS = 3, INTERVAL_MS = 30000, CONFIRM_MS = 5000 };
 
 static bool is_voter_address(const struct broker *broker, const char *host, uint16_t port)
 {
@@ -45,9 +45,13 @@ static void on_done(void *ctx)
 {
     struct bootstrap_check *check = ctx;
     RELEASE_AND_NULL(voter_query_free, check->query);
+    /* A leader that has just left the quorum names itself until it has found its successor. */
+    bool is_foreign = check->next.foreign.text[0] != '\0';
+    check->is_foreign_confirmed = is_foreign && check->latest.foreign.text[0] != '\0';
     check->latest = check->next;
     check->next = (struct bootstrap_findings){0};
-    check->due_ms = env_now_ms(check->broker->env) + INTERVAL_MS;
+    check->due_ms = env_now_ms(check->broker->env) +
+                    (is_foreign && !check->is_foreign_confirmed ? CONFIRM_MS : INTERVAL_MS);
 }
 
 /* A quorum that has shrunk, or was recovered from one survivor, still lists its former hosts. */
@@ -82,11 +86,13 @@ const char *bootstrap_check_poll(struct bootstrap_check *check)
                                        &request, &events, check);
     }
     const struct bootstrap_findings *found = &check->latest;
-    if (found->foreign.text[0] != '\0') {
+    if (check->is_foreign_confirmed) {
         return found->foreign.text;
     }
-    return found->absent.text[0] != '\0' && !knows_other_controller(broker) ? found->absent.text
-                                                                            : NULL;
+    /* A single address may be another name for this node, such as a Kubernetes Service. */
+    bool awaits_controller =
+        broker->settings->bootstrap_servers.count > 1 && !knows_other_controller(broker);
+    return awaits_controller && found->absent.text[0] != '\0' ? found->absent.text : NULL;
 }
 
 void bootstrap_check_reset(struct bootstrap_check *check)

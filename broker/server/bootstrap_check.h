@@ -18,6 +18,7 @@ struct bootstrap_check {
         struct err_text foreign; /* The server belongs to another quorum. */
         struct err_text absent;  /* The server does not respond as a member of any. */
     } latest, next;
+    bool is_foreign_confirmed; /* Each of the last two rounds has found a foreign server. */
 };
 
 /* Starts a round if one is due. Returns the finding of the last round, which is valid until the

@@ -478,7 +478,8 @@ void link_probes_set_trial(struct broker *broker, struct trial_channel controlle
 bool link_probes_find_failed_trial(const struct broker *broker, struct err_text *why)
 {
     HASH_FOREACH(link, broker->link_probes.links) {
-        if (!link->key.is_trial || !is_credential_failure(link->state)) {
+        /* A peer that is starting may not have loaded its credentials yet. */
+        if (!link->key.is_trial || !is_credential_failure(link->state) || link->is_peer_down) {
             continue;
         }
         /* If the same settings fail already, the peer may be at fault, and the link is reported. */

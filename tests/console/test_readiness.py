@@ -76,6 +76,15 @@ def test_a_standalone_controller_warns_until_another_joins():
 
 
 @pytest.mark.long
+def test_a_single_node_that_cannot_reach_its_own_bootstrap_address():
+    cluster = new_dynamic_quorum(1)
+    cluster.broker(1).settings.append('controller.quorum.bootstrap.servers=127.0.0.1:%d' % free_ports(1)[0])
+    cluster.broker(1).format('--standalone').start()
+    output = console(cluster, 'cluster', 'check', '--sample', '12')  # The node checks itself every five seconds.
+    assert re.match('ok|warning', output) and 'second cluster' not in output
+
+
+@pytest.mark.long
 @pytest.mark.parametrize('cluster_id, finding', [(None, 'has another leader, node 2'), ('b3RoZXItY2x1c3Rlci1pZA', 'belongs to cluster b3Ro')])
 def test_two_standalone_controllers(cluster_id, finding):
     cluster = new_dynamic_quorum(2)
