@@ -22,6 +22,7 @@ SETTINGS = ('remote.log.storage.system.enable=true', 'rsm.config.storage.root=/m
             'log.retention.check.interval.ms=5000')
 TOPICS = {'orders': 'remote.backup.target.ms=1m', 'profiles': 'cleanup.policy=compact segment.ms=20s',
           'payments': 'remote.storage.enable=true segment.ms=20s'}
+NO_DEFAULT_BACKUP = 'barnabas cluster alter-config remote.backup.target.ms=-1 --confirm cluster'  # Only one topic needs a backup.
 PROVISION = 'barnabas user provision shop %s group=billing group=audit transactional-id=checkout' % ' '.join(
     'write={0} read={0}'.format(topic) for topic in TOPICS)
 SHIFTED_CLOCK = '[Service]\nEnvironment=LD_PRELOAD=/opt/libclock_shifter.so CLOCK_OFFSET_FILE=/opt/clock\n'
@@ -56,7 +57,7 @@ class Drill:
         for name in names:
             self.site.shell(guide_steps.block('setup.md', 'Three hosts', 2).replace('host1', name))
         self.site.shell('barnabas cluster check --wait --timeout 5m')
-        self.site.shell('barnabas cluster alter-config remote.backup.target.ms=-1 --confirm cluster')  # Only one topic needs a backup.
+        self.site.shell(NO_DEFAULT_BACKUP)
         for topic, configs in {**TOPICS, 'held': ''}.items():
             self.site.shell('barnabas topic create %s %d %s' % (topic, brokers, configs))
         self.site.shell('barnabas topic produce held kept && barnabas topic delete held --confirm held')

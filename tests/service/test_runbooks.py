@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.service import debian_hosts
-from tests.service.drill import PATIENCE_S, PROVISION, TOPICS, Drill
+from tests.service.drill import NO_DEFAULT_BACKUP, PATIENCE_S, PROVISION, TOPICS, Drill
 from tests.support import guide_steps
 from tests.support.cluster import wait_for
 from tests.support.downloads import confluent_kafka
@@ -196,6 +196,7 @@ def test_lost_metadata(archive, controllers):
     drill.expect_advice('unexplained data')
     drill.follow(5, 6)
     drill.shell('barnabas backup restore payments --as payments-older --no-groups')
+    drill.shell(NO_DEFAULT_BACKUP)
     for topic, configs in TOPICS.items():
         drill.shell('barnabas topic alter-config {0} {1} --confirm {0}'.format(topic, configs))
     drill.shell(PROVISION + ' --reuse-password')
