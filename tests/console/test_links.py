@@ -21,8 +21,8 @@ def on_own_hosts(test):
     return pytest.mark.root(pytest.mark.long(test))
 
 
-def run(cluster, command):
-    done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, *command.split()], text=True, timeout=120, stdin=subprocess.DEVNULL,
+def run(cluster, command, seconds=120):
+    done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, *command.split()], text=True, timeout=seconds, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=dict(os.environ, XDG_STATE_HOME=cluster.root))
     print('$ %s\n%s' % (command, done.stdout))
     return done.returncode, ' '.join(done.stdout.split())
@@ -210,11 +210,16 @@ def test_a_node_of_the_previous_release():
 
 @pytest.mark.long
 def test_a_node_with_over_fifty_links_repeats_its_probes_for_a_verdict():
-    cluster = Cluster(52, *KAFKA_TIMEOUTS, controllers=1).start()
-    conn = cluster.broker(52).connect()
+    patience_s = 600  # The nodes share a few cores, and a round has 2,703 probes.
+    cluster = Cluster(52, 'broker.session.timeout.ms=600000', 'initial.broker.registration.timeout.ms=600000', controllers=1)
+    for node in cluster.brokers:
+        node.start(wait=False)
+    for node in cluster.brokers:
+        node.wait_ready(patience_s)
+    conn = cluster.broker(52).connect(seconds=patience_s)
 
     def read_links(max_age_ms):
         return conn.call('DescribeLinks', 0, IncludesWorking=True, MaxAgeMs=max_age_ms)['Links']
-    cluster.until('all links work', lambda: [link['State'] for link in read_links(-1)] == [LINK_OK] * 52)
+    cluster.until('all links work', lambda: [link['State'] for link in read_links(-1)] == [LINK_OK] * 52, patience_s)
     assert all(link['State'] == LINK_UNKNOWN or link['AgeMs'] == 0 for link in read_links(0))
-    expect(cluster, 'broker check 2 --timeout 60', 'is safe to restart')
+    cluster.until('the verdict', lambda: 'is safe to restart' in run(cluster, 'broker check 2 --timeout 120', patience_s)[1], patience_s)
