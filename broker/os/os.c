@@ -58,20 +58,15 @@ void os_update_clock(struct os *os)
     }
 }
 
-static uint64_t os_random(struct env *env)
+/* With a buffer, a process that is resumed from a snapshot would repeat topic and segment ids. */
+static uint64_t os_random(struct env *env UNUSED)
 {
-    struct os *os = (struct os *)env;
-    if (os->random_left == 0) {
-        size_t got = 0;
-        while (got < sizeof os->random) {
-            ssize_t n = getrandom((uint8_t *)os->random + got, sizeof os->random - got, 0);
-            ASSERT(n > 0 || errno == EINTR);
-            got += n > 0 ? (size_t)n : 0;
-        }
-        os->random_left = OS_RANDOM_WORDS;
+    uint64_t word = 0;
+    for (size_t got = 0; got < sizeof word;) {
+        ssize_t n = getrandom((uint8_t *)&word + got, sizeof word - got, 0);
+        ASSERT(n > 0 || errno == EINTR);
+        got += n > 0 ? (size_t)n : 0;
     }
-    uint64_t word = os->random[--os->random_left];
-    os->random[os->random_left] = 0; /* Do not keep used random values in memory. */
     return word;
 }
 

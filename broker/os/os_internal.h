@@ -15,7 +15,6 @@
 
 enum {
     OS_SIGNALS = 3,
-    OS_RANDOM_WORDS = 64,
     OS_DRAIN_MS = 1000,
     OS_TRIM_EVERY_MS = 60 * 1000,
     OS_THREADS_MAX = 8,
@@ -149,9 +148,6 @@ struct os {
     int64_t trim_cpu_ms; /* The process CPU time when trim_timer last fired. */
     size_t free_buffer_bytes;
     int64_t timer_due_ms; /* The deadline of `timer`, or -1 if it is not set. */
-
-    uint64_t random[OS_RANDOM_WORDS];
-    size_t random_left;
 
     struct os_thread_pool pools[OS_POOLS];
     struct list disks;          /* The thread pools of each log directory. */

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "broker/env/http.h"
@@ -298,6 +299,25 @@ static void timers_and_deferred_callbacks(void **state)
     os_free(os);
 }
 
+static void a_copy_of_the_process_gets_other_random_values(void **state UNUSED)
+{
+    os = os_open(NULL, NULL);
+    uint64_t word = env_random(os_env(os));
+    int ends[2];
+    assert_int_equal(pipe(ends), 0);
+    pid_t child = fork();
+    if (child == 0) {
+        word = env_random(os_env(os));
+        _exit(write(ends[1], &word, sizeof word) != sizeof word);
+    }
+    close(ends[1]);
+    assert_int_equal(read(ends[0], &word, sizeof word), sizeof word);
+    close(ends[0]);
+    assert_int_equal(waitpid(child, NULL, 0), child);
+    assert_int_not_equal(env_random(os_env(os)), word);
+    os_free(os);
+}
+
 static int count_descriptors(void)
 {
     int count = 0;
@@ -341,6 +361,7 @@ static void object_store_threads_count_their_descriptors(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_copy_of_the_process_gets_other_random_values),
         SLOW_TEST(cmocka_unit_test(echo_server_handles_disconnects)),
         cmocka_unit_test(timers_and_deferred_callbacks),
         cmocka_unit_test(object_store_threads_count_their_descriptors),
