@@ -445,19 +445,21 @@ static enum kafka_error apply_policies(struct change *change)
     return error;
 }
 
-static void keep_former_history(const struct change *change)
+static enum kafka_error keep_former_history(struct change *change)
 {
+    enum kafka_error error = KAFKA_NONE;
     const struct image_config *changed = (const void *)change->changed.data;
     if (ARRAY_ANY(config, changed, change->changed.size / sizeof *changed,
                   str_equal(config->key, "remote.backup.history.ms"))) {
         struct image *next_image =
             controller_image_with(change->controller, change->records, change->first_record);
         if (next_image != NULL) {
-            backup_rows_keep_former_history(change->controller, next_image, change->name,
-                                            change->records);
+            error = backup_rows_keep_former_history(change->controller, next_image, change->type,
+                                                    change->name, change->records, &change->text);
         }
         image_free(next_image);
     }
+    return error;
 }
 
 static const char *describe_erasure(const struct change *change)
@@ -523,9 +525,6 @@ static struct wire_str finish_resource(struct change *change, enum kafka_error e
                                        bool validate_only)
 {
     log_result(change, error, validate_only);
-    if (error == 0 && change->type == IMAGE_RESOURCE_TOPIC) {
-        keep_former_history(change);
-    }
     bytes_free(&change->summary);
     bytes_free(&change->changed);
     if (error != 0 || validate_only) {
@@ -640,6 +639,7 @@ static void alter_resources(struct controller *controller, struct api_call *call
         } else if (error == 0 && change.type == IMAGE_RESOURCE_TOPIC) {
             error = apply_policies(&change);
         }
+        error = error != 0 ? error : keep_former_history(&change);
         *resource->error_code = error;
         *resource->error_message = finish_resource(&change, error, validate_only);
         task_count_items(controller, resource->entry_count);

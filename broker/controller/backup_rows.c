@@ -18,13 +18,20 @@
 
 enum { PRUNED_BACKUPS_MAX = 2000, LOST_BACKUPS_MAX = 500, NAMED_BORROWERS_MAX = 20 };
 
-static int64_t default_history_ms(const struct controller *controller)
+static const char history_key[] = "remote.backup.history.ms";
+
+/* Reads the dynamic values from `image`, because the settings follow only committed records. */
+static int64_t default_history_ms(const struct controller *controller, const struct image *image)
 {
-    const char *name = "remote.backup.history.ms";
     const struct broker_settings *settings = controller->config.settings;
-    return settings != NULL && settings_has_value(settings->values, name)
-               ? settings_long(settings->values, name)
-               : -1;
+    struct setting_info info;
+    bool is_in_file = settings != NULL && settings_info_of(settings->values, history_key, &info) &&
+                      info.text != NULL;
+    int64_t cluster_ms = backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, ""),
+                                            is_in_file ? strtoll(info.text, NULL, 10) : -1);
+    char node[16];
+    snprintf(node, sizeof node, "%d", (int)controller->config.node_id);
+    return backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, node), cluster_ms);
 }
 
 bool backup_rows_has_target(const struct controller *controller, const struct image_topic *topic)
@@ -41,7 +48,7 @@ static int64_t configured_history_ms(const struct controller *controller,
     const struct image *image = controller->image;
     return backup_rows_has_target(controller, topic)
                ? backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
-                                    default_history_ms(controller))
+                                    default_history_ms(controller, image))
                : 0;
 }
 
@@ -71,21 +78,19 @@ int64_t backup_rows_history_ms(const struct controller *controller, const struct
 static bool lowers_history(const struct controller *controller, const struct image *next_image,
                            const struct image_topic *topic)
 {
-    return backups_history_ms(
-               next_image, image_configs(next_image, IMAGE_RESOURCE_TOPIC, topic->name),
-               default_history_ms(controller)) < configured_history_ms(controller, topic);
+    return backups_history_ms(next_image,
+                              image_configs(next_image, IMAGE_RESOURCE_TOPIC, topic->name),
+                              default_history_ms(controller, next_image)) <
+           configured_history_ms(controller, topic);
 }
 
-void backup_rows_keep_former_history(const struct controller *controller,
-                                     const struct image *next_image, const char *name,
-                                     struct record_list *records)
+static void keep_topic_history(const struct controller *controller, const struct image_topic *topic,
+                               struct record_list *records)
 {
     const struct image *image = controller->image;
-    const struct image_topic *topic = image_topic_by_name(image, name);
     /* Half of the table stays free for purges. */
-    if (lowers_history(controller, next_image, topic) &&
-        stored_table_room(image, STORED_BACKUP_PURGES) >
-            stored_table_count(image, STORED_BACKUP_PURGES)) {
+    if (stored_table_room(image, STORED_BACKUP_PURGES) >
+        stored_table_count(image, STORED_BACKUP_PURGES)) {
         LOCAL_ARENA(arena);
         struct stored_purge row = read_purge_row(image, &topic->id, &arena);
         row.kept_until_ms = MAX(row.kept_until_ms, env_retention_start_ms(controller->env) +
@@ -94,20 +99,52 @@ void backup_rows_keep_former_history(const struct controller *controller,
     }
 }
 
+/* One row for the cluster would also delay the erasure of the topics that are created later. */
+enum kafka_error backup_rows_keep_former_history(const struct controller *controller,
+                                                 const struct image *next_image,
+                                                 enum image_resource type, const char *name,
+                                                 struct record_list *records, struct err_text *text)
+{
+    const struct image *image = controller->image;
+    if (type == IMAGE_RESOURCE_TOPIC) {
+        const struct image_topic *topic = image_topic_by_name(image, name);
+        /* The same request may lower the default that the topic now inherits. */
+        bool inherits = image_config_value(next_image, type, name, history_key) == NULL &&
+                        image_config_value(image, type, name, history_key) != NULL;
+        if (lowers_history(controller, next_image, topic) ||
+            (inherits && configured_history_ms(controller, topic) > 0)) {
+            keep_topic_history(controller, topic, records);
+        }
+    } else if (default_history_ms(controller, next_image) < default_history_ms(controller, image)) {
+        FOR_EACH_TOPIC(topic, image) {
+            if (!lowers_history(controller, next_image, topic)) {
+                continue;
+            }
+            if (records->count > CONTROLLER_RECORDS_PER_CALL_MAX) {
+                return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                                "one request cannot lower %s for over %d backed-up topics; first "
+                                "give some of them their own value",
+                                history_key, CONTROLLER_RECORDS_PER_CALL_MAX);
+            }
+            keep_topic_history(controller, topic, records);
+        }
+    }
+    return KAFKA_NONE;
+}
+
 const char *backup_rows_describe_erasure(const struct controller *controller,
                                          const struct image *next_image, enum image_resource type,
                                          const char *name)
 {
     const struct image *image = controller->image;
-    int64_t default_ms = default_history_ms(controller);
+    int64_t default_ms = default_history_ms(controller, image);
     if (type == IMAGE_RESOURCE_BROKER) {
-        const char *key = "remote.backup.history.ms";
-        const char *value = image_config_value(next_image, type, name, key);
+        const char *value = image_config_value(next_image, type, name, history_key);
         if (backups_default_target_ms(image) > 0 && backups_default_target_ms(next_image) <= 0) {
             return "; that ends the backups of the topics that use this default";
         }
         /* The controller does not know the values in the brokers' files. */
-        if (value == NULL && image_config_value(image, type, name, key) != NULL) {
+        if (value == NULL && image_config_value(image, type, name, history_key) != NULL) {
             return "; that later erases any recovery points beyond the remaining default";
         }
         return value != NULL &&

@@ -10,11 +10,14 @@ bool backup_rows_has_target(const struct controller *controller, const struct im
  */
 int64_t backup_rows_history_ms(const struct controller *controller,
                                const struct image_topic *topic);
-/* Adds at most one record, so that a deletion of the existing topic `name` does not erase the
- * points that its lower history in `next_image` still keeps. */
-void backup_rows_keep_former_history(const struct controller *controller,
-                                     const struct image *next_image, const char *name,
-                                     struct record_list *records);
+/* Adds a record for each topic whose history a change of the resource lowers in `next_image`, so
+ * that its deletion does not erase the points which the former value keeps. A topic `name` must
+ * exist. Returns POLICY_VIOLATION and sets `text` if the records do not fit into one request. */
+enum kafka_error backup_rows_keep_former_history(const struct controller *controller,
+                                                 const struct image *next_image,
+                                                 enum image_resource type, const char *name,
+                                                 struct record_list *records,
+                                                 struct err_text *text);
 /* Checks a change of the cluster's default target, and accepts any other config. `value` is NULL
  * for a removal. Returns INVALID_CONFIG and sets `text` if the change is refused. */
 enum kafka_error backup_rows_check_config(const struct controller *controller,

@@ -1337,6 +1337,26 @@ static void a_deletion_keeps_the_former_history(void **state UNUSED)
     tiered_await_objects(t, 0);
 }
 
+static void a_deletion_keeps_the_former_default_history(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.history.ms", "40000");
+    create_untiered_topic("delete");
+    brokers_produce(t, "t", 1);
+    brokers_run(t, TARGET_MS);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.history.ms", "0");
+    brokers_delete_topic(t, "t");
+    brokers_run(t, TARGET_MS);
+
+    create_untiered_topic("delete"); /* This topic has never had the former value. */
+    struct uuid id = leader()->key.topic_id;
+    brokers_delete_topic(t, "t");
+    brokers_run(t, 25000);
+    assert_false(backups_keep_deleted(first_tier()->config.image, &id));
+    assert_int_equal(tiered_object_count(t), OBJECTS);
+    tiered_await_objects(t, 0);
+}
+
 static void a_purge_ends_the_former_history(void **state UNUSED)
 {
     lower_history();
@@ -1414,6 +1434,7 @@ TEST_MAIN()
                                             end_cluster)),
         cmocka_unit_test_teardown(a_lower_history_applies_once_the_former_has_passed, end_cluster),
         cmocka_unit_test_teardown(a_deletion_keeps_the_former_history, end_cluster),
+        cmocka_unit_test_teardown(a_deletion_keeps_the_former_default_history, end_cluster),
         cmocka_unit_test_teardown(a_purge_ends_the_former_history, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
