@@ -23,6 +23,7 @@
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
+#include "broker/tier/backup_timeline.h"
 #include "common/base/runbooks.h"
 #include "common/wire/messages/held_topic.h"
 
@@ -385,6 +386,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     p->base_offset = committed->base_offset;
     p->last_offset = committed->last_offset;
     p->reader.in = wire_in_of(p->batches, committed->size_bytes);
+    timeline_note_batches(broker->tier, p->batches, committed->size_bytes);
     run_slice(&p->resume);
 }
 

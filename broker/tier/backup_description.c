@@ -197,6 +197,13 @@ static bool may_describe(const struct tiered_partition *partition)
                               partition->key.partition) != NULL;
 }
 
+/* After a revert, the comparison with the backup needs batches that compaction could remove. */
+static void delay_compaction(struct tiered_partition *partition, bool is_needed)
+{
+    bool delays = is_needed || partition->tier->ownership.watch.state == WATCH_QUIET;
+    log_delay_compaction(partition->log, delays ? COMPACTION_DELAY_MAX_MS : 0);
+}
+
 /* Plans the chain, and does what its completion needs. Returns true if it may be described. */
 static bool prepare_chain(struct description_state *description, struct chain *chain)
 {
@@ -217,7 +224,7 @@ static bool prepare_chain(struct description_state *description, struct chain *c
         log_roll(partition->log);
     }
     if (tier_mode_mirrors_log(partition->mode)) {
-        log_delay_compaction(partition->log, plan.delays_compaction ? COMPACTION_DELAY_MAX_MS : 0);
+        delay_compaction(partition, plan.delays_compaction || description->may_have_loss);
     }
     return plan.is_describable;
 }
@@ -288,6 +295,9 @@ void description_review(struct tiered_partition *partition)
 {
     struct description_state *description = partition->description;
     struct chain chain = {0};
+    if (partition->log != NULL && partition->tier->ownership.watch.state == WATCH_QUIET) {
+        delay_compaction(partition, true);
+    }
     if (description != NULL && prepare_step(description, &chain) != STEP_NONE &&
         !description->is_running && list_empty(&description->node)) {
         list_push(&partition->tier->descriptions.waiting, &description->node);
@@ -313,7 +323,7 @@ void description_update_role(struct tiered_partition *partition)
         return;
     }
     struct tiered_replica_state state = partition->ops->state(partition->replica);
-    log_delay_compaction(partition->log, 0);
+    delay_compaction(partition, false);
     if (state.is_leader) {
         description = partition->description = mem_zalloc(sizeof *description);
         description->partition = partition;

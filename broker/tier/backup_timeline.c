@@ -8,6 +8,8 @@
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
  * writer keeps what it finds, and goes on in the next timeline (format/backup_objects.h). The
  * controller records the topics that only the store has as deleted topics that never expire. */
+#include "broker/tier/backup_timeline.h"
+
 #include "broker/metadata/held_topics.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_catalog.h"
@@ -17,11 +19,63 @@
 enum { CATCH_UP_MS = 3000 };
 enum { LOST_TOPICS_MAX = 500 }; /* A later search finds the others. */
 
+enum { RECENT_BATCHES_KEPT = 16384 }; /* Up to twice as many are in memory. */
+
+/* A controller that is resumed with its memory stays in its epoch, so only the content of a batch
+ * tells its two histories apart. */
+struct batch_checksum {
+    int64_t base_offset;
+    int32_t last_offset_delta;
+    uint32_t checksum; /* 31 bits of the CRC, which also covers the timestamps. */
+};
+
+void timeline_note_batches(struct tier *tier, const uint8_t *batches, size_t size_bytes)
+{
+    if (tier == NULL) {
+        return;
+    }
+    __auto_type recent = &tier->recent_batches;
+    struct batch batch;
+    /* The caller reports a malformed batch when it applies the records. */
+    for (size_t at = 0;
+         at < size_bytes && batch_parse(batches + at, size_bytes - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        if (recent->count == 2 * (size_t)RECENT_BATCHES_KEPT) {
+            recent->count = RECENT_BATCHES_KEPT;
+            memcpy(recent->items, recent->items + recent->count,
+                   recent->count * sizeof *recent->items);
+        }
+        *MEM_PUSH(recent->items, recent->count, recent->capacity) =
+            (struct batch_checksum){batch.base_offset, batch.last_offset_delta, batch.crc >> 1};
+    }
+}
+
+/* Returns 0 if the batch with that record is unknown. */
+static int64_t find_batch_checksum(const struct tier *tier, int64_t offset)
+{
+    const struct batch_checksum *items = tier->recent_batches.items;
+    size_t count = tier->recent_batches.count;
+    size_t at = BISECT(i, count, items[i].base_offset + items[i].last_offset_delta < offset);
+    return at < count && items[at].base_offset <= offset ? items[at].checksum : 0;
+}
+
 struct metadata_stamp timeline_own_stamp(const struct tier *tier)
 {
+    int64_t offset = image_offset(tier->config.image);
     int32_t epoch = image_epoch(tier->config.image);
-    return (struct metadata_stamp){image_offset(tier->config.image), epoch,
-                                   tier->config.epoch_checksum(tier->config.ctx, epoch)};
+    int64_t checksum = tier->config.epoch_checksum(tier->config.ctx, epoch);
+    return (struct metadata_stamp){
+        offset, epoch, checksum < 0 ? -1 : find_batch_checksum(tier, offset) << 32 | checksum};
+}
+
+static bool is_contradicted(const struct tier *tier, struct metadata_stamp stamp)
+{
+    bool is_known = stamp.epoch_checksum >= 0;
+    int64_t theirs = is_known ? stamp.epoch_checksum >> 32 : 0;
+    int64_t ours = find_batch_checksum(tier, stamp.offset);
+    return (theirs != 0 && ours != 0 && theirs != ours) ||
+           tier->config.is_contradicted(tier->config.ctx, stamp.offset, stamp.epoch,
+                                        is_known ? stamp.epoch_checksum & UINT32_MAX : -1);
 }
 
 void timeline_end_doubt(struct stamp_doubt *doubt)
@@ -45,9 +99,7 @@ enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp
     if (own_offset >= doubt->offset || stamp.offset < doubt->offset) {
         timeline_end_doubt(doubt);
     }
-    if (doubt->state == DOUBT_SYNCED ||
-        tier->config.is_contradicted(tier->config.ctx, stamp.offset, stamp.epoch,
-                                     stamp.epoch_checksum)) {
+    if (doubt->state == DOUBT_SYNCED || is_contradicted(tier, stamp)) {
         return STAMP_FOREIGN;
     }
     if (stamp.offset <= own_offset) {
@@ -86,6 +138,11 @@ static void enter(struct tier *tier, enum watch_state state)
     if (state == WATCH_CLEAR && watch->state >= WATCH_QUIET) {
         env_warn(tier->env, "tiered storage: no copy of this cluster writes to the object store; "
                             "keeping the backup that the lost metadata has left, and going on");
+    }
+    if (state == WATCH_QUIET || watch->state == WATCH_QUIET) { /* That state delays compaction. */
+        for (struct tiered_partition *each = tier->by_key; each != NULL; each = each->hh.next) {
+            tiered_partition_wake(each);
+        }
     }
     watch->state = state;
     watch->entered_ms = env_now_ms(tier->env);

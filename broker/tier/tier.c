@@ -364,6 +364,7 @@ void tier_free(struct tier *tier)
     tier_reset_backoff(&tier->ownership.backoff);
     mem_free(tier->ownership.foreign_owner);
     mem_free(tier->restore_sources.items);
+    mem_free(tier->recent_batches.items);
     mem_free(tier);
 }
 

@@ -177,6 +177,8 @@ struct remote_scrubber {
 struct metadata_stamp {
     int64_t offset;
     int32_t epoch; /* 0 if only the offset is known. */
+    /* quorum_epoch_checksum(), or -1. Bits 32 to 62 identify the record's batch unless they are 0.
+     */
     int64_t epoch_checksum;
 };
 
@@ -270,6 +272,11 @@ struct tier {
     int64_t stop_deadline_ms;
     void (*stopped)(void *ctx);
     void *stopped_ctx;
+    struct {
+        struct batch_checksum *items;
+        size_t count;
+        size_t capacity;
+    } recent_batches; /* Of the metadata log, by offset. */
 };
 
 #define tier_log_line(tiered, level, format, ...)                                                  \

@@ -389,6 +389,32 @@ static void compaction_is_no_loss_and_hides_none(void **state UNUSED)
     }
 }
 
+/* The two histories share no segment, so only the batches can show that nothing is lost. */
+static void compaction_waits_for_the_comparison(void **state UNUSED)
+{
+    start_cluster(1, ONE_BROKER);
+    create_topic("t", 0);
+    brokers_set_topic_config(t, "t", "cleanup.policy", "compact");
+    brokers_set_topic_config(t, "t", "min.cleanable.dirty.ratio", "0");
+    produce_key("a");
+    assert_int_equal(described("t")->end_offset, 0);
+    take_snapshots();
+    restart(1);
+    assert_int_equal(described("t")->end_offset, 1);
+    revert();
+    assert_int_equal(tier_of(1)->ownership.watch.state, WATCH_QUIET);
+    tiered_set_outage(t, true); /* The watch lasts longer. */
+    produce_key("a");
+    struct log *log = brokers_replica(t, 1, "t")->log;
+    log_roll(log);
+    brokers_run(t, RESUME_MS);
+    tiered_set_outage(t, false);
+    brokers_run(t, RESUME_MS);
+    assert_int_equal(described("t")->timeline, 1);
+    assert_null(find_loss("t"));
+    assert_int_equal(log_mapped_offset(log), 2);
+}
+
 static void an_unclean_leader_loads_nothing_from_the_lost_history(void **state UNUSED)
 {
     start_cluster(1, ONE_BROKER);
@@ -679,6 +705,54 @@ static void a_resumed_cluster_keeps_its_newer_backup(void **state UNUSED)
     }
 }
 
+/* The new writers have no memory of the store, and the controller has reached the backup's metadata
+ * offset again in the same epoch. */
+static void a_resumed_cluster_keeps_its_backup_when_leaders_move(void **state UNUSED)
+{
+    start_cluster(1, THREE_BROKERS);
+    create_topic("t", 3);
+    brokers_produce(t, "t", 7);
+    struct uuid new_id = create_topic("new", 3);
+    struct files bucket = find_objects("");
+    struct files new_objects = find_objects(UUID_TEXT(&new_id));
+    three_brokers_free(t);
+
+    start_cluster(1, THREE_BROKERS);
+    create_topic("t", 3);
+    sim_reseed(t->sim, 2);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) { /* A resumed kernel reseeds itself. */
+        uint8_t skipped[65536];
+        env_random_bytes(tier_of(id)->env, skipped, sizeof skipped);
+    }
+    tiered_set_outage(t, true);
+    for (char name[] = "a"; name[0] < 't'; name[0]++) {
+        brokers_create_topic(t, name);
+    }
+    for (int i = 0; i < 12; i++) { /* brokers_produce() would repeat the lost batches. */
+        assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", 77), KAFKA_NONE);
+    }
+    const char *moved[] = {"t", "__remote_log_metadata"};
+    FOR_EACH(topic, moved, ARRAY_LENGTH(moved)) {
+        int32_t leader = brokers_leader(t, *topic);
+        brokers_reassign(t, *topic, (int32_t[]){leader % 3 + 1, (leader + 1) % 3 + 1}, 2);
+        brokers_run(t, 2000);
+        assert_int_not_equal(brokers_leader(t, *topic), leader);
+    }
+    struct files older = find_objects("");
+    FOR_EACH_ITEM(object, older) {
+        sim_store_remove(t->sim, object->path);
+    }
+    put_objects(bucket);
+    tiered_set_outage(t, false);
+    brokers_run(t, RESUME_MS);
+    assert_unchanged(new_objects);
+    assert_true(backups_keep_deleted(image(), &new_id));
+    assert_no_failure();
+    assert_int_equal(described("t")->end_offset, 15);
+    const struct backup_partition_archive *loss = find_loss("t");
+    assert_int_equal(loss != NULL ? loss->end_offset : -1, 10);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -708,6 +782,9 @@ TEST_MAIN()
         cmocka_unit_test_teardown(retention_waits_for_the_comparison, end_cluster),
         cmocka_unit_test_teardown(a_loss_is_reported_without_a_stamp_or_an_epoch, end_cluster),
         cmocka_unit_test_teardown(a_resumed_cluster_keeps_its_newer_backup, end_cluster),
+        SLOW_TEST(cmocka_unit_test_teardown(a_resumed_cluster_keeps_its_backup_when_leaders_move,
+                                            end_cluster)),
+        cmocka_unit_test_teardown(compaction_waits_for_the_comparison, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
