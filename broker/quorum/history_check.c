@@ -66,7 +66,10 @@ static struct quorum_history_mark decode_mark(struct arena *arena, struct wire_b
     struct wire_in in = wire_in_of(field.data, field.size > 0 ? (size_t)field.size : 0);
     bool is_valid =
         field.size > 0 && wire_decode(&wire_quorum_history_mark, 0, &in, &mark, arena) == ERR_NONE;
-    return is_valid ? mark : (struct quorum_history_mark){0};
+    if (!is_valid) {
+        wire_defaults(&wire_quorum_history_mark, &mark);
+    }
+    return mark;
 }
 
 static bool is_contradicted(const struct quorum *quorum, struct history_mark own,

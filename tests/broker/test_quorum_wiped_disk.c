@@ -1,6 +1,8 @@
 /* Tests voters without a quorum-state file: a wiped voter must not vote too early, and a new
  * cluster must survive the loss of its first leader. */
+#include "broker/quorum/history_check.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/vote.h"
 #include "tests/broker/quorum_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -192,6 +194,22 @@ static void all_voters_elect_the_newest_copy(void **state)
     cluster_destroy(&cluster);
 }
 
+/* Apache Kafka sends no history mark, and its pre-vote must count while another voter is down. */
+static void a_voter_without_a_mark_is_no_old_copy(void **state UNUSED)
+{
+    cluster_init(&cluster, 81, 3, 0);
+    cluster_start(&cluster);
+    cluster_expect_progress(&cluster, 10000);
+    cluster_run(&cluster, NULL, 1000);
+    struct quorum *quorum = cluster_leader(&cluster)->quorum;
+    assert_true(quorum->old_copy.replicated_end > 0);
+    struct quorum_peer peer = {.api_key = WIRE_VOTE};
+    WIRE_MESSAGE(vote_response, response);
+    assert_true(history_check_response(quorum, quorum_committed_mark(quorum), &peer, &response));
+    assert_false(peer.is_old_copy);
+    cluster_destroy(&cluster);
+}
+
 static bool leads_after(const struct member *member, int32_t epoch)
 {
     return member->up && member->quorum != NULL && quorum_role(member->quorum) == QUORUM_LEADER &&
@@ -323,6 +341,7 @@ TEST_MAIN()
         cmocka_unit_test(restored_voter_does_not_elect_a_lagging_node),
         cmocka_unit_test(voters_recognize_an_old_copy),
         cmocka_unit_test(all_voters_elect_the_newest_copy),
+        cmocka_unit_test(a_voter_without_a_mark_is_no_old_copy),
         SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader)),
         SLOW_TEST(cmocka_unit_test(a_new_cluster_outlives_its_first_leader)),
         cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),
