@@ -82,7 +82,8 @@ groups:
         labels: {severity: critical, condition: leader_recovery_stalled}
         annotations:
           summary: >-
-            {{ $labels.instance }} does not serve {{ $value }} partition(s) until it has the other replicas' records.
+            {{ $labels.instance }} does not serve {{ $value }} partition(s) until it has read the other replicas or the object
+            store.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleaderrecoverystalled
 
       - alert: BarnabasStorageOffline

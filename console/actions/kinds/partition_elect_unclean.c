@@ -19,6 +19,11 @@
 #include "console/cluster/stored_copies.h"
 #include "console/base/clock.h"
 
+/* The metadata does not show that a leader waits for a replica or the object store. */
+static const char waiting_leader_hint[] =
+    "If a leader's recovery has stalled, set its topic's unclean.leader.election.enable=true to "
+    "accept the loss.";
+
 /* Brokers that have this setting also report their logs to the controller. */
 #define SET_ASIDE_CONFIG "log.set.aside.retention.ms"
 /* A broker loads records from the object store if it has this setting, and it is not 0. */
@@ -408,9 +413,10 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     if (plan->pending) {
         text_add(plan->notice, "Waiting for the replicas to report their logs.");
     } else if (plan->row_count == 0 && spec->partition >= 0) {
-        text_add(plan->notice, "Cannot elect: the partition already has a leader.");
+        text_add(plan->notice, "Cannot elect: the partition already has a leader. %s",
+                 waiting_leader_hint);
     } else if (plan->row_count == 0) {
-        PLAN_NOTHING_TO_DO(plan, "every partition has a leader.");
+        PLAN_NOTHING_TO_DO(plan, "every partition has a leader. %s", waiting_leader_hint);
     } else if (!plan->possible) {
         text_add(plan->notice, "Cannot elect: %s.", plan->rows[0].skip_reason);
     } else {

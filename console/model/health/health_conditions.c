@@ -463,16 +463,16 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_LEADER_RECOVERY] = {
         .key = "leader_recovery_stalled", .severity = MODEL_HEALTH_CRITICAL,
         .what = "leader recovery stalled",
-        .cause = "a restarted leader serves nothing until it has the other replicas' records",
-        .advice = "start the broker that this node's log names",
+        .cause = "a leader that may lack records waits for another replica or the object store",
+        .advice = "bring back the broker or store that this node's log names",
         .alerts[0] = {.name = "BarnabasLeaderRecoveryStalled", .duration = "2m",
             .expr = "barnabas_recovering_leaders > 0",
             .summary = "{{ $labels.instance }} does not serve {{ $value }} partition(s) until it "
-                "has the other replicas' records.",
-            .runbook = "The restarted broker [waits for another replica or copies from "
-                "it](repair.md#copies-of-disks), and its log names that broker. Start it. "
+                "has read the other replicas or the object store.",
+            .runbook = "The leader [waits for another replica or the object store, or copies from "
+                "it](repair.md#offline-partitions), and its log says which. Bring that back. "
                 "If it is gone for good, set the topic's `unclean.leader.election.enable=true` "
-                "to accept the loss of its records."}},
+                "until the partition is back, which accepts the loss of its records."}},
     [MODEL_REASON_DIR_FAILED] = {
         .key = "log_dir_failed", .severity = MODEL_HEALTH_WARNING,
         .what = "log dirs failed",
