@@ -24,8 +24,9 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 
-# A new pod has a new address, so it is not ready until caches have dropped the old one.
-dnsCacheSeconds: 30
+# A new pod has a new address. It is not ready until DNS caches have dropped the old one, and clients have given up
+# connecting to it. Each usually takes up to 30 seconds.
+readyDelaySeconds: 60
 terminationGracePeriodSeconds: 300
 
 # The Service of each pod, in a cluster with `cluster init --external`. The type is LoadBalancer, NodePort or ClusterIP.

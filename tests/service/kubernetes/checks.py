@@ -13,7 +13,7 @@ import time
 import types
 from pathlib import Path
 
-from tests.incidents.clients import Clients
+from tests.incidents.clients import CHANGE_METADATA, Clients
 from tests.support import guide_steps
 from tests.support.cluster import ANY_DISK_USAGE, wait_for
 from tests.support.downloads import confluent_kafka as kafka
@@ -25,7 +25,7 @@ ADDRESS = os.environ['ADDRESS']
 PATIENCE_S = 600
 PARTITIONS = 6
 IN_TEST = {
-    'image=IMAGE': 'image=localhost/barnabas:test,dnsCacheSeconds=$DNS_CACHE_SECONDS,external.type=NodePort,resources.requests.memory=256Mi',
+    'image=IMAGE': 'image=localhost/barnabas:test,readyDelaySeconds=$DNS_CACHE_SECONDS,external.type=NodePort,resources.requests.memory=256Mi',
     '--kubernetes': '--kubernetes --config {0} --external {1}:30000,{1}:30001,{1}:30002'.format(ANY_DISK_USAGE, ADDRESS),
     'init prod-3': 'init --external %s:30003 prod-3' % ADDRESS,
     'create namespace kafka': 'create namespace kafka; kubectl label namespace kafka pod-security.kubernetes.io/enforce=restricted'}
@@ -89,6 +89,11 @@ def apply_with_restarts():
     assert not before & pod_ids()
 
 
+class Applications(Clients):
+    def _change_metadata(self):
+        """The scenarios change the metadata. Each change of a broker's settings would also reload all its certificates."""
+
+
 class Ledger:
     """An idempotent producer with the delivery timeout of the Java client. Each record must be stored exactly once, and in order."""
 
@@ -102,8 +107,12 @@ class Ledger:
         if error:
             self.errors.append(error)
 
+    def on_error(self, error):
+        if 'timed out' in error.str():  # This explains a slow write.
+            print('        ', error.str())
+
     def write(self):
-        producer, count = kafka.Producer(self.config | {'enable.idempotence': True, 'delivery.timeout.ms': 120000}), 0
+        producer, count = kafka.Producer(self.config | {'enable.idempotence': True, 'delivery.timeout.ms': 120000}, error_cb=self.on_error), 0
         while not self.stopping.wait(0.1):
             producer.produce('ledger', b'%d' % count, partition=count % PARTITIONS, on_delivery=self.on_delivery)
             producer.poll(0)
@@ -257,13 +266,13 @@ def main():
     with contextlib.ExitStack() as stack:
         ledger = Ledger()
         stack.callback(ledger.stopping.set)
-        clients = Clients(types.SimpleNamespace(broker_nodes=[types.SimpleNamespace(node_id=n) for n in (1, 2, 3)], bootstrap='',
-                                                client_settings=settings_of('shop.kcat'), admin_settings=settings_of('prod/admin.kcat')))
+        clients = Applications(types.SimpleNamespace(broker_nodes=[types.SimpleNamespace(node_id=n) for n in (1, 2, 3)], bootstrap='',
+                                                     client_settings=settings_of('shop.kcat')))
         stack.callback(clients.close)
         for scenario in rolling_update, deleted_pod, empty_volume, cold_start, fourth_node, retirement, rotation:
             run_scenario(scenario)
             ended = time.monotonic()
-            until('every operation of the clients', lambda: clients.succeeded(ended) == set(clients.successes))
+            until('every operation of the clients', lambda: clients.succeeded(ended) == set(clients.successes) - {CHANGE_METADATA})
             print('        ', ledger.report())
         ledger.stop_and_verify()
     # These stop the cluster for as long as the operator takes.

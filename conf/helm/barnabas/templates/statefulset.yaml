@@ -73,7 +73,7 @@ spec:
             {{- end }}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics, scheme: HTTPS}
-            initialDelaySeconds: {{ .Values.dnsCacheSeconds }}
+            initialDelaySeconds: {{ .Values.readyDelaySeconds }}
             periodSeconds: 2
             timeoutSeconds: 5
           # /healthz fails only while the event loop is blocked. It succeeds during a recovery, and without a quorum.
