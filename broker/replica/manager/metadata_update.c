@@ -27,6 +27,14 @@ static void add_change(struct replica_manager *manager, enum change_kind kind,
     }
 }
 
+static bool applies_to_broker(const struct image_delta_configs *configs, int32_t broker_id)
+{
+    char id[16];
+    snprintf(id, sizeof id, "%" PRId32, broker_id);
+    return configs->type == IMAGE_RESOURCE_BROKER &&
+           (configs->name[0] == '\0' || strcmp(configs->name, id) == 0);
+}
+
 static void add_config_changes(struct replica_manager *manager, const struct image *image,
                                const struct image_delta *delta)
 {
@@ -38,7 +46,7 @@ static void add_config_changes(struct replica_manager *manager, const struct ima
         for (int32_t j = 0; topic != NULL && j < topic->partition_count; j++) {
             add_change(manager, CHANGE_CONFIG, &topic->id, j);
         }
-        has_broker_change |= delta->configs[i]->type == IMAGE_RESOURCE_BROKER;
+        has_broker_change |= applies_to_broker(delta->configs[i], manager->config.broker_id);
     }
     if (has_broker_change) { /* Topics inherit the broker's defaults. */
         throttle_load_rates(manager);
