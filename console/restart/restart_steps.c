@@ -292,8 +292,19 @@ static int await_command_lock(struct node_wait *w)
     return fd;
 }
 
+static void extend_timeout_on_progress(struct node_wait *w, int *fewest_lagging)
+{
+    int lagging = restart_count_lagging(w->seen->model, w->node->id);
+    /* A count of 0 may still describe the old process, and would hide all later progress. */
+    if (lagging > 0 && lagging < *fewest_lagging) {
+        *fewest_lagging = lagging;
+        w->since_ms = now_ms();
+    }
+}
+
 static bool await_command(struct node_wait *w, pid_t pid)
 {
+    int fewest_lagging = INT_MAX;
     int status = 0;
     pid_t ended;
     char *why = TEXT_FORMAT("it is still running, as process %d", (int)pid);
@@ -302,6 +313,10 @@ static bool await_command(struct node_wait *w, pid_t pid)
     do {
         if (!observe_process(w)) {
             return false;
+        }
+        /* `systemctl restart` returns only when the node has caught up. */
+        if (w->seen->model != NULL && shows_new_process(w->node, w->seen)) {
+            extend_timeout_on_progress(w, &fewest_lagging);
         }
     } while ((ended = waitpid(pid, &status, WNOHANG)) == 0 &&
              keep_waiting(w, "for the command", why));
