@@ -2,6 +2,7 @@
 import base64
 import json
 import re
+import shutil
 
 import pytest
 
@@ -52,6 +53,51 @@ def test_a_cluster_that_the_chart_cannot_run_is_refused(site, arguments, message
     assert not (site.root / 'prod').exists()
 
 
+# The API server keeps the first value of an entry. The format command prints its options.
+POD_ENVIRONMENT = r"""
+POD=prod-0 RELEASE=prod NAMESPACE=kafka ZONE_LABEL= KUBERNETES_SERVICE_HOST=api KUBERNETES_SERVICE_PORT=443
+curl() {
+    [[ $* =~ \ data:\ \{([^:]+):\ ([^}]+) ]]
+    local entry=entries/${BASH_REMATCH[1]} value=${BASH_REMATCH[2]}
+    [ -e "$entry" ] || echo "$value" >"$entry"
+    if [ "$(<"$entry")" = "$value" ]; then echo 200; else echo FieldManagerConflict >"$RESPONSE"; echo 409; fi
+}
+barnabasd() {
+    echo "$*"
+    [ ! -e interrupt ] || { rm interrupt; exit 1; }
+    mkdir volume/broker
+    grep ^cluster.id config/broker.ini | tr -d ' ' >volume/broker/meta.properties
+}
+"""
+
+
+def test_only_the_first_volume_of_each_cluster_creates_it(site):
+    script = (CHART / 'files/prepare.sh').read_text().replace('/etc/barnabas', 'config').replace('/var/lib/barnabas', 'volume').replace('/mnt/', '')
+
+    def prepare(status=0):
+        return site.run('bash', '-c', POD_ENVIRONMENT + script, status=status)
+
+    def erase(name):
+        shutil.rmtree(site.root / name)
+        (site.root / name).mkdir()
+    site.run('bash', '-ec', 'mkdir -p config volume entries secret api; ln -s . secret/..data; '
+                            'touch interrupt api/token secret/prod-0.initial-controllers')
+    settings = site.root / 'secret/prod-0.broker.ini'
+    settings.write_text('cluster.id = first\n')
+    assert '--initial-controllers' in prepare(status=1)
+    assert '--initial-controllers' in prepare()
+    assert prepare() == ''
+    erase('entries')
+    assert 'restored the entry' in prepare()
+    erase('volume')
+    assert '--no-initial-controllers' in prepare()
+
+    settings.write_text('cluster.id = second\n')
+    assert 'different cluster ids' in prepare(status=1)
+    erase('volume')
+    assert '--initial-controllers' in prepare()
+
+
 @pytest.mark.long
 @pytest.mark.kubernetes
 def test_lint_and_render(site):
@@ -67,12 +113,13 @@ def test_lint_and_render(site):
     assert 'ClusterRole\n' in plain and 'ClusterRole\n' not in render('--set', 'zoneLabel=')
     assert re.findall(r'nodePort: (\d+)', render('--set', 'external.type=NodePort')) == ['30001', '30002']
     assert 'runAsUser' not in render('--set', 'podSecurityContext.runAsUser=null')
+    assert '\n  prod-1.paused: "true"\n' in render('--set', 'pausedPods={prod-0,prod-1}')
     paths = ('imagePullSecrets[0].name storage.className resources.limits.cpu zoneLabel nodeSelector.a tolerations[0].key priorityClassName '
-             'external.annotations.a pausedPods[0] podAnnotations.a podLabels.a serviceAccountAnnotations.a env[0].name volumes[0].name '
+             'external.annotations.a podAnnotations.a podLabels.a serviceAccountAnnotations.a env[0].name volumes[0].name '
              'volumeMounts[0].name').split()
     rendered = render(*('--set=%s=marker-%d' % (path, index) for index, path in enumerate(paths)))
     assert {paths[int(index)] for index in re.findall(r'marker-(\d+)', rendered)} == set(paths)
     for option, message in {'--set=replicas=4': 'replicas', '--set=storage.size=100': 'size', '--set=image=': 'image is not set',
-                            '--namespace=other': 'are for kafka/prod'}.items():
+                            '--namespace=other': 'are for kafka/prod', '--set=pausedPods={prd-0}': 'not a pod of this release'}.items():
         assert message in render(option, status=1)
     assert 'cluster init --kubernetes' in site.run(helm, 'template', 'prod', CHART, status=1)

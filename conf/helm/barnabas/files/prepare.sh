@@ -48,11 +48,15 @@ set_rack() {
     printf '\nbroker.rack = %s\n' "$zone" >>"$CONFIG/broker.ini"
 }
 
+read_cluster_id() {
+    sed -n 's/^cluster\.id *= *\([^ ]*\).*/\1/p' "$1"
+}
+
 # claim_first_volume ID: records the node's first volume outside any volume, and fails if that was another one.
 # Server-side apply refuses to change a field of another manager, so one request tests and sets it.
 claim_first_volume() {
     local name=$RELEASE-first-volumes cluster_id status
-    cluster_id=$(sed -n 's/^cluster\.id *= *//p' "$CONFIG/broker.ini")
+    cluster_id=$(read_cluster_id "$CONFIG/broker.ini")
     status=$(call_api "namespaces/$NAMESPACE/configmaps/$name?fieldManager=$1" --request PATCH \
         --header 'Content-Type: application/apply-patch+yaml' \
         --data "{apiVersion: v1, kind: ConfigMap, metadata: {name: $name}, data: {$POD.$cluster_id: $1}}") || exit 1
@@ -83,6 +87,10 @@ while [ -e "/mnt/chart/$POD.paused" ]; do
 done
 if [ ! -e "$VOLUME/broker/meta.properties" ]; then
     format_volume
+elif [ "$(read_cluster_id "$VOLUME/broker/meta.properties")" != "$(read_cluster_id "$CONFIG/broker.ini")" ]; then
+    # If this volume counted as the first one, its replacement could never create the cluster.
+    fail "meta.properties on the volume data-$POD and the Secret $RELEASE have different cluster ids:" \
+        'apply the files of the original cluster, or see "Starting again" in kubernetes.md'
 elif [ -e "$CONFIG/initial-controllers" ] && claim_first_volume "$(</proc/sys/kernel/random/uuid)"; then
     echo "restored the entry of $POD in the ConfigMap $RELEASE-first-volumes"
 fi
