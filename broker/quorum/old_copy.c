@@ -1,6 +1,5 @@
 #include "broker/quorum/old_copy.h"
 
-#include "broker/quorum/peer_table.h"
 #include "broker/quorum/voter_set.h"
 
 enum { STORE_INTERVAL_MS = 60000 };
@@ -45,9 +44,11 @@ void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark 
     mark->log_end = log_assigned_end(quorum->log);
     mark->voter_ids.items = voter_ids;
     mark->voter_ids.count = 0;
-    FOR_EACH_VOTER(quorum, i) {
-        ASSERT(mark->voter_ids.count < QUORUM_VOTERS_MAX);
-        voter_ids[mark->voter_ids.count++] = quorum->peers[i].voter.id;
+    FOR_EACH(peer, quorum->peers, QUORUM_PEERS_MAX) {
+        if (peer->used && peer->is_voter) {
+            ASSERT(mark->voter_ids.count < QUORUM_VOTERS_MAX);
+            voter_ids[mark->voter_ids.count++] = peer->voter.id;
+        }
     }
 }
 
@@ -55,14 +56,11 @@ void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark 
 static bool is_voter_for_both(const struct quorum *quorum, const struct quorum_history_mark *mark)
 {
     const struct quorum_config *config = &quorum->config;
-    FOR_EACH_VOTER(quorum, i) {
-        if (quorum_voter_key_matches(&quorum->peers[i].voter, config->node_id,
-                                     &config->directory_id)) {
-            return ARRAY_ANY(id, mark->voter_ids.items, mark->voter_ids.count,
-                             *id == config->node_id);
-        }
-    }
-    return false;
+    return ARRAY_ANY(id, mark->voter_ids.items, mark->voter_ids.count, *id == config->node_id) &&
+           ARRAY_ANY(
+               peer, quorum->peers, QUORUM_PEERS_MAX,
+               peer->used && peer->is_voter &&
+                   quorum_voter_key_matches(&peer->voter, config->node_id, &config->directory_id));
 }
 
 void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
