@@ -18,7 +18,7 @@ struct history_event {
     int64_t count;            /* 0 means 1. */
     const char *principal;    /* "PRINCIPAL" or "PRINCIPAL at ADDRESS", or NULL. */
     const int64_t *key;       /* Identifies an event that several nodes record, or NULL. */
-    bool needs_unclean_election; /* Ignores the event unless the history has one of this topic. */
+    bool needs_unclean_election; /* Ignores the event unless the history has one of `partition`. */
 };
 
 struct history_recorder {

@@ -233,18 +233,22 @@ static int32_t source_of_principal(const char *principal)
     return (int32_t)crc32c(principal, is_whole ? strlen(principal) : (size_t)(address - principal));
 }
 
-static bool is_unclean_election_of(const struct history_stored_event *event, const void *topic)
+static bool is_unclean_election_of(const struct history_stored_event *event, const void *ctx)
 {
-    return event->kind == HISTORY_UNCLEAN_ELECTION && event_summary_covers(event, wire_str(topic));
+    const struct history_event *loss = ctx;
+    ASSERT(loss->partition != NULL);
+    /* An event about several partitions names only their topics. */
+    return event->kind == HISTORY_UNCLEAN_ELECTION &&
+           event_summary_covers(event, wire_str(loss->name)) &&
+           (event->partition < 0 || event->partition == *loss->partition);
 }
 
 static void on_event(struct history_recorder *recorder, const struct history_event *event,
                      const char *text)
 {
     struct node_history *self = CONTAINER_OF(recorder, struct node_history, recorder);
-    if (event->needs_unclean_election &&
-        event_store_find(self->store, HISTORY_CLASS_LOSSES, is_unclean_election_of, event->name) ==
-            NULL) {
+    if (event->needs_unclean_election && event_store_find(self->store, HISTORY_CLASS_LOSSES,
+                                                          is_unclean_election_of, event) == NULL) {
         return;
     }
     int32_t source =

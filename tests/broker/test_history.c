@@ -140,6 +140,27 @@ static void test_failover_is_recorded_once_and_is_no_loss(UNUSED void **state)
     three_brokers_free(t);
 }
 
+static void test_unclean_election_confirms_no_loss_of_another_partition(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(2, ONE_BROKER);
+    struct one_broker *b = brokers_get(t, 1);
+    int32_t partition = 0;
+    struct history_event event = {.kind = HISTORY_UNCLEAN_ELECTION,
+                                  .object_type = HISTORY_OBJECT_TOPIC,
+                                  .name = "t",
+                                  .partition = &partition};
+    history_record(b->broker->env, &event, "elected");
+    brokers_run(t, 2000);
+    event.kind = HISTORY_RECORDS_LOST;
+    event.needs_unclean_election = true;
+    for (partition = 1; partition >= 0; partition--) {
+        history_record(b->broker->env, &event, "discarded");
+        brokers_run(t, 2000);
+        expect(list(b), "discarded", partition == 0 ? 1 : 0);
+    }
+    three_brokers_free(t);
+}
+
 static void test_unclean_election_stays_until_acknowledged(UNUSED void **state)
 {
     struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
@@ -431,6 +452,7 @@ static void test_series_keep_an_incident_that_no_console_saw(UNUSED void **state
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_unclean_election_confirms_no_loss_of_another_partition),
         cmocka_unit_test(test_failover_is_recorded_once_and_is_no_loss),
         SLOW_TEST(cmocka_unit_test(test_unclean_election_stays_until_acknowledged)),
         SLOW_TEST(cmocka_unit_test(test_noise_displaces_only_itself)),

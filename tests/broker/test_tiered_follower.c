@@ -1,5 +1,6 @@
 /* Replicas of tiered topics: followers that skip remote records, and replicas that recover their
  * files from remote storage. Source: KIP-405, KIP-1023, and observations of Kafka 4.4.0. */
+#include "broker/history/node_history.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/follower/follower.h"
@@ -259,6 +260,36 @@ static void leader_without_epochs_or_local_records_loses_nothing(void **state)
     assert_int_equal(log_epoch_at(log_of(&c, c.leader), 0), epoch);
     assert_int_equal(log_end(log_of(&c, c.follower)), RECORDS);
     assert_int_equal(brokers_read(c.t, c.leader, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+/* The follower empties its log as a precaution, although the leader has all records. */
+static void follower_without_epochs_or_high_watermark_reports_no_loss(void **state UNUSED)
+{
+    struct cluster c = start(7, true);
+    struct one_broker *b = brokers_get(c.t, c.follower);
+    brokers_set_topic_config(c.t, TOPIC, "local.retention.ms", "1000");
+    brokers_produce(c.t, TOPIC, RECORDS);
+    tiered_await_local_start(c.t, c.follower, TOPIC, RECORDS);
+    brokers_run(c.t, 3000);
+    struct replica *replica = brokers_replica(c.t, c.follower, TOPIC);
+    struct env *env = replica->manager->env;
+    struct history_event election = {
+        .kind = HISTORY_UNCLEAN_ELECTION, .object_type = HISTORY_OBJECT_TOPIC, .name = TOPIC};
+    history_record(env, &election, "an earlier election");
+    int64_t losses = node_history_loss_count(node_history_of(env));
+    const char *dir = log_dir_path(replica_dir(replica));
+    AUTO_FREE char *checkpoint = path_join(dir, "replication-offset-checkpoint");
+    AUTO_FREE char *copy = path_join(dir, "replication-offset-checkpoint.tmp");
+    brokers_stop(c.t, c.follower);
+    remove_leader_epochs(&c, c.follower);
+    sim_disk_remove(b->node, checkpoint);
+    sim_disk_remove(b->node, copy);
+    brokers_start(c.t, c.follower);
+    brokers_run(c.t, 3000);
+    expect_follower_at(&c, RECORDS);
+    env = brokers_replica(c.t, c.follower, TOPIC)->manager->env;
+    assert_int_equal(node_history_loss_count(node_history_of(env)), losses);
     three_brokers_free(c.t);
 }
 
@@ -556,6 +587,7 @@ TEST_MAIN()
         cmocka_unit_test(deleted_damage_gets_no_epoch),
         cmocka_unit_test(damage_gets_no_epoch_of_another_lineage),
         cmocka_unit_test(leader_without_epochs_or_local_records_loses_nothing),
+        cmocka_unit_test(follower_without_epochs_or_high_watermark_reports_no_loss),
         cmocka_unit_test(remote_records_outlast_lost_epochs_and_damaged_metadata),
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
         cmocka_unit_test(moved_log_keeps_its_remote_records),

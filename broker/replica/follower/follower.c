@@ -145,8 +145,7 @@ static bool has_only_unrepairable_damage_from(const struct log *log, int64_t off
 static void record_loss(const struct replica *replica, int64_t offset)
 {
     const struct log *log = replica->log;
-    /* A log without leader epochs is truncated before the replica starts to fetch. */
-    int32_t source = replica->following != NULL ? replica->following->source : replica->leader_id;
+    int32_t source = replica->following->source;
     bool is_committed = offset < replica->high_watermark;
     struct history_event event = {.kind = HISTORY_RECORDS_LOST,
                                   .object_type = HISTORY_OBJECT_TOPIC,
@@ -179,8 +178,9 @@ static void truncate_log(struct replica *replica, int64_t offset)
             replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
             (long long)replica->high_watermark);
     }
-    record_loss(replica, first_removed);
+    /* A truncation before the first fetch is a precaution: the leader may have all the records. */
     if (replica->following != NULL) {
+        record_loss(replica, first_removed);
         epochs_free(&replica->following->source_epochs);
     }
     /* After a crash, the high watermark may be far below the acknowledged records. The leader lacks
