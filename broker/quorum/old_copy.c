@@ -88,6 +88,7 @@ void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
              "start the other controllers, or see " RUNBOOK_LOST_QUORUM,
              quorum->config.node_id, log_end_offset, end_offset);
     quorum->old_copy.is_detected = true;
+    quorum->follower.leader_watermark = -1; /* An earlier one cannot show that it has caught up. */
     quorum->old_copy_store = OLD_COPY_STORE_BEFORE_FETCH;
 }
 
