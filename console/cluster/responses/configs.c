@@ -91,7 +91,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
         read_retention(t, from);
-        t->backup_choice = read_backup_choice(from);
+        t->backup_choice = (int)read_backup_choice(from);
         FOR_EACH_ITEM(c, from->configs) {
             read_cleanup(draft, t, c);
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");
