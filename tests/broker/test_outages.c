@@ -241,14 +241,16 @@ static void test_cold_start_counts_no_wait_without_a_majority(void **state UNUSE
         brokers_start_async(t, second);
         /* The first node may be waiting for the old leader, until its fetch timeout. */
         const struct quorum *quorum = brokers_get(t, first)->broker->quorum;
-        for (int waited_ms = 0; !quorum_has_live_leader(quorum); waited_ms += 100) {
+        int waited_ms = 0;
+        for (; !quorum_has_live_leader(quorum); waited_ms += 100) {
             assert_true(waited_ms < 3000);
             brokers_run(t, 100);
         }
-        brokers_run(t, 9500);
+        /* The ten seconds begin when the nodes meet, which may be before their election. */
+        brokers_run(t, 9900 - waited_ms);
         assert_int_equal(brokers_produce_at(t, brokers_leader(t, "t"), "t"),
                          KAFKA_NOT_LEADER_OR_FOLLOWER);
-        brokers_run(t, 1500);
+        brokers_run(t, 1100 + waited_ms);
         brokers_produce(t, "t", 1);
         three_brokers_free(t);
     }
