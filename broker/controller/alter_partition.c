@@ -266,6 +266,10 @@ static enum kafka_error alter_isr(struct isr_update *isr_update,
     end_handover(&change, requested);
     struct image_partition after;
     bool is_changed = partition_change_add(&change, isr_update->records, &after);
+    /* The new leader may come from the ELR of a partition that its own removal has passed. */
+    isr_update->controller->failovers.must_repeat |=
+        after.leader != current->leader &&
+        failover_is_pending(isr_update->controller, after.leader, FAILOVER_DIRECTORIES);
     if (change.outcome != HANDOVER_UNDECIDED && after.leader != current->leader) {
         return handover_result(&change, after.leader);
     }

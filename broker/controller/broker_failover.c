@@ -11,7 +11,8 @@
  * - The broker's registration, timers and the requests of clients wait.
  * - Heartbeats and other registrations change partitions only by queueing further failovers.
  * - AlterPartition and AssignReplicasToDirs cannot wait, because heartbeats share their connection.
- *   The former treats the broker as fenced, and the latter makes the scan repeat.
+ *   The former rejects the broker as an ISR member. Either makes the scan repeat if it may have
+ *   added a partition.
  *
  * Failure modes: if the controller fails midway, each record is valid by itself, and the cause
  * remains. The next controller finds the expired session, or gets the request again. */

@@ -57,6 +57,7 @@ static int setup(void **state)
         add_broker(id);
     }
     fixture_create_topic_on(&fixture, "led", PARTITIONS, (int32_t[]){1, 2, 3}, 3);
+    fixture_configure(&fixture, IMAGE_RESOURCE_TOPIC, "led", "min.insync.replicas", "2");
     fixture.controller->config.slice_items = 2;
     assert_int_equal(fixture_heartbeat(&fixture, 1, epochs[1], false, true, NULL), 0);
     assert_int_equal(topic()->partitions[0]->handover, HANDOVER_SHUTDOWN);
@@ -117,6 +118,43 @@ static void test_commit_without_a_successor_is_not_confirmed(void **state)
                      KAFKA_FENCED_LEADER_EPOCH);
 }
 
+static void request_shutdown(int32_t id)
+{
+    WIRE_MESSAGE(broker_heartbeat_request, request);
+    request.broker_id = id;
+    request.broker_epoch = epochs[id];
+    request.want_shut_down = true;
+    exchange(WIRE_BROKER_HEARTBEAT, 1, &request);
+}
+
+/* Seed 94101981 of c4eacb6a3: the end of a handover elects an ELR member whose fencing has already
+ * passed the partition. */
+static void test_broker_elected_during_its_fencing_is_removed(void **state)
+{
+    (void)state;
+    request_shutdown(3);
+    request_shutdown(2);
+    for (int round = 0; topic()->partitions[0]->isr.count > 1; round++) {
+        assert_in_range(round, 0, 2 * PARTITIONS);
+        fixture_commit(&fixture);
+    }
+    assert_false(image_broker(controller_image(fixture.controller), 2)->fenced);
+    struct alter_partition_request_partition partition = {
+        .partition_epoch = topic()->partitions[0]->partition_epoch,
+        .new_isr = {(int32_t[]){1}, 1},
+        .handover_outcome = HANDOVER_NO_SUCCESSOR};
+    struct alter_partition_request_topic named = {.topic_id = topic()->id,
+                                                  .partitions = {&partition, 1}};
+    struct alter_partition_request request = {
+        .broker_id = 1, .broker_epoch = epochs[1], .topics = {&named, 1}};
+    exchange(WIRE_ALTER_PARTITION, 2, &request);
+    for (int round = 0; !image_broker(controller_image(fixture.controller), 2)->fenced; round++) {
+        assert_in_range(round, 0, 2 * PARTITIONS);
+        fixture_commit(&fixture);
+    }
+    assert_int_equal(topic()->partitions[0]->leader, NO_BROKER);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 TEST_MAIN()
@@ -125,6 +163,7 @@ TEST_MAIN()
         TEST(test_directory_assignment_keeps_the_request),
         TEST(test_change_between_slices_keeps_the_leader),
         TEST(test_commit_without_a_successor_is_not_confirmed),
+        TEST(test_broker_elected_during_its_fencing_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
