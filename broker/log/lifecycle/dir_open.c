@@ -29,7 +29,8 @@ struct open_task {
     struct env_file *lock;
     struct log_dir_open_result found;
     struct checkpoint checkpoints[CHECKPOINTS];
-    int lost_checkpoints; /* the CHECKPOINT_* files that have no usable version */
+    struct commit_points found_points; /* also those of logs without a directory */
+    int lost_checkpoints;              /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
     bool is_synced;
     struct err_text write_failure; /* the cause that the startup warning names */
@@ -58,6 +59,7 @@ static void open_release(struct task *task)
     for (int i = 0; i < CHECKPOINTS; i++) {
         checkpoint_free(&t->checkpoints[i]);
     }
+    mem_free(t->found_points.items);
     for (size_t i = 0; i < t->entry_count; i++) {
         mem_free(t->entries[i].name);
         mem_free(t->entries[i].manifest);
@@ -378,20 +380,19 @@ static enum err replay_journal(struct open_task *t, struct env_fs *fs)
 /* Rewrites the file with only the commit points that still apply, and opens it. */
 static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
 {
-    struct commit_points all = {0};
+    struct commit_points *all = &t->found_points;
     struct commit_points *kept = &t->commits.recovered;
     enum err e = ERR_NONE;
-    commit_points_read(&all, fs, t->task.path);
+    commit_points_read(all, fs, t->task.path);
     for (size_t i = 0; e == ERR_NONE && i < t->entry_count; i++) {
         struct commit_point point;
-        e = commit_points_find(&all, fs, t->task.path, t->entries[i].name, &point, &t->task.text);
+        e = commit_points_find(all, fs, t->task.path, t->entries[i].name, &point, &t->task.text);
         if (point.tag != 0) {
             *MEM_PUSH(kept->items, kept->count, kept->capacity) = point;
             t->entries[i].commit_slot = ++t->commits.slot_count;
             t->entries[i].topic_id = point.topic_id;
         }
     }
-    mem_free(all.items);
     RETURN_IF_ERROR(e);
     RETURN_IF_ERROR(commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text));
     struct env_file *file = NULL;
@@ -545,13 +546,32 @@ static bool was_being_deleted(const struct open_task *t, const struct dir_entry 
     return false;
 }
 
+/* Returns the offset up to which a log of this name was once synced, or 0. */
+static int64_t synced_end_of(const struct open_task *t, const char *name)
+{
+    uint32_t name_crc = commit_point_of(name, 0, 0, NULL).name_crc;
+    int64_t end_offset = 0;
+    FOR_EACH_ITEM(point, t->found_points) {
+        if (point->name_crc == name_crc) {
+            end_offset = MAX(end_offset, point->end_offset);
+        }
+    }
+    return end_offset;
+}
+
 /* The partition is checkpointed but has no directory. Unless it was being moved, it was deleted
  * just before a crash or by hand, so acknowledged records may be missing. */
-static void note_absence(struct log_dir *dir, struct open_task *t, const struct dir_entry *entry)
+static void note_absence(struct log_dir *dir, struct open_task *t, struct dir_entry *entry)
 {
-    if (entry->high_watermark <= 0 ||
-        remnants_contain(&dir->remnants, entry->topic, entry->partition) ||
+    if (remnants_contain(&dir->remnants, entry->topic, entry->partition) ||
         held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
+        return;
+    }
+    /* After a crash, the checkpoint may be older than the first acknowledged records. */
+    if (entry->high_watermark <= 0 && !t->found.clean_shutdown && !was_being_deleted(t, entry)) {
+        entry->high_watermark = synced_end_of(t, entry->name);
+    }
+    if (entry->high_watermark <= 0) {
         return;
     }
     durability_file_reset(&t->found.intact, -1);

@@ -907,6 +907,26 @@ static void test_missing_replica_is_noticed_before_release(void **state UNUSED)
     fixture_free(fx);
 }
 
+/* Without a journal, only the commit point shows records that are newer than the checkpoint. */
+static void test_commit_point_reveals_missing_replica(void **state UNUSED)
+{
+    static const char checkpoint[] = "0\n1\ntopic 3 0\n";
+    struct log_fixture *fx = fixture_new(3);
+    fx->repairs_damage = true;
+    fx->journal_bytes = 0;
+    assert_true(fixture_open(fx));
+    log_begin_epoch(fx->log, fx->epoch);
+    commit(fx, 3, 100);
+    assert_true(fixture_run(fx, 100));
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_put(fx->node, DIR "/replication-offset-checkpoint", checkpoint, strlen(checkpoint));
+    sim_disk_remove(fx->node, PARTITION);
+    fixture_restart(fx);
+    assert_true(fixture_open_dir(fx));
+    assert_true(log_dir_is_missing_partition(fx->dir, "topic", 3));
+    fixture_free(fx);
+}
+
 static void test_rolled_segment_is_released_soon(void **state UNUSED)
 {
     for (int rolls_first = 0; rolls_first < 2; rolls_first++) {
@@ -1024,6 +1044,7 @@ TEST_MAIN()
         cmocka_unit_test(test_quiet_log_is_synced_once_a_minute),
         cmocka_unit_test(test_high_watermark_reveals_lost_journal),
         cmocka_unit_test(test_missing_replica_is_noticed_before_release),
+        cmocka_unit_test(test_commit_point_reveals_missing_replica),
         cmocka_unit_test(test_rolled_segment_is_released_soon),
         cmocka_unit_test(test_purge_does_not_wait_for_the_clock),
         cmocka_unit_test(test_commit_notices_removed_journal),
