@@ -561,17 +561,18 @@ static int64_t synced_end_of(const struct open_task *t, const char *name)
 
 /* The partition is checkpointed but has no directory. Unless it was being moved, it was deleted
  * just before a crash or by hand, so acknowledged records may be missing. */
-static void note_absence(struct log_dir *dir, struct open_task *t, struct dir_entry *entry)
+static void note_absence(struct log_dir *dir, struct open_task *t, const struct dir_entry *entry)
 {
     if (remnants_contain(&dir->remnants, entry->topic, entry->partition) ||
         held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
         return;
     }
     /* After a crash, the checkpoint may be older than the first acknowledged records. */
-    if (entry->high_watermark <= 0 && !t->found.clean_shutdown && !was_being_deleted(t, entry)) {
-        entry->high_watermark = synced_end_of(t, entry->name);
+    int64_t end_offset = entry->high_watermark;
+    if (end_offset <= 0 && !t->found.clean_shutdown && !was_being_deleted(t, entry)) {
+        end_offset = synced_end_of(t, entry->name);
     }
-    if (entry->high_watermark <= 0) {
+    if (end_offset <= 0) {
         return;
     }
     durability_file_reset(&t->found.intact, -1);
@@ -579,8 +580,9 @@ static void note_absence(struct log_dir *dir, struct open_task *t, struct dir_en
              "%s/%s is missing, although it had records up to offset %lld. Unless the replica was "
              "deleted or moved, it copies what the other replicas have. If there are none, the "
              "partition stays offline",
-             dir->path, entry->name, (long long)entry->high_watermark - 1);
-    if (!was_being_deleted(t, entry)) {
+             dir->path, entry->name, (long long)end_offset - 1);
+    /* The directory may return, so only a committed offset can stay in the checkpoint. */
+    if (entry->high_watermark > 0 && !was_being_deleted(t, entry)) {
         missing_logs_add(dir, entry);
     }
 }

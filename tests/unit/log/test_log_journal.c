@@ -915,6 +915,8 @@ static void test_commit_point_reveals_missing_replica(void **state UNUSED)
     fx->repairs_damage = true;
     fx->journal_bytes = 0;
     assert_true(fixture_open(fx));
+    log_dir_write_durability(fx->dir, &(struct durability_file){.broker_epoch = BROKER_EPOCH}, NULL,
+                             NULL);
     log_begin_epoch(fx->log, fx->epoch);
     commit(fx, 3, 100);
     assert_true(fixture_run(fx, 100));
@@ -923,7 +925,9 @@ static void test_commit_point_reveals_missing_replica(void **state UNUSED)
     sim_disk_remove(fx->node, PARTITION);
     fixture_restart(fx);
     assert_true(fixture_open_dir(fx));
-    assert_true(log_dir_is_missing_partition(fx->dir, "topic", 3));
+    assert_int_equal(fx->found.intact.broker_epoch, -1);
+    assert_false(
+        log_dir_is_missing_partition(fx->dir, "topic", 3)); /* No offset is checkpointed. */
     fixture_free(fx);
 }
 
