@@ -24,7 +24,6 @@ class LogState:
 
 @family
 def logs(s):
-    hold_no_topics(s)
     s.state = LogState(compressed=s.chance(0.7))
     options = {
         'compression.type': ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] if s.state.compressed else ['uncompressed'],
@@ -41,18 +40,6 @@ def logs(s):
     if s.is_sweep:
         pipeline_requests(s)
     return s.state
-
-
-def hold_no_topics(s):
-    """These requests carry leader epochs, which a topic that takes a held topic's name does not start at 0. The other families hold topics."""
-    barnabas = s.nodes[1]
-
-    def alter(operation, value):
-        config = dict(Name='deleted.topic.retention.ms', ConfigOperation=operation, Value=value)
-        response = barnabas.call('IncrementalAlterConfigs', 1, Resources=[dict(ResourceType=4, ResourceName='', Configs=[config])])
-        assert response['Responses'][0]['ErrorCode'] == 0, response
-    alter(0, '0')
-    s.cleanups.append(lambda node: node is barnabas and alter(1, None))
 
 
 def pipeline_requests(s):

@@ -43,7 +43,8 @@ def delete_topics(s):
     topics = maybe_repeat(s, pick_topics(s))
     s.send(TopicNames=[topic.name for topic in topics], Topics=[reference(topic) for topic in topics], TimeoutMs=TIMEOUT_MS)
     if not s.topics:
-        create_topic(s, 'a', 2)
+        # Requests for logs carry leader epochs, which a recreated topic does not start at 0 (corner-cases.md). The other families reuse names.
+        create_topic(s, 'a%d' % len(s.deleted_topics) if s.family == 'logs' else 'a', 2)
 
 
 @generator('CreatePartitions', Changes.METADATA, admin=4, logs=0.2)
