@@ -515,7 +515,9 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .summary = "{{ $labels.instance }} is running but not ready.",
             .runbook = "The response of `/readyz` gives the reason. Let a log recovery finish, "
                 "because a restart repeats it. If the node is waiting for the quorum, check "
-                "`barnabas quorum describe` and the connection to the controller listeners."}},
+                "`barnabas quorum describe` and the connection to the controller listeners. A "
+                "node that waits for its replicas already serves clients, and can take hours with "
+                "a new disk. If their number does not fall, run `barnabas cluster check`."}},
     [MODEL_REASON_UNRESPONSIVE] = {
         .key = "broker_unresponsive", .severity = MODEL_HEALTH_WARNING,
         .what = "brokers unresponsive",
