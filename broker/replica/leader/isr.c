@@ -84,6 +84,12 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
     if (compaction_allows_copy(replica, follower)) {
         return; /* The follower is about to discard its log. */
     }
+    /* A log that ends where the leader's starts cannot be compared by epoch. Its records may never
+     * have been committed, so the follower must delete them before it can be elected. */
+    if (follower->end == log_start(replica->log) && follower->log_start >= 0 &&
+        follower->log_start < follower->end) {
+        return;
+    }
     replica_log_line(
         replica, LOGGER_INFO,
         "%s-%d: expanding the ISR: broker %d has caught up at offset %lld (high watermark %lld)",
