@@ -328,7 +328,8 @@ class Actions(unittest.TestCase):
         self.connect.fail('c')
         terminal = Terminal('no_proxy=127.0.0.1 %s -b %s --connect-url %s' % (BARNABAS, broker.address, self.url))
         self.addCleanup(terminal.close)
-        for keys, pattern in (([], 'help'), ([':connectors', 'Enter'], 'FAILED'), (['a', 'all failed', 'Enter'], 'y: apply'),
+        terminal.await_data()
+        for keys, pattern in (([':connectors', 'Enter'], 'FAILED'), (['a', 'all failed', 'Enter'], 'y: apply'),
                               (['y'], 'Done: Restart 2 failed'), (['Enter', 'g', 'Space', 'Space', 'a', 'stop', 'Enter'], 'y: apply'),
                               (['y'], 'Done: Stop 2 connectors')):
             terminal.keys(*keys)
@@ -339,7 +340,8 @@ class Actions(unittest.TestCase):
         connector = self.sink('PAUSED')
         terminal = Terminal('no_proxy=127.0.0.1 %s -b %s --connect-url %s' % (BARNABAS, broker.address, self.url))
         self.addCleanup(terminal.close)
-        for keys, pattern in (([], 'help'), ([':connectors', 'Enter'], 'PAUSED'), (['a', 'stop', 'Enter'], 'y: apply'),
+        terminal.await_data()
+        for keys, pattern in (([':connectors', 'Enter'], 'PAUSED'), (['a', 'stop', 'Enter'], 'y: apply'),
                               (['y'], 'Done: Stop'), (['Enter'], 'sink +STOPPED'),
                               (['Enter'], 'topics=t'), (['G', '='], ':connector alter-config a topics=t'),
                               (['2 connection.password=SECRET x=1'], r'password=\*+ x=1'), (['Enter'], 'y: apply'),

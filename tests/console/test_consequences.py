@@ -366,7 +366,7 @@ def test_a_slow_survey_does_not_prevent_the_change(node, monkeypatch, delay_s, h
 def test_the_dialog_counts_and_survives_a_producer(node):
     node.fill('shown')
     terminal = node.cluster.terminal(columns=80, rows=24)
-    terminal.expect('(?i)brokers')
+    terminal.await_data()
     terminal.keys(':topic alter-config shown retention.ms=4h', 'Enter')
     terminal.expect(r'Alter configs of topic shown *\nrecords +7 days to 4 hours: deletes about 20 records')
     assert node.conn.commit_offsets('shown-readers', 'shown', {0: 9}) == {0: 0}

@@ -38,7 +38,7 @@ def test_a_disk_at_its_limit(tmp_path):
         return [value for series, value in endpoint.scrape().items() if series.startswith('barnabas_log_dir_at_limit{path=')]
 
     terminal = cluster.start().terminal(columns=120, rows=40)
-    terminal.expect('Brokers')
+    terminal.await_data()
     terminal.keys(':log-dirs', 'Enter')
     terminal.expect('load unknown')
     assert metric() == [] and cluster.console('log-dirs')[0]['load'] is None

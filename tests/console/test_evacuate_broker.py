@@ -170,7 +170,7 @@ class Maintenance(unittest.TestCase):
         proxy = FirstBatchProxy()
         self.addCleanup(proxy.close)
         terminal = Terminal('%s --socks5 %s' % (command, proxy.address))
-        terminal.expect('barnabas overview')
+        terminal.await_data()
         terminal.keys('2')
         terminal.expect(r'^ *1 +(\S+ +)?up ')
         terminal.keys('g', 'a', 'evacuate', 'Enter')
@@ -278,7 +278,7 @@ class Maintenance(unittest.TestCase):
         self.done('cluster', 'throttle', '100KiB')  # At this rate the drain would take a minute; the test raises it later.
         terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
         self.addCleanup(terminal.close)
-        terminal.expect('barnabas overview')
+        terminal.await_data()
         terminal.keys('9', 'Tab')
         terminal.expect('^barnabas reassignments')
         # The controller would refuse to drain only some partitions, so the console runs the plan.

@@ -86,7 +86,7 @@ class Healing(IncidentTest):
         self.cluster.wait_in_sync('t', 8, 2)
         self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.cluster.bootstrap), 80, 24)
         self.addCleanup(self.terminal.close)
-        self.terminal.expect('barnabas overview')
+        self.terminal.await_data()
         self.terminal.keys(':healing describe', 'Enter')
         self.check_drain()
         self.check_rebuild()

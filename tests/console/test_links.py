@@ -73,7 +73,7 @@ def test_round_trips_and_clock_offsets():
     assert links[1, 3, 'broker']['round_trip_us'] > 0
     assert [round(links[key]['clock_offset_ms'], -4) for key in ((1, 3, 'broker'), (3, 1, 'broker'), (1, 2, 'broker'))] == [30000, -30000, 0]
     terminal = cluster.terminal(columns=80, rows=24)
-    terminal.expect('Brokers')
+    terminal.await_data()
     terminal.keys(':links', 'Enter')
     terminal.expect(r'from\\to +1 +2 +3 +ctl 1 +ctl 2 +ctl 3')
 

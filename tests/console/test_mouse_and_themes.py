@@ -195,5 +195,5 @@ def test_a_light_terminal_is_detected_without_waiting_or_losing_keys(colours, re
 def test_the_scrolling_region_is_the_whole_window():
     """ncurses 6.4 sets it for 24 rows if its output is no terminal, and resizeterm() leaves it so."""
     terminal = Terminal(CONSOLE, COLUMNS, ROWS)
-    terminal.expect('Topics')
+    terminal.await_data()
     assert terminal.tmux('display', '-p', '#{scroll_region_upper} #{scroll_region_lower}').split() == ['0', str(ROWS - 1)]

@@ -86,7 +86,7 @@ def test_the_editor_gets_the_terminal(program, bootstrap, console, topic, tmp_pa
     editor = tmp_path / 'editor'
     editor.write_text('echo editing; read value; printf "{}\\n---\\n%s-edited\\n" "$value" >"$1"')
     terminal = Terminal(shlex.join([f'VISUAL=sh {editor}', *program, '-b', bootstrap]))
-    terminal.expect('barnabas overview')
+    terminal.await_data()
     terminal.keys('3')
     terminal.expect(topic)
     terminal.keys(':topic consume ' + topic, 'Enter')

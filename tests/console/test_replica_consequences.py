@@ -149,7 +149,7 @@ def test_offline_partition(topic):
     topic.create([1], [4])
     change = 'topic alter-config %s unclean.leader.election.enable=true' % topic.name
     terminal = topic.nodes.terminal(columns=132, rows=38)
-    terminal.expect('(?i)brokers')
+    terminal.await_data()
     terminal.keys(':' + change, 'Enter')
     terminal.expect('y: apply')
     topic.kill(4)

@@ -140,8 +140,9 @@ class Users(Case):
 
     def test_dialog(self):
         terminal = self.terminal()
+        terminal.await_data()
         for expected, *keys in (
-                ('Overview',), ('as User:admin', ':users', 'Enter'), ('never an argument', '+', 'erin hush', 'Enter'),
+                ('as User:admin', ':users', 'Enter'), ('never an argument', '+', 'erin hush', 'Enter'),
                 ('then type the password', '+', 'erin', 'Enter'), (r'\(hidden\)', 'y', 'hush'), ('do not match', 'Enter', 'hush?', 'Enter'),
                 ('2 of 2 SCRAM', 'hush', 'Enter', 'hushé', 'BSpace', 'Enter'), ('^:users!$', ':', 'Up', 'Up', '!'),
                 ('erin +SHA-256, 512', 'C-c'), ('Press y, then type the name', '/erin', 'Enter', 'C-d'),
@@ -152,7 +153,8 @@ class Users(Case):
         self.assertNotIn('Check the spelling', run('user block erin --dry-run'))
         self.assertIn('Check the spelling', run('user block Erin --dry-run'))
         terminal = self.terminal()
-        for expected, *keys in (('Overview',), ('erin +SHA', ':users', 'Enter'), ('Every node will close', '/erin', 'Enter', 'a', 'block', 'Enter'),
+        terminal.await_data()
+        for expected, *keys in (('erin +SHA', ':users', 'Enter'), ('Every node will close', '/erin', 'Enter', 'a', 'block', 'Enter'),
                                 ('blocked on every node', 'y')):
             terminal.keys(*keys)
             terminal.expect(expected)

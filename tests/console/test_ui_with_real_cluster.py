@@ -58,7 +58,7 @@ class ThreeBrokers(unittest.TestCase):
 
     def setUp(self):
         self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
-        self.terminal.expect('barnabas overview')
+        self.terminal.await_data()
         self.terminal.keys('4', 'g')
         self.terminal.expect('^%s +0 +\\d' % TOPIC)
 
@@ -146,7 +146,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('^y: elect')
         # While the first console waits for confirmation, a second console runs the same election.
         other = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
-        other.expect('barnabas overview')
+        other.await_data()
         other.keys('4', 'g')
         other.expect('^%s +0 +%d .preferred' % (TOPIC, leader))
         other.keys('e')

@@ -426,7 +426,7 @@ class History(unittest.TestCase):
         run('topic alter-config t segment.jitter.ms=9')
         terminal = Terminal('%s -b %s' % (BARNABAS, cluster.bootstrap), columns=120)
         self.addCleanup(terminal.close)
-        terminal.expect('^barnabas overview')
+        terminal.await_data()
         for keys, expected in [([':change list', 'Enter'], r'Alter configs of topic t +done +yes +2 '),
                                (['Enter'], r'^segment.index.bytes +none +4096'),
                                (['a', 'continue', 'Enter'], 'cannot be continued'),

@@ -80,6 +80,10 @@ class Terminal:
                 raise AssertionError('the screen never showed %r:\n%s' % (pattern, shown))
             time.sleep(next(pauses))
 
+    def await_data(self):
+        """Waits for the overview's totals. The title and the tabs appear earlier, while the console still refuses commands."""
+        self.expect(r'\b\d+ brokers?\b')
+
     def expect_gone(self, pattern, seconds=60):
         end, pauses = time.monotonic() + seconds, growing_pauses()
         while re.search(pattern, self.screen(), re.MULTILINE):
