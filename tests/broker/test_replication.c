@@ -433,6 +433,36 @@ static void test_delete_records_waits_for_live_replicas(void **state)
     assert_int_equal(log_start(replica_log(replica_at(3))), 15);
 }
 
+/* Broker 1 keeps an uncommitted record, whose offset the next leader fills and then deletes. No
+ * leader epoch shows the conflict, so broker 1 could serve its record if it were elected. */
+static void test_log_below_leader_start_is_deleted_before_isr(void **state)
+{
+    (void)state;
+    sim_partition(server(1)->node, server(2)->node, true);
+    sim_partition(server(1)->node, server(3)->node, true);
+    assert_int_equal(produce_within(0, 100), NO_RESPONSE);
+    assert_int_equal(end_at(1), 2);
+    crash(1, SIM_POWER_CUT);
+    AWAIT(partition_of("t", 0)->leader == 2, 2 * SESSION_MS);
+    run(100);
+    produce(0, 1, 100);
+    int64_t offset = 2;
+    assert_int_equal(replica_delete_records(replica_at(2), &offset), KAFKA_NONE);
+
+    sim_partition(server(1)->node, server(3)->node, false);
+    nodes_start(server(1));
+    AWAIT(!image_broker(server(2)->broker->image, 1)->fenced, 10000);
+    struct replica_fetch fetch = fetch_of(1, replica_at(2));
+    fetch.last_fetched_epoch = 0;
+    assert_int_equal(fetch_error(replica_at(2), &fetch), KAFKA_NONE);
+    run(200);
+    assert_int_equal(isr_count(0), 2);
+
+    sim_partition(server(1)->node, server(2)->node, false);
+    AWAIT(isr_count(0) == BROKERS, 30000);
+    assert_int_equal(log_start(replica_log(replica_at(1))), 2);
+}
+
 /* When a follower starts replicating another partition from the same leader, it resends its Fetch
  * request instead of waiting for the pending one to return. */
 static void test_new_partition_restarts_fetch(void **state)
@@ -601,6 +631,7 @@ TEST_MAIN()
         TEST(test_syncs_overlap),
         TEST(test_unsynced_topics_do_not_wait_for_syncs),
         TEST(test_delete_records_waits_for_live_replicas),
+        TEST(test_log_below_leader_start_is_deleted_before_isr),
         TEST(test_new_partition_restarts_fetch),
         TEST(test_dead_fetch_is_not_waited_for),
         TEST(test_truncate_at_divergence),
