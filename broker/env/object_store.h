@@ -12,14 +12,17 @@
  * A call retries temporary failures a few times, and then returns one of these errors:
  *   ERR_NOT_FOUND    The bucket exists, but the object does not.
  *   ERR_ACCESS       The store denies this operation on this key. S3 may say so of a missing
- * object, and some of its servers of a wrong secret. On Azure, the object is protected. ERR_INVALID
- * The key, the bucket or a setting is wrong. ERR_TOO_LARGE    The store does not accept the key.
+ *                    object, and some of its servers of a wrong secret. On Azure, the object is
+ *                    protected.
+ *   ERR_INVALID      The key, the bucket or a setting is wrong.
+ *   ERR_TOO_LARGE    The store does not accept the key.
  *   ERR_CORRUPT      A checksum, size or range differs from the expected one.
  *   ERR_CANCELLED    The call or the store was cancelled.
  *   any other        The store is unreachable, slow, full or failing, or the credentials are
- * missing or rejected. Try again later. `text` (if not NULL) receives the operation, the location,
- * the key, the cause and the remedy, and never a secret. A put or a deletion that failed may still
- * take effect, even later. */
+ *                    missing or rejected. Try again later.
+ *
+ * `text` (if not NULL) receives the operation, the location, the key, the cause and the remedy, and
+ * never a secret. A put or a deletion that failed may still take effect, even later. */
 #pragma once
 
 #include "broker/env/env.h"
