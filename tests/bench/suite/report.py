@@ -12,10 +12,14 @@ def progress(message):
 
 
 def alternate(measure, cases, rounds):
-    """Returns a list of samples for each case. The order of the cases is reversed in every other round."""
+    """Returns a list of samples for each case. The order of the cases is reversed in every other round, and then rotated.
+
+    A case that always ran second of three took 14 % more CPU time for large writes, whichever program it was.
+    """
     samples = [[] for _ in cases]
     for number in range(rounds):
-        for index in range(len(cases))[::-1 if number % 2 else 1]:
+        for position in range(len(cases))[::-1 if number % 2 else 1]:
+            index = (position + number // 2) % len(cases)
             samples[index].append(measure(cases[index]))
     return samples
 
