@@ -2,6 +2,7 @@
 
 #include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
@@ -11,6 +12,7 @@
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
 enum { LATE_MAX_US = 20000000, OUTAGE_MAX_US = 12000000 };
+enum { LEADER_WAIT_US = 30000000 }; /* Beyond remote.backup.election.timeout.ms. */
 enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 4500000, BROKER_PORT = 9092 };
 
 static const unsigned MILD_FAULTS = 1U << FAULT_POWER | 1U << FAULT_AT_OP | 1U << FAULT_RESET |
@@ -57,13 +59,31 @@ static bool writes_need_store(const struct server *server)
     return lacks_snapshot;
 }
 
+static void note_store_recovery(void *ctx, struct replica *replica)
+{
+    *(bool *)ctx |= replica->store_recovery == STORE_RECOVERY_STARTED &&
+                    !replica->settings->log.unclean_election;
+}
+
+/* After an unclean election, a leader must wait for the store unless its topic accepts losses. */
+static bool leader_awaits_store(const struct server *server)
+{
+    bool awaits_store = false;
+    if (server->ready) {
+        replicas_each(server->broker->replicas, note_store_recovery, &awaits_store);
+    }
+    return awaits_store;
+}
+
 static void end_fault(void *ctx)
 {
     struct simulation *run = ctx;
     struct store_faults *faults = &run->tiering->store;
     int64_t now_us = sim_now_us(run->sim);
     if (faults->outlasts_producers && !run->producers_done && !writes_need_store(run->servers)) {
-        sim_at(run->sim, now_us + POLL_US, end_fault, run);
+        faults->outlasts_producers = !leader_awaits_store(run->servers);
+        int64_t delay_us = faults->outlasts_producers ? POLL_US : LEADER_WAIT_US;
+        sim_at(run->sim, now_us + delay_us, end_fault, run);
         return;
     }
     sim_store_set_fault(run->sim, (struct sim_store_fault){0});
