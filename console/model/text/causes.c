@@ -354,11 +354,11 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
         text_add(c->remedy, ": barnabas cluster rebalance");
     }
-    if (c->reason == MODEL_REASON_DISK_FULL) {
-        advice_add(c->remedy, "; see " RUNBOOK_FULL_DISK);
-    }
     if (fault == DISK_FULL || fault == DISK_LOW) {
         advise_emptiest_dir(b, c);
+    }
+    if (c->reason == MODEL_REASON_DISK_FULL) {
+        advice_add(c->remedy, "; see " RUNBOOK_FULL_DISK);
     }
 }
 

@@ -508,6 +508,16 @@ static void test_the_advice_for_a_full_disk_names_an_empty_one(void **state)
                             "move replicas: barnabas partition move-dir PARTITION 1 /c");
         model_unref(m);
     }
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = draft_of_three_brokers();
+    struct model_dir *with_full_dir = arena_dup(&m->arena, dirs, sizeof dirs);
+    with_full_dir->usable_bytes = 0;
+    m->brokers->dirs = with_full_dir;
+    m->brokers->dir_count = ARRAY_LENGTH(dirs);
+    model_freeze(m);
+    assert_true(model_causes(m, causes) > 0);
+    assert_non_null(strstr(causes[0].remedy, "PARTITION 1 /c; see \"Full disk\""));
+    model_unref(m);
 }
 
 /* Both topics have a default replication factor of 3 in Apache Kafka 4.4.0. */
