@@ -222,6 +222,9 @@ def test_wrong_clock(archive):
         host.clock.set_offset(-1800)
     time.sleep(10)
     drill.shell('barnabas cluster check --wait --timeout 2m')
+    # Clocks that merely return to the former time would not be in doubt, so the nodes first accept the wrong one.
+    drill.shell('barnabas cluster alter-config clock.confirmed.time.ms=$(date -d "-30 min" +%s000)')
+    wait_for('the wrong time', lambda: 'delays expiry' not in drill.shell('barnabas cluster check'), max_pause_s=5)
     drill.hosts[3].power_off()  # The other nodes cannot tell that all clocks are corrected.
     for host in drill.hosts.values():
         host.clock.set_offset(0)
