@@ -180,9 +180,26 @@ static bool may_have_unseen_consumer(const struct model_group *g)
            !model_known(worst->commit_ms);
 }
 
+/* A poll does not wait for a fenced broker, whose links show whether it could rejoin. */
+static bool awaits_fenced_broker(const struct model *m, int32_t id)
+{
+    const struct model_broker *b = model_find_broker(m, id);
+    if (b == NULL || !b->fenced) {
+        return false;
+    }
+    const struct link_report *links = links_find_report(m, id);
+    enum broker_contact contact = broker_status_of(b)->contact;
+    return contact == CONTACT_SILENT ||
+           (contact == CONTACT_WHILE_FENCED && (links == NULL || links->state == LINKS_UNREAD));
+}
+
 static int64_t link_wait_ms(const struct options *o, const struct model *m,
                             enum model_health health)
 {
+    enum { FENCED_WAIT_MS = 5000 };
+    if (health == MODEL_HEALTH_OK && awaits_fenced_broker(m, o->check_broker)) {
+        return MIN(o->timeout_ms, FENCED_WAIT_MS);
+    }
     return o->check_group == NULL && health == MODEL_HEALTH_UNKNOWN ? once_quorum_wait_ms(o, m) : 0;
 }
 

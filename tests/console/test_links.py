@@ -1,7 +1,9 @@
 """Nodes probe their links, and the console's verdicts and previews use the results (broker/server/link_probes.c)."""
 import os
 import re
+import signal
 import subprocess
+import threading
 import time
 
 import pytest
@@ -121,6 +123,10 @@ def test_a_fenced_broker_names_its_link_to_the_controller():
     block(cluster, 3, 1, CONTROLLER_PORT)
     _, text = expect(cluster, 'cluster check', r'node 3 cannot reach controller 1 at \S+:9093')
     assert 'broker 3 is down' not in text
+    expect(cluster, 'cluster check', 'broker 3 is running, but fenced')
+    cluster.broker(3).process.send_signal(signal.SIGSTOP)  # It then responds after the console's first poll.
+    threading.Timer(1, cluster.broker(3).process.send_signal, [signal.SIGCONT]).start()
+    assert 'it could not rejoin' in run(cluster, 'broker check 3')[1]
 
 
 @on_own_hosts
