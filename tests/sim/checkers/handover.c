@@ -55,6 +55,7 @@ struct leadership {
     int64_t start_offset;
     int32_t start_epoch; /* That of the record before start_offset, or -1. */
     int64_t end_offset;  /* After the last record that it has inherited or accepted. */
+    int32_t end_epoch;   /* That of the record before end_offset, or -1. */
     uint64_t disk_faults[SERVERS_MAX]; /* count_disk_faults() at its start. */
     bool has_lost_log;                 /* It began with an old or incomplete copy of the log. */
     int64_t failed_write_us;           /* When it last failed a write in its log, or -1. */
@@ -201,8 +202,7 @@ static void check_successor(const struct leadership *old, const struct leadershi
         return;
     }
     handover_count(HANDOVER_STAT_VERIFIED, true);
-    bool has_diverged = old->end_offset > old->start_offset && next->start_epoch >= 0 &&
-                        next->start_epoch < old->epoch;
+    bool has_diverged = next->start_epoch >= 0 && next->start_epoch < old->end_epoch;
     if ((next->start_offset < old->end_offset || has_diverged) &&
         !exempt(EXEMPT_SUCCESSOR_LOST_DATA,
                 next->has_lost_log || next->disk_faults[id - 1] != old->disk_faults[id - 1])) {
@@ -212,6 +212,11 @@ static void check_successor(const struct leadership *old, const struct leadershi
                             ", but the log of broker %d ends at offset %" PRId64 " of epoch %d",
                             old->end_offset, id, next->start_offset, next->start_epoch));
     }
+}
+
+static int32_t epoch_before(struct log *log, int64_t offset)
+{
+    return offset > log_start(log) ? log_epoch_at(log, offset - 1) : -1;
 }
 
 static uint64_t count_disk_faults(const struct server *server)
@@ -231,19 +236,19 @@ static void begin_leadership(const struct replica *replica)
     struct server *server = &self.run->servers[replica->manager->config.broker_id - 1];
     int64_t end = log_full(replica->log) ? log_end(replica->log) : log_assigned_end(replica->log);
     struct leadership *next = arena_alloc(&self.arena, sizeof *next);
-    *next = (struct leadership){
-        .previous = partition->latest,
-        .partition = partition,
-        .server = server,
-        .epoch = replica->leader_epoch,
-        .start_offset = end,
-        .start_epoch = end > log_start(replica->log) ? log_epoch_at(replica->log, end - 1) : -1,
-        .end_offset = end,
-        .has_lost_log = has_lost_log(server, replica),
-        .failed_write_us = -1,
-        .phase = HANDOVER_PHASES,
-        .first_asked_ms = -1,
-        .asked_epoch = -1};
+    *next = (struct leadership){.previous = partition->latest,
+                                .partition = partition,
+                                .server = server,
+                                .epoch = replica->leader_epoch,
+                                .start_offset = end,
+                                .start_epoch = epoch_before(replica->log, end),
+                                .end_offset = end,
+                                .end_epoch = epoch_before(replica->log, end),
+                                .has_lost_log = has_lost_log(server, replica),
+                                .failed_write_us = -1,
+                                .phase = HANDOVER_PHASES,
+                                .first_asked_ms = -1,
+                                .asked_epoch = -1};
     list_init(&next->paused_node);
     FOR_EACH(other, self.run->servers, self.run->server_count) {
         next->disk_faults[other->id - 1] = count_disk_faults(other);
@@ -320,6 +325,8 @@ bool __wrap_replica_append(struct replica *replica, struct buf *buf, size_t offs
         return is_final;
     }
     leadership->end_offset = MAX(leadership->end_offset, append->wait_offset);
+    /* A retry may match a batch of an earlier epoch, which a full disk has written late. */
+    leadership->end_epoch = epoch_before(replica->log, leadership->end_offset);
     if (env_now_ms(replica->manager->env) < leadership->may_resume_ms) {
         const struct image_partition *known = replica_metadata(replica);
         forbid(leadership, known != NULL && known->partition_epoch <= leadership->asked_epoch,
@@ -339,6 +346,7 @@ void __wrap_replica_reject_unwritten(struct replica *replica)
     struct leadership *leadership = leadership_of(replica);
     if (leadership != NULL && replica->role == REPLICA_LEADER) {
         leadership->end_offset = MIN(leadership->end_offset, log_end(replica->log));
+        leadership->end_epoch = epoch_before(replica->log, leadership->end_offset);
     }
     __real_replica_reject_unwritten(replica);
 }
