@@ -208,6 +208,9 @@ def test_lost_metadata(archive, controllers):
 
 def test_wrong_clock(archive):
     drill = Drill(archive, 'Wrong clock')
+
+    def is_expiry_delayed():
+        return 'delays expiry' in drill.shell('barnabas cluster check', status=None)
     drill.hosts[2].clock.set_offset(30 * DAY_S)  # This is beyond the retention, the hold and the backup's history.
     drill.expect_advice('in doubt')
     drill.hosts[2].run('systemctl restart barnabasd')
@@ -222,17 +225,17 @@ def test_wrong_clock(archive):
         host.clock.set_offset(-1800)
     time.sleep(10)
     drill.shell('barnabas cluster check --wait --timeout 2m')
-    # Clocks that merely return to the former time would not be in doubt, so the nodes first accept the wrong one.
+    # Clocks that merely return to the former time need no confirmation, so the nodes first accept the wrong one.
     drill.shell('barnabas cluster alter-config clock.confirmed.time.ms=$(date -d "-30 min" +%s000)')
-    wait_for('the wrong time', lambda: 'delays expiry' not in drill.shell('barnabas cluster check'), max_pause_s=5)
-    drill.hosts[3].power_off()  # The other nodes cannot tell that all clocks are corrected.
+    wait_for('the wrong time', lambda: not is_expiry_delayed(), max_pause_s=5)
+    drill.hosts[3].power_off()
     for host in drill.hosts.values():
         host.clock.set_offset(0)
-    drill.expect_advice('in doubt')
+    wait_for('the delay of expiry', is_expiry_delayed, max_pause_s=5)
     time.sleep(20)
-    drill.expect_advice('in doubt')
+    assert is_expiry_delayed()
     drill.follow(2)
-    wait_for('the end of the doubt', lambda: 'in doubt' not in drill.shell('barnabas cluster check', status=None), max_pause_s=5)
+    wait_for('the end of the delay', lambda: not is_expiry_delayed(), max_pause_s=5)
     drill.hosts[3].boot()
     drill.verify()
 
