@@ -137,6 +137,7 @@ class Traffic:
         target = len(self.committed) + 2
         wait_for('new transactions are consumed', lambda: min(map(len, self.consumed)) >= target or not self.thread.is_alive(), TIMEOUT_S)
         assert self.thread.is_alive()
+        assert len(self.committed) >= target, 'the group has read repeated or uncommitted records: %s of %s' % (self.consumed, self.committed)
         wait_for('the share group accepts them', lambda: self.java.have_accepted(self.committed[target - 2]), TIMEOUT_S)
         wait_for('the streams group adds them', lambda: self.java.have_accepted(0) and self.count_sums() >= target * PARTITIONS, TIMEOUT_S)
 
