@@ -2,6 +2,8 @@
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_self_healing.h"
+#include "common/wire/self_healing.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -105,6 +107,37 @@ static void test_full_leader_hands_off(void **state)
     /* Retention has removed the first two records, whose timestamps are old. */
     assert_int_equal(brokers_read(t, last, "b", 2), 1);
     three_brokers_free(t);
+}
+
+static void test_handoff_tries_a_broker_in_maintenance_last(void **state)
+{
+    (void)state;
+    for (int is_other_full = 0; is_other_full < 2; is_other_full++) {
+        LOCAL_ARENA(arena);
+        struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+        brokers_create_topic(t, "b");
+        brokers_produce(t, "b", 1);
+        int32_t first = brokers_leader(t, "b");
+        int32_t marked = first == 1 ? 2 : 1;
+        int32_t other = 6 - first - marked;
+        struct alter_self_healing_request request = {.operation = HEALING_BEGIN_MAINTENANCE,
+                                                     .broker_ids = {&marked, 1}};
+        struct raw_conn *conn = raw_conn_new(brokers_get(t, first));
+        const struct alter_self_healing_response *response =
+            raw_conn_call(conn, WIRE_ALTER_SELF_HEALING, 0, &request, &arena);
+        assert_int_equal(response->error_code, KAFKA_NONE);
+        raw_conn_free(conn);
+        brokers_run(t, 1000);
+        brokers_set_free_space(t, first, 0);
+        if (is_other_full) {
+            brokers_set_free_space(t, other, 20000);
+        }
+        brokers_run(t, 6000);
+        assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
+        brokers_run(t, 10000);
+        assert_int_equal(brokers_partition(t, marked, "b")->leader, is_other_full ? marked : other);
+        three_brokers_free(t);
+    }
 }
 
 /* If all disks fill up together, moving leadership would not help, so the leader stays. */
@@ -391,6 +424,7 @@ TEST_MAIN()
         cmocka_unit_test(test_new_partitions_avoid_a_much_fuller_disk),
         cmocka_unit_test(test_full_directory_does_not_block_others),
         cmocka_unit_test(test_full_leader_hands_off),
+        cmocka_unit_test(test_handoff_tries_a_broker_in_maintenance_last),
         cmocka_unit_test(test_no_handoff_if_all_are_full),
         cmocka_unit_test(test_no_handoff_to_full_follower),
         cmocka_unit_test(test_no_handoff_to_lagging_follower),

@@ -10,6 +10,7 @@
  * happens with an Apache Kafka controller, which rejects an ISR without the leader. */
 #include "broker/replica/leader/disk_full_handoff.h"
 
+#include "broker/metadata/stored_tables.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/replica_internal.h"
@@ -44,16 +45,27 @@ static bool could_lead(const struct replica *replica, int32_t id)
            follower->end >= log_end(replica->log);
 }
 
-/* Returns the next broker, in ID order, that could take over a partition from the full disk.
- * Returns -1 once all such brokers have been tried. */
+/* Brokers are tried in ID order, and those in maintenance last. */
+static bool is_tried_before(const struct image *image, int32_t first, int32_t second)
+{
+    int order =
+        COMPARE(stored_table_has(image, STORED_MAINTENANCE, stored_key_of_broker(first).text),
+                stored_table_has(image, STORED_MAINTENANCE, stored_key_of_broker(second).text));
+    return order != 0 ? order < 0 : first < second;
+}
+
+/* Returns the next broker that could take over a partition from the full disk. Returns -1 once all
+ * such brokers have been tried. */
 static int32_t next_candidate(const struct replica_manager *manager)
 {
+    int32_t previous = manager->handoff.candidate;
     int32_t next = -1;
     for (const struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         for (int32_t i = 0; i < replica->isr.count && is_ready_for_handoff(replica); i++) {
             int32_t id = replica->isr.ids[i];
-            if (id > manager->handoff.candidate && (next < 0 || id < next) &&
-                could_lead(replica, id)) {
+            if (id != next && could_lead(replica, id) &&
+                (previous < 0 || is_tried_before(manager->image, previous, id)) &&
+                (next < 0 || is_tried_before(manager->image, id, next))) {
                 next = id;
             }
         }

@@ -5,6 +5,7 @@
 #include "broker/coordinator/group/modern/modern_group.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/quorum/peer_table.h"
+#include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
@@ -107,6 +108,30 @@ static bool could_take_over(const struct partition_change *change, int32_t id)
                        FAULT_BROKEN_LINK) != 0);
 }
 
+/* A leader with a full disk names a successor that has its whole log, and free space. */
+static bool is_unfit_for_full_leader(const struct partition_change *change, int32_t id)
+{
+    const struct image_partition *before = change->partition;
+    if (!change->is_from_leader || change->successor == NO_BROKER) {
+        return false;
+    }
+    const struct replica *leader = server_find_replica(&observed->servers[before->leader - 1],
+                                                       change->topic->name, before->partition);
+    if (leader == NULL || leader->role != REPLICA_LEADER || !leader->needs_handoff) {
+        return false;
+    }
+    const struct replica *replica =
+        server_find_replica(&observed->servers[id - 1], change->topic->name, before->partition);
+    const struct follower *follower = followers_find(leader, id);
+    if (replica == NULL || follower == NULL || follower->end < log_end(leader->log)) {
+        return true;
+    }
+    int64_t free_bytes = 0;
+    int64_t total_bytes = 0;
+    log_dir_space(replica->dir, &free_bytes, &total_bytes);
+    return free_bytes < total_bytes / 16;
+}
+
 /* Only a preferred election, which an operator can request, names its winner. */
 void decisions_check_election(const struct partition_change *change,
                               const struct image_partition *after)
@@ -117,7 +142,7 @@ void decisions_check_election(const struct partition_change *change,
         return;
     }
     FOR_EACH(id, after->isr.ids, after->isr.count) {
-        if (could_take_over(change, *id)) {
+        if (could_take_over(change, *id) && !is_unfit_for_full_leader(change, *id)) {
             report_violation(
                 &observed->status,
                 "broker %d is in maintenance, but is elected for %s-%d instead of broker %d",
