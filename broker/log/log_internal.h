@@ -213,6 +213,7 @@ struct log {
     enum env_worker append_worker;
     enum env_worker commit_worker; /* The thread pool that fsyncs this log. */
     uint32_t journal_tag;          /* identifies the tag file; 0 if there is none */
+    bool is_next_commit_odd;       /* See enum commit_cell. */
 
     int64_t start;         /* log start offset */
     int64_t durable_start; /* see log_durable_start */

@@ -14,8 +14,9 @@
 /* In a partition directory. The suffix makes other brokers remove the file. */
 #define SAVED_COMMIT_POINT_FILE ".barnabas-commit.deleted"
 
-/* Group commits and journal checkpoints run concurrently, so a log has a cell for each. */
-enum commit_cell { CELL_OF_COMMIT, CELL_OF_JOURNAL, CELLS_PER_LOG };
+/* Group commits and journal checkpoints run concurrently, so a log has cells for each. Commits
+ * alternate between two, so that a torn write leaves the previous point. */
+enum commit_cell { CELL_OF_EVEN_COMMIT, CELL_OF_ODD_COMMIT, CELL_OF_JOURNAL, CELLS_PER_LOG };
 
 struct commit_point {
     uint32_t cell; /* the position in the file, in cells */

@@ -209,10 +209,11 @@ static void prepare_points(struct log *log, struct sync_item *item)
 {
     uint32_t tag = item->journal_tag != 0 ? item->journal_tag : log->journal_tag;
     bool writes = item->write.segment != NULL;
-    item->point = dir_commits_prepare(log, CELL_OF_COMMIT, tag,
-                                      writes ? item->write.end_offset : item->end_offset);
+    enum commit_cell cell = log->is_next_commit_odd ? CELL_OF_ODD_COMMIT : CELL_OF_EVEN_COMMIT;
+    item->point =
+        dir_commits_prepare(log, cell, tag, writes ? item->write.end_offset : item->end_offset);
     if (writes && item->end_offset > log->durable) {
-        item->point_before_write = dir_commits_prepare(log, CELL_OF_COMMIT, tag, item->end_offset);
+        item->point_before_write = dir_commits_prepare(log, cell, tag, item->end_offset);
     }
 }
 
@@ -273,6 +274,9 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     if (item->journal_tag != 0) {
         ASSERT(log->journal_tag == 0);
         log->journal_tag = item->journal_tag;
+    }
+    if (item->point.is_written) {
+        log->is_next_commit_odd = !log->is_next_commit_odd;
     }
     if (item->round->group->ops == &group_commit_ops &&
         (!item->point.is_written || log->journal_tag == 0)) {

@@ -542,6 +542,31 @@ static void test_torn_commit_is_not_damage(void **state)
     }
 }
 
+/* The broker is killed while it writes a commit point. The previous point must still show that the
+ * damaged batch was acknowledged. */
+static void test_torn_commit_point_leaves_the_previous_one(void **state)
+{
+    (void)state;
+    static const char points_path[] = "/data/logs/.barnabas-commits";
+    for (int count = 1; count <= 2; count++) {
+        struct log_fixture *fx = open_filled_log(20);
+        LOCAL_BYTES(before);
+        LOCAL_BYTES(after);
+        commit_batches(fx, count);
+        assert_true(sim_disk_get(fx->node, points_path, &before));
+        commit_batches(fx, 1);
+        stop(fx, CRASH);
+        assert_true(sim_disk_get(fx->node, points_path, &after));
+        int64_t at = FIND_INDEX(i, (int64_t)before.size, before.data[i] != after.data[i]);
+        assert_true(at >= 0 && sim_disk_flip(fx->node, points_path, at, 1));
+        zero_records(fx, BATCHES + count - 1);
+        start(fx, CRASH);
+        assert_int_equal(log_end(fx->log), (BATCHES + count + 1) * RECORDS);
+        assert_int_equal(repair_with(fx, BATCHES + count - 1, BATCHES + count), ERR_NONE);
+        check_restored(fx);
+    }
+}
+
 /* The flipped epoch is in order with its neighbours: 5, 7 and 9 become 5, 5 or 6, and 9. In the
  * last batch, 9 becomes 8 or 11. */
 static void test_plausible_epoch_flip_after_crash(void **state)
@@ -1594,6 +1619,7 @@ TEST_MAIN()
         cmocka_unit_test(test_truncation_in_removed_segment),
         cmocka_unit_test(test_zeroed_batch_above_checkpoints),
         cmocka_unit_test(test_torn_commit_is_not_damage),
+        cmocka_unit_test(test_torn_commit_point_leaves_the_previous_one),
         cmocka_unit_test(test_plausible_epoch_flip_after_crash),
         cmocka_unit_test(test_unreadable_sector),
         cmocka_unit_test(test_damage_below_log_start),
