@@ -29,7 +29,7 @@ program(sim
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response
   -Wl,--wrap=request_respond,--wrap=metadata_cache_get,--wrap=fetch_sessionless_begin
-  -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond
+  -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond,--wrap=replicas_send
   -Wl,--wrap=api_produce,--wrap=elect_leaders_handle,--wrap=followers_rebuild,--wrap=handover_advance,--wrap=handover_report
   -Wl,--wrap=isr_propose_removal,--wrap=isr_propose_unchanged,--wrap=partition_change_add,--wrap=replica_append
   -Wl,--wrap=replica_fail_appends,--wrap=replica_defer_write,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten

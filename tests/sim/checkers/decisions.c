@@ -12,6 +12,7 @@
 
 __typeof__(replica_classify_failure) __real_replica_classify_failure,
     __wrap_replica_classify_failure;
+__typeof__(replicas_send) __real_replicas_send, __wrap_replicas_send;
 __typeof__(replica_begin_leading) __real_replica_begin_leading, __wrap_replica_begin_leading;
 __typeof__(modern_heartbeat_respond) __real_modern_heartbeat_respond,
     __wrap_modern_heartbeat_respond;
@@ -23,10 +24,13 @@ static struct first_majority {
     unsigned seen_servers;
     int64_t time_ms;
 } majorities[SERVERS_MAX];
+/* When a full leader's last query for free space times out, by the leader and the follower. */
+static int64_t space_query_deadlines_us[SERVERS_MAX][SERVERS_MAX];
 
 void decisions_observe(struct simulation *run)
 {
     observed = run;
+    memset(space_query_deadlines_us, 0, sizeof space_query_deadlines_us);
     FOR_EACH_MUTABLE(majority, majorities, SERVERS_MAX) {
         majority->incarnation = -1;
     }
@@ -108,8 +112,18 @@ static bool could_take_over(const struct partition_change *change, int32_t id)
                        FAULT_BROKEN_LINK) != 0);
 }
 
-/* A leader with a full disk names a successor that has its whole log, and free space. */
-static bool is_unfit_for_full_leader(const struct partition_change *change, int32_t id)
+void __wrap_replicas_send(struct replica_manager *manager, struct rpc_call *call)
+{
+    __real_replicas_send(manager, call);
+    if (observed != NULL && call == &manager->handoff.call) {
+        space_query_deadlines_us[manager->config.broker_id - 1][call->broker_id - 1] =
+            sim_now_us(observed->sim) + (int64_t)call->timeout_ms * 1000;
+    }
+}
+
+/* A leader with a full disk names its successor. It must first ask each better follower for its
+ * free space, unless that follower lacks records or has a fault. */
+static bool is_rejected_by_full_leader(const struct partition_change *change, int32_t id)
 {
     const struct image_partition *before = change->partition;
     if (!change->is_from_leader || change->successor == NO_BROKER) {
@@ -120,16 +134,10 @@ static bool is_unfit_for_full_leader(const struct partition_change *change, int3
     if (leader == NULL || leader->role != REPLICA_LEADER || !leader->needs_handoff) {
         return false;
     }
-    const struct replica *replica =
-        server_find_replica(&observed->servers[id - 1], change->topic->name, before->partition);
     const struct follower *follower = followers_find(leader, id);
-    if (replica == NULL || follower == NULL || follower->end < log_end(leader->log)) {
-        return true;
-    }
-    int64_t free_bytes = 0;
-    int64_t total_bytes = 0;
-    log_dir_space(replica->dir, &free_bytes, &total_bytes);
-    return free_bytes < total_bytes / 16;
+    return sim_now_us(observed->sim) < space_query_deadlines_us[before->leader - 1][id - 1] ||
+           follower == NULL || follower->end < log_end(leader->log) ||
+           !follower_is_eligible(leader, follower);
 }
 
 /* Only a preferred election, which an operator can request, names its winner. */
@@ -142,7 +150,7 @@ void decisions_check_election(const struct partition_change *change,
         return;
     }
     FOR_EACH(id, after->isr.ids, after->isr.count) {
-        if (could_take_over(change, *id) && !is_unfit_for_full_leader(change, *id)) {
+        if (could_take_over(change, *id) && !is_rejected_by_full_leader(change, *id)) {
             report_violation(
                 &observed->status,
                 "broker %d is in maintenance, but is elected for %s-%d instead of broker %d",
