@@ -718,6 +718,11 @@ static void run_recovery_phase(struct simulation *run)
 {
     run->recovering = true;
     faults_end(run);
+    /* A single node needs an operator too if a log may have lost its segments and its epochs. */
+    if (run->server_count == 1 && !run->undeletes && run->flip_count > 0 &&
+        run->servers->disk.damaged_epochs != 0) {
+        simulation_add_actor(run, offline_partitions_new(run));
+    }
     FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
         server_widen_fetch_window(server);
     }
