@@ -432,6 +432,9 @@ bool log_last_stable_known(const struct log *log);
 /* Returns false while the producer state is being rebuilt, or was rebuilt across damage. It may
  * then lack transactions, both open and aborted ones. */
 bool log_knows_transactions(const struct log *log);
+/* Returns true if that damage was in a segment whose remote copy has since replaced it. The log may
+ * then lack aborted transactions of readable records, until it has rebuilt the state. */
+bool log_lacks_remote_transactions(const struct log *log);
 /* Returns the number of aborted transactions that overlap the offsets [from, to), and calls `each`
  * for every one unless it is NULL. Only those whose marker is in a local segment are known. */
 size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,

@@ -57,10 +57,12 @@ static bool rebuild_producers_step(struct log *log)
 {
     struct damage_list *list = log->damage;
     int64_t offset = log->producers->damage.first_offset;
-    bool due = log->producers->damage.found && !damage_is_repairing_above(log, offset) &&
-               (list->producers_outdated ||
-                (log->producers->damage.lacks_snapshot ? !log_lacks_first_snapshot(log)
-                                                       : log_damage_from(log, offset) == NULL));
+    bool is_damage_gone =
+        log_damage_from(log, offset) == NULL || log_lacks_remote_transactions(log);
+    bool due =
+        log->producers->damage.found && !damage_is_repairing_above(log, offset) &&
+        (list->producers_outdated ||
+         (log->producers->damage.lacks_snapshot ? !log_lacks_first_snapshot(log) : is_damage_gone));
     if (!due) {
         return false;
     }

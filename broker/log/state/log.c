@@ -294,6 +294,12 @@ bool log_knows_transactions(const struct log *log)
     return log->producers_loaded && !log->producers->damage.found;
 }
 
+bool log_lacks_remote_transactions(const struct log *log)
+{
+    const struct producers_damage *damage = &log->producers->damage;
+    return damage->found && MAX(damage->first_offset, log->start) < log->local_start;
+}
+
 size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                             void *ctx)

@@ -36,18 +36,28 @@ static struct remote_reader *reader_of(const struct replica *replica)
     return tier_reads(replica->manager->config.tier)->reader;
 }
 
+static void refuse_remote_read(struct replica_read *read, enum err error, const char *cause)
+{
+    struct log_read *log = &read->log;
+    log->error = error;
+    log->file = NULL;
+    log->bytes = NULL;
+    log->size = 0;
+    log->damage_end_offset = -1;
+    err_set(&log->text, "%s", cause);
+    read->is_remote = true;
+}
+
 /* Returns false if the remote segments end with a gap, and the read continues in the local log. */
 static bool read_remote(struct replica *replica, struct replica_read *read)
 {
     struct log_read *log = &read->log;
     if (replica->tiered == NULL) {
-        log->error = ERR_IO;
-        log->file = NULL;
-        log->bytes = NULL;
-        log->size = 0;
-        log->damage_end_offset = -1;
-        err_set(&log->text, "%s", replica_tiering_disabled_message);
-        read->is_remote = true;
+        refuse_remote_read(read, ERR_IO, replica_tiering_disabled_message);
+        return true;
+    }
+    if (read->needs_aborted && log_lacks_remote_transactions(replica->log)) {
+        refuse_remote_read(read, ERR_BUSY, "the aborted transactions are being rebuilt");
         return true;
     }
     struct remote_range range = tiered_partition_range(replica->tiered);

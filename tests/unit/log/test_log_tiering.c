@@ -491,6 +491,39 @@ static void test_damaged_segment_is_not_exported_but_can_be_deleted(void **state
     fixture_free(fx);
 }
 
+/* The remote copy makes an aborted batch readable, which recovery has not seen. Damage in a later
+ * segment must not delay the rebuild of the producer state. */
+static void test_deleted_damage_hides_a_remote_transaction(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled(10);
+    assert_true(fixture_close(fx));
+    for (int i = 0; i <= SEGMENTS; i++) {
+        sim_disk_remove(fx->node, file_of(base_of(i), ".snapshot"));
+    }
+    for (int i = 1; i <= 3; i += 2) {
+        LOCAL_BYTES(file);
+        assert_true(sim_disk_get(fx->node, file_of(base_of(i), ".log"), &file));
+        assert_true(
+            sim_disk_flip(fx->node, file_of(base_of(i), ".log"), (int64_t)file.size / 2, 0x55));
+    }
+    assert_true(fixture_open(fx) && fixture_run(fx, 1000));
+    assert_false(log_knows_transactions(fx->log) || log_lacks_remote_transactions(fx->log));
+    log_check_segment(fx->log, base_of(3));
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(log_damage_count(fx->log), 2);
+    for (size_t i = 0; i < 2; i++) {
+        log_damage_set_state(fx->log, log_damage_at(fx->log, i)->first_offset, LOG_DAMAGE_NO_COPY);
+    }
+    assert_true(fixture_run(fx, 5000));
+    log_advance_local_start(fx->log, base_of(2));
+    assert_true(log_lacks_remote_transactions(fx->log));
+    assert_true(fixture_run(fx, 5000));
+    assert_true(log_lacks_first_snapshot(fx->log));
+    assert_int_equal(log_last_stable_offset(fx->log, END), 0);
+    fixture_free(fx);
+}
+
 static void test_invalid_remote_state_is_rejected(void **state)
 {
     (void)state;
@@ -857,6 +890,7 @@ TEST_MAIN()
         cmocka_unit_test(test_export_matches_the_files),
         cmocka_unit_test(test_export_ends_early),
         cmocka_unit_test(test_damaged_segment_is_not_exported_but_can_be_deleted),
+        cmocka_unit_test(test_deleted_damage_hides_a_remote_transaction),
         cmocka_unit_test(test_invalid_remote_state_is_rejected),
         cmocka_unit_test(test_truncation_around_the_local_start),
         cmocka_unit_test(test_append_and_truncate_during_restart),
