@@ -3,6 +3,7 @@
 #include "broker/log/files/arbiter.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/log/repair/damage_list.h"
 #include "broker/log/repair/local_start.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
@@ -481,6 +482,39 @@ static void a_lost_first_snapshot_exposes_no_aborted_record(void **state)
     }
 }
 
+/* Recovery cannot read the transaction's record, whose remote copy is served later. */
+static void a_deleted_damaged_segment_exposes_no_aborted_record(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = open_transaction(ONE_BROKER);
+    struct three_brokers *t = f->cluster;
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+    log_roll(log_of(t, 1));
+    assert_int_equal(end_txn(f, 3, 0, ABORT), KAFKA_NONE);
+    tiered_await_objects(t, OBJECTS);
+    brokers_run(t, 500);
+    int64_t second = log_of(t, 1)->segments[1]->base_offset;
+    AUTO_FREE char *path = segment_path(log_of(t, 1)->path, 0, ".log");
+    brokers_kill(t, 1);
+    assert_true(sim_disk_flip(brokers_get(t, 1)->node, path, BATCH_HEADER_BYTES, 0x55));
+    damage_file(t, 1, second, ".snapshot", true);
+    tiered_set_outage(t, true);
+    brokers_start(t, 1);
+    brokers_run(t, 3000);
+    struct log *log = log_of(t, 1);
+    assert_int_equal(log_each_aborted_txn(log, 0, 1, NULL, NULL), 0);
+
+    log->damage->rebuild_after_ms = env_now_ms(log->env) + 5000;
+    log_advance_local_start(log, second);
+    tiered_set_outage(t, false);
+    for (int i = 0; i < 30; i++, brokers_run(t, 500)) {
+        const struct fetch_response_partition *part = fetch_committed(f, 0);
+        assert_true(part->records.size <= 0 || part->aborted_transactions.count == 1);
+    }
+    expect_aborted(f, 1);
+    txn_fixture_free(f);
+}
+
 static void without_a_manifest_only_transactions_are_unreadable(void **state)
 {
     (void)state;
@@ -881,6 +915,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes)),
+        cmocka_unit_test(a_deleted_damaged_segment_exposes_no_aborted_record),
         cmocka_unit_test(a_changed_checksum_alone_is_no_damage),
         cmocka_unit_test(the_scrubber_reports_lost_offsets_until_they_are_restored),
         cmocka_unit_test(reading_back_keeps_to_its_budget),
