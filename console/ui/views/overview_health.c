@@ -107,12 +107,17 @@ static int draw_in_full(const struct overview_line *l, struct screen *s, struct 
 {
     char text[TEXT_MAX];
     struct area last = text_area(area);
+    struct area remedy_area = last;
+    remedy_area.columns += area.columns < OVERVIEW_WIDE_COLUMNS ? SINCE_CELLS : 0;
+    const char *remedy = TEXT_FORMAT("%s %s", text_is_utf8() ? "\u2192" : "->", l->cause.remedy);
+    bool has_remedy = l->cause.remedy[0] != '\0';
+    if (selected && has_remedy) { /* In a small window, the symptoms are cut before the remedy. */
+        last.rows = MAX(area.rows - panel_draw_text(NULL, remedy_area, STYLE_NORMAL, remedy), 1);
+    }
     int rows = panel_draw_text(s, last, STYLE_NORMAL, cause_text(&l->cause, text));
-    if (l->cause.remedy[0] != '\0' && rows < area.rows) {
-        last =
-            (struct area){area.row + rows, last.column, area.rows - rows,
-                          last.columns + (area.columns < OVERVIEW_WIDE_COLUMNS ? SINCE_CELLS : 0)};
-        text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", l->cause.remedy);
+    if (has_remedy && rows < area.rows) {
+        last = (struct area){area.row + rows, last.column, area.rows - rows, remedy_area.columns};
+        text_format(text, "%s", remedy);
         rows += panel_draw_text(s, last, selected ? STYLE_NORMAL : STYLE_DIM, text);
     }
     int cells = draw_keys(l, NULL, 0, 0, false);
