@@ -12,6 +12,7 @@ import os
 import random
 import re
 import shutil
+import statistics
 import threading
 import time
 import traceback
@@ -78,10 +79,10 @@ class Usage(threading.Thread):
                 for kind in ('fast', 'rest', 'mmap', 'current')}
         return (size['current'] + size['mmap'] - size['fast'] - size['rest']) / 1024
 
-    def minima(self, column):
-        """Returns the minimum of sample field `column` in each quarter of the run."""
+    def by_quarter(self, column, statistic):
+        """Returns a statistic of sample field `column` in each quarter of the run."""
         ends = [len(self.rows) * i // 4 for i in range(5)]
-        return [min(row[column] for row in self.rows[a:b]) for a, b in zip(ends, ends[1:])]
+        return [statistic(row[column] for row in self.rows[a:b]) for a, b in zip(ends, ends[1:])]
 
     def end(self):
         self.stopping.set()
@@ -175,10 +176,12 @@ class Soak(faults.Namespaces):
                 for line in re.findall(r'(?m)^\S+Z ERROR .*', self.whole_log(broker))]
 
     def check_usage(self, usage):
-        names = ('resident KiB', 'other open files', 'allocated KiB', 'open segments')
-        resident, files, allocated, segments = minima = [usage.minima(column) for column in range(len(names))]
-        for name, values in zip(names, minima):
-            print('broker 1, lowest %s in each quarter: %s' % (name, ' '.join('%d' % value for value in values)))
+        # Most other files are sockets. Their minimum shows only whether a sample fell into a fault that had closed many.
+        measures = {'lowest resident KiB': min, 'median of other open files': statistics.median,
+                    'lowest allocated KiB': min, 'lowest open segments': min}
+        resident, files, allocated, segments = levels = [usage.by_quarter(*measure) for measure in enumerate(measures.values())]
+        for name, values in zip(measures, levels):
+            print('broker 1, %s in each quarter: %s' % (name, ' '.join('%d' % value for value in values)))
         if SOAK_S < JUDGED_RUN_S:
             print('memory and open files were NOT JUDGED, because the run was shorter than %d s' % JUDGED_RUN_S)
             return
