@@ -49,6 +49,11 @@ def parse_records(output):
     return records
 
 
+def previous_marker_offset(record):
+    """Returns the offset before the first record of this record's transaction, whose values are "N:0", "N:1" and so on."""
+    return record.offset - int(record.value.split(':')[1]) - 1
+
+
 class Flipper:
     def __init__(self, cluster):
         self.cluster = cluster
@@ -148,8 +153,11 @@ class RandomDamage(unittest.TestCase):
         found = {int(words[1].strip('[]')): int(words[3]) for words in map(str.split, output.splitlines())}
         for partition, timestamp in times.items():
             rows = records[topic, partition]
-            self.assertEqual(next((row for row in rows if row.offset >= found[partition] >= 0), None),
-                             next(row for row in rows if row.timestamp >= timestamp), '%s-%d at time %d' % (topic, partition, timestamp))
+            expected = next(row for row in rows if row.timestamp >= timestamp)
+            if topic == 'ledger' and found[partition] == previous_marker_offset(expected):
+                continue  # EndTxn returns before the marker is written, so the next transaction's records can be older than it.
+            self.assertEqual(next((row for row in rows if row.offset >= found[partition] >= 0), None), expected,
+                             '%s-%d at time %d: found offset %d' % (topic, partition, timestamp, found[partition]))
 
     def read_repeatedly(self):
         choice = random.Random(SEED).choice
