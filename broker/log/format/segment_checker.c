@@ -57,19 +57,27 @@ static bool read_at(struct segment_checker *c, int64_t position, void *out, size
     return e == ERR_NONE && got == size;
 }
 
+/* Returns the bytes of a header, in the scanner's buffer or in `copy`. Returns NULL if they cannot
+ * be read. */
+static const uint8_t *peek_bytes(struct segment_checker *c, int64_t position,
+                                 uint8_t copy[BATCH_HEADER_BYTES])
+{
+    const struct batch_scanner *scan = &c->scan;
+    if (position >= scan->chunk_at &&
+        position + BATCH_HEADER_BYTES <= scan->chunk_at + (int64_t)scan->chunk_size) {
+        return scan->chunk + (position - scan->chunk_at);
+    }
+    return read_at(c, position, copy, BATCH_HEADER_BYTES) ? copy : NULL;
+}
+
 /* Returns true if a batch header is at `position`, and its batch lies within the file. */
 static bool peek_header(struct segment_checker *c, int64_t position, struct batch *out)
 {
-    const struct batch_scanner *scan = &c->scan;
     uint8_t copy[BATCH_HEADER_BYTES];
-    bool buffered = position >= scan->chunk_at &&
-                    position + BATCH_HEADER_BYTES <= scan->chunk_at + (int64_t)scan->chunk_size;
-    if (!buffered && !read_at(c, position, copy, sizeof copy)) {
-        return false;
-    }
-    const uint8_t *header = buffered ? scan->chunk + (position - scan->chunk_at) : copy;
-    return batch_parse_header(header, BATCH_HEADER_BYTES, out, NULL) == ERR_NONE &&
-           position + (int64_t)out->size <= scan->size;
+    const uint8_t *header = peek_bytes(c, position, copy);
+    return header != NULL &&
+           batch_parse_header(header, BATCH_HEADER_BYTES, out, NULL) == ERR_NONE &&
+           position + (int64_t)out->size <= c->scan.size;
 }
 
 bool segment_checker_peek(struct segment_checker *checker, struct batch *out)
@@ -117,6 +125,25 @@ static bool differs_in_one_bit(int64_t a, int64_t b)
     return __builtin_popcountll((uint64_t)(a ^ b)) == 1;
 }
 
+/* An invalid header usually still has its base offset. Returns true if the batch overlaps such a
+ * successor, and would end exactly where that begins if one bit of its own base offset were clear.
+ */
+static bool overlaps_invalid_successor(struct segment_checker *c, const struct scanned_batch *found)
+{
+    const struct batch *batch = &found->batch;
+    uint8_t copy[BATCH_HEADER_BYTES];
+    const uint8_t *header = peek_bytes(c, found->position + (int64_t)batch->size, copy);
+    if (header == NULL) {
+        return false;
+    }
+    struct wire_in in = wire_in_of(header, BATCH_PREFIX_BYTES);
+    int64_t end = wire_get_i64(&in);
+    bool is_torn = wire_get_u32(&in) == 0; /* The write may have ended inside the base offset. */
+    return !is_torn && end < batch_next_offset(batch) &&
+           end >= lowest_offset(c) + offset_count(batch) &&
+           differs_in_one_bit(end - offset_count(batch), batch->base_offset);
+}
+
 /* Checks a batch that follows a gap in the offsets. A base offset that is too high looks like a gap
  * left by compaction, unless it makes the batch overlap the next one. Either base offset can then
  * be the wrong one, so this determines which of the two batches fits elsewhere. */
@@ -126,6 +153,9 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
     struct batch third;
     int64_t second_position = found->position + (int64_t)found->batch.size;
     if (!peek_header(c, second_position, &second)) {
+        if (overlaps_invalid_successor(c, found)) {
+            return false;
+        }
         if (c->context.lacks_gaps && c->next_offset >= c->context.checkpointed_offset &&
             found->batch.records_count > 0 &&
             differs_in_one_bit(found->batch.base_offset, c->next_offset)) {
@@ -167,7 +197,8 @@ static bool is_confirmed_by_successor(struct segment_checker *c, const struct sc
             return expected >= c->context.end_offset;
         }
         if (expected < 0 || !peek_header(c, position, &next)) {
-            return i == 0 && (c->follows_damage || expected < 0 || position == c->scan.size);
+            return i == 0 && (c->follows_damage || expected < 0 || position == c->scan.size) &&
+                   (expected < 0 || !overlaps_invalid_successor(c, found));
         }
         if (next.base_offset == expected) {
             return true;

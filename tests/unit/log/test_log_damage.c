@@ -250,6 +250,36 @@ static void test_base_offset_flip_before_damage(void **state)
     }
 }
 
+static void check_flip_between_invalid_headers(enum restart how, bool is_compacted, int batch,
+                                               int64_t header_byte)
+{
+    struct log_fixture *fx = open_filled_log(20);
+    fx->config.compacted = is_compacted;
+    log_configure(fx->log, &fx->config);
+    stop(fx, how);
+    flip(fx, batch - 1, header_byte, 0);
+    flip(fx, batch, batch < PER_SEGMENT ? 7 : 4, 3); /* A closed segment limits the offset. */
+    flip(fx, batch + 1, header_byte, 0);
+    start(fx, how);
+    assert_int_equal(read_batch(fx, (int64_t)(batch - 1) * RECORDS), ERR_BUSY);
+    check_damaged(fx, batch - 1, batch + 2);
+    repair_all(fx);
+    check_restored(fx);
+}
+
+/* Both neighbours have a wrong length or a wrong magic byte. Only the base offset in the second
+ * one's header shows that this one was raised (simulator seed 96002994). */
+static void test_base_offset_flip_between_invalid_headers(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2 * RESTARTS; i++) {
+        for (int batch = 1; batch < BATCHES; batch += BATCHES - PER_SEGMENT) {
+            check_flip_between_invalid_headers(i / 2, i % 2 == 0, batch, 8);
+            check_flip_between_invalid_headers(i / 2, i % 2 == 0, batch, 16);
+        }
+    }
+}
+
 static void test_lost_bytes(void **state)
 {
     (void)state;
@@ -1612,6 +1642,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_any_flip_hides_one_batch)),
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_base_offset_flip_before_damage),
+        cmocka_unit_test(test_base_offset_flip_between_invalid_headers),
         cmocka_unit_test(test_lost_bytes),
         cmocka_unit_test(test_damage_does_not_shorten_retention),
         cmocka_unit_test(test_damage_expires_only_without_a_copy),
