@@ -122,6 +122,23 @@ static void check_winner(struct election_checker *self, const char *topic,
     }
 }
 
+static void add_election(struct election_checker *self, const struct image_topic *topic,
+                         const struct image_partition *partition, bool needs_event)
+{
+    struct reported_election election = {topic->id, partition->partition, partition->leader_epoch,
+                                         "", needs_event};
+    snprintf(election.topic, sizeof election.topic, "%s", topic->name);
+    *MEM_PUSH(self->reported, self->reported_count, self->reported_capacity) = election;
+}
+
+/* Returns true if a partition has gained and lost a leader within one event. */
+static bool had_transient_leader(const struct image_partition *before,
+                                 const struct image_partition *after)
+{
+    return before != NULL && before->leader < 0 && after->leader < 0 &&
+           after->leader_epoch >= before->leader_epoch + 2;
+}
+
 static bool check_elections(void *ctx, const struct image_topic *topic)
 {
     struct election_checker *self = ctx;
@@ -129,25 +146,25 @@ static bool check_elections(void *ctx, const struct image_topic *topic)
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *after = topic->partitions[i];
         const struct image_partition *before = image_partition_of(self->images[at], &topic->id, i);
+        bool is_counted = after->recovery == IMAGE_RECOVERING &&
+                          unclean_count(self->controller) > self->unclean_counts[at];
+        if (is_counted && had_transient_leader(before, after)) {
+            add_election(self, topic, after, false);
+        }
         if (before == NULL || after->leader < 0 || after->leader_epoch == before->leader_epoch) {
             continue;
         }
         int tracked = checker_find_log(self->run->checker, topic->name, i);
-        if (tracked > 0 && after->recovery == IMAGE_RECOVERING &&
-            unclean_count(self->controller) > self->unclean_counts[at] &&
-            after->leader_epoch > self->logs[tracked].reported_epoch) {
+        if (tracked > 0 && is_counted && after->leader_epoch > self->logs[tracked].reported_epoch) {
             self->logs[tracked].reported_epoch = after->leader_epoch;
         }
-        if (after->recovery == IMAGE_RECOVERING &&
-            unclean_count(self->controller) > self->unclean_counts[at]) {
+        if (is_counted) {
             /* A partition stays RECOVERING through a clean election, which can share its batch with
              * the unclean elections that were counted. */
             bool is_clean = after->clean_since_epoch != after->leader_epoch &&
                             (ids_contain(before->isr, after->leader) ||
                              ids_contain(before->elr, after->leader));
-            struct reported_election election = {topic->id, i, after->leader_epoch, "", !is_clean};
-            snprintf(election.topic, sizeof election.topic, "%s", topic->name);
-            *MEM_PUSH(self->reported, self->reported_count, self->reported_capacity) = election;
+            add_election(self, topic, after, !is_clean);
         }
         if (after->clean_since_epoch == after->leader_epoch) {
             check_winner(self, topic->name, before, after);
@@ -165,6 +182,16 @@ bool election_checker_reported_after(const struct simulation *run, const struct 
                           uuid_equal(&item->topic_id, topic_id)) != NULL;
 }
 
+/* A controller that has a successor can commit nothing, so its elections never take effect. */
+static bool has_successor(const struct simulation *run, const struct server *server)
+{
+    return ARRAY_ANY(other, run->servers, run->server_count,
+                     other->broker != NULL && other->broker->controller != NULL &&
+                         controller_active(other->broker->controller) &&
+                         quorum_epoch(other->broker->quorum) >
+                             quorum_epoch(server->broker->quorum));
+}
+
 static void check_controller(struct election_checker *self, const struct server *server)
 {
     struct image **previous = &self->images[server->id - 1];
@@ -175,7 +202,8 @@ static void check_controller(struct election_checker *self, const struct server 
     if (*previous != NULL && image_offset(*previous) == image_offset(image)) {
         return;
     }
-    if (*previous != NULL && controller_active(server->broker->controller)) {
+    if (*previous != NULL && controller_active(server->broker->controller) &&
+        !has_successor(self->run, server)) {
         self->controller = server;
         image_each_topic(image, check_elections, self);
     }
