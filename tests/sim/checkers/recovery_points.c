@@ -72,7 +72,7 @@ struct backed_up_partition {
         size_t capacity;
     } origins;
     struct {
-        struct stored_purge *items;
+        struct stored_purge_request *items;
         size_t count;
         size_t capacity;
     } purges;
@@ -142,11 +142,36 @@ void recovery_points_on_commit(struct simulation *run)
     }
 }
 
+static void add_purge(struct backed_up_partition *partition, struct stored_purge_request purge)
+{
+    __typeof__(partition->purges) *purges = &partition->purges;
+    if (!ARRAY_ANY(known, purges->items, purges->count,
+                   known->metadata_offset == purge.metadata_offset)) {
+        *MEM_PUSH(purges->items, purges->count, purges->capacity) = purge;
+    }
+}
+
+/* Several purges can be committed between two polls. */
+static void note_purges(const struct simulation *run, struct backed_up_partition *partition)
+{
+    LOCAL_ARENA(arena);
+    struct stored_purge row;
+    const struct image *image = checker_committed_image(run->checker);
+    if (stored_table_count(image, STORED_BACKUP_PURGES) > 0 &&
+        stored_row_read(
+            stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(&partition->topic_id)), &arena,
+            &row)) {
+        FOR_EACH_ITEM(earlier, row.earlier) {
+            add_purge(partition, *earlier);
+        }
+        add_purge(partition, (struct stored_purge_request){row.metadata_offset, row.before_ms});
+    }
+}
+
 static void note_metadata(struct simulation *run, struct backed_up_partition *partition)
 {
     const struct image_topic *topic =
         image_topic_by_id(checker_committed_image(run->checker), &partition->topic_id);
-    struct stored_purge purge;
     partition->is_deleted = topic == NULL;
     if (topic != NULL) {
         /* A restored topic has its source's history. */
@@ -162,12 +187,7 @@ static void note_metadata(struct simulation *run, struct backed_up_partition *pa
     if (partition->records.count > 0 && exempt(EXEMPT_REMOVED_TARGET, !partition->has_target)) {
         partition->records.count = 0;
     }
-    __typeof__(partition->purges) *purges = &partition->purges;
-    if (read_row(run, STORED_BACKUP_PURGES, partition, &purge) &&
-        (purges->count == 0 ||
-         purges->items[purges->count - 1].metadata_offset != purge.metadata_offset)) {
-        *MEM_PUSH(purges->items, purges->count, purges->capacity) = purge;
-    }
+    note_purges(run, partition);
 }
 
 static struct reported_record *find_or_add_record(struct simulation *run,
