@@ -128,6 +128,11 @@ void rebalancer_accept(struct rebalancer *r, const struct call *call, int32_t ep
     r->actor.simulation->stats->rebalances += epoch != p->epoch;
     p->epoch = epoch;
     p->owned |= p->assigned;
+    if (epoch == p->revoked_epoch) {
+        /* Between two target assignments, a member can drop a topic and subscribe to it again. It
+         * then owns the partitions in the same epoch, and may commit them (KIP-1251). */
+        p->revoked &= ~p->assigned;
+    }
     p->in_sync = true;
     p->revocation_unreported &= !reported_owned;
     r->confirmed_stage = r->sent_stage;
