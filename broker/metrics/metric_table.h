@@ -247,8 +247,8 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
     X(METRIC_CONFLICTING_REPLICAS, "barnabas_conflicting_replicas", "gauge", "",                   \
       "Followers on this broker that keep committed records which their leader lacks.")            \
     X(METRIC_RECOVERING_LEADERS, "barnabas_recovering_leaders", "gauge", "",                       \
-      "Partitions that are unavailable while this restarted broker compares its log with the "     \
-      "other replicas.")                                                                           \
+      "Partitions that are unavailable while this broker compares its log with the other "         \
+      "replicas or the object store.")                                                             \
     X(METRIC_LEADERS, "kafka_server_replicamanager_leadercount", "gauge", "",                      \
       "Partitions that this broker leads.")                                                        \
     X(METRIC_UNDER_REPLICATED, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",   \
