@@ -309,7 +309,8 @@ static const char *find_client_doubt(const struct outage *o, char out[TEXT_MAX])
                : NULL;
 }
 
-/* Returns true if the prediction counts the broker as lost, although the other nodes reach it. */
+/* Returns true if the prediction counts the broker as lost, although the other nodes reach it or
+ * are still testing whether they do. */
 static bool is_hidden_from_console(const struct outage *o, const struct model_broker *b)
 {
     const struct model *m = o->model;
@@ -317,7 +318,7 @@ static bool is_hidden_from_console(const struct outage *o, const struct model_br
         return false;
     }
     FOR_EACH_LINK_PROBLEM(link, m) {
-        if (link->to == b->id) {
+        if (link->to == b->id && !links_is_undecided(link)) {
             return false;
         }
     }

@@ -139,6 +139,8 @@ static void test_links_decide_restarts(void **state)
         {0, 3, false, LINK_OK, HIDDEN, 4, "unknown", 0},
         {0, 3, false, LINK_OK, HIDDEN, 2, "unknown", 0},
         {1, 3, false, LINK_SILENT, HIDDEN, 2, "no: quorum loss", 1},
+        /* Source: the seeds 1049 and 1115 of tests/incidents. */
+        {1, 3, false, LINK_UNKNOWN, HIDDEN, 2, "unknown", 0},
     };
     (void)state;
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
