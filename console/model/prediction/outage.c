@@ -138,15 +138,19 @@ struct outage_partition outage_predict(const struct outage *o, const struct mode
     struct outage_partition result = {.min_isr = MIN(p->topic->min_insync, p->replica_count),
                                       .is_known = true};
     bool loses_member = false;
+    int unresponsive = 0;
     FOR_EACH(r, p->replicas, p->replica_count) {
         bool is_lost = outage_includes(o, r->broker);
         loses_member |= r->in_sync && is_lost;
         result.in_sync_left += r->in_sync && !is_lost && !is_unresponsive(o, r->broker);
+        unresponsive += r->in_sync && !is_lost && is_unresponsive(o, r->broker);
     }
     if (!loses_member || p->leader == MODEL_NO_BROKER) {
         return result;
     }
     subtract_cut_followers(o, p, &result);
+    result.is_certain =
+        result.in_sync_left + unresponsive < (model_known(result.min_isr) ? result.min_isr : 1);
     if (o->loses_quorum) {
         bool has_leader = !outage_includes(o, p->leader) && !is_unresponsive(o, p->leader);
         result.effect = has_leader ? OUTAGE_WRITES_TIME_OUT : OUTAGE_OFFLINE;
@@ -168,6 +172,7 @@ void outage_count(struct model_impact *impact, struct outage_partition predicted
     impact->unwritable +=
         predicted.effect == OUTAGE_UNDER_MIN_ISR || predicted.effect == OUTAGE_WRITES_TIME_OUT;
     impact->unknown += !predicted.is_known;
+    impact->certain += predicted.is_certain;
 }
 
 struct model_impact outage_impact(const struct outage *o)
@@ -325,6 +330,17 @@ static bool is_hidden_from_console(const struct outage *o, const struct model_br
     return ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_READ);
 }
 
+/* Returns true if the voters that are hidden from the console could not save the quorum. */
+static bool is_quorum_loss_certain(const struct outage *o)
+{
+    const struct model *m = o->model;
+    int voters = o->voters_left;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        voters += model_find_voter(m, b->id) != NULL && is_hidden_from_console(o, b);
+    }
+    return o->loses_quorum && (voters == o->voters_left || voters * 2 <= model_count_voters(m).all);
+}
+
 const char *outage_link_remark(const struct model *m)
 {
     return ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_UNSUPPORTED)
@@ -347,13 +363,15 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     }
     const struct model_broker *hidden =
         ARRAY_FIND(b, m->brokers, m->broker_count, is_hidden_from_console(o, b));
-    if (hidden != NULL) {
+    if (impact->loses_quorum && (hidden == NULL || is_quorum_loss_certain(o))) {
+        explain(&v, "no: quorum loss", "the metadata quorum would lose its majority");
+    } else if (hidden != NULL && impact->certain > 0) {
+        explain_count(&v, impact->certain, "at min ISR",
+                      "go offline or fall below min.insync.replicas");
+    } else if (hidden != NULL) {
         v.safety = OUTAGE_UNKNOWN;
         explain(&v, "unknown", describe_unresponsive(hidden->id, text));
         return v;
-    }
-    if (impact->loses_quorum) {
-        explain(&v, "no: quorum loss", "the metadata quorum would lose its majority");
     } else if (impact->offline > 0) {
         explain_count(&v, impact->offline, "would go offline", "go offline");
     } else if (impact->unclean > 0) {

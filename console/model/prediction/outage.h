@@ -44,6 +44,7 @@ struct outage_partition {
     const struct model_link *link; /* A broken link that lowers in_sync_left, or NULL. */
     int64_t min_isr; /* min(min.insync.replicas, replicas); test it with model_known(). */
     bool is_known;   /* False if the effect depends on a min.insync.replicas that is unknown. */
+    bool is_certain; /* Too few replicas stay in sync even if the unresponsive ones are running. */
 };
 
 /* Whether the nodes can stop now without making partitions or the quorum unavailable. */

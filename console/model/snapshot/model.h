@@ -203,6 +203,7 @@ struct model_impact {
     int64_t unclean;    /* An out-of-sync replica would become the leader. */
     int64_t unwritable; /* They would stay online, but acks=all writes would fail. */
     int64_t unknown;    /* The effect depends on a min.insync.replicas that is unknown. */
+    int64_t certain;    /* They are affected even if the unresponsive brokers are running. */
     bool loses_quorum;
 };
 

@@ -214,6 +214,32 @@ static void test_leaders_move_only_where_clients_can_connect(void **state)
     }
 }
 
+/* Broker 5 runs, but does not respond to the console. Source: seed 1035 of tests/incidents. */
+static void test_hidden_broker_does_not_hide_certain_outage(void **state)
+{
+    static const struct {
+        const char *replicas;
+        int32_t lost;
+        const char *verdict;
+    } cases[] = {
+        {"456", 4, "unknown"},
+        {"456o", 4, "no: 1 at min ISR"},
+        {"45o6o", 4, "no: 1 at min ISR"},
+        {"456", 1, "no: quorum loss"},
+    };
+    (void)state;
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct model *m = new_cluster(c->replicas, 2);
+        set_links(m, (struct model_link){.state = LINK_OK});
+        model_find_broker(m, 5)->unresponsive_since_ms = NOW_MS;
+        m->quorum.nodes[2].last_fetch_ms -= 3000;
+        model_freeze(m);
+        assert_string_equal(outage_judge_broker(m, model_find_broker(m, c->lost)).brief,
+                            c->verdict);
+        model_unref(m);
+    }
+}
+
 static void test_silent_broker_is_not_called_down(void **state)
 {
     (void)state;
@@ -453,6 +479,7 @@ TEST_MAIN()
         cmocka_unit_test(test_links_decide_restarts),
         cmocka_unit_test(test_leaders_move_only_where_clients_can_connect),
         cmocka_unit_test(test_silent_broker_is_not_called_down),
+        cmocka_unit_test(test_hidden_broker_does_not_hide_certain_outage),
         cmocka_unit_test(test_unclean_elections_and_brokers_that_are_down),
         cmocka_unit_test(test_safe_is_qualified),
         cmocka_unit_test(test_invalid_selections),
