@@ -366,7 +366,7 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     if (impact->loses_quorum && (hidden == NULL || is_quorum_loss_certain(o))) {
         explain(&v, "no: quorum loss", "the metadata quorum would lose its majority");
     } else if (hidden != NULL && impact->certain > 0) {
-        explain_count(&v, impact->certain, "at min ISR",
+        explain_count(&v, impact->certain, "would fail writes",
                       "go offline or fall below min.insync.replicas");
     } else if (hidden != NULL) {
         v.safety = OUTAGE_UNKNOWN;

@@ -223,8 +223,8 @@ static void test_hidden_broker_does_not_hide_certain_outage(void **state)
         const char *verdict;
     } cases[] = {
         {"456", 4, "unknown"},
-        {"456o", 4, "no: 1 at min ISR"},
-        {"45o6o", 4, "no: 1 at min ISR"},
+        {"456o", 4, "no: 1 would fail writes"},
+        {"45o6o", 4, "no: 1 would fail writes"},
         {"456", 1, "no: quorum loss"},
     };
     (void)state;
