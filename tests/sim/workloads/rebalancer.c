@@ -130,7 +130,8 @@ void rebalancer_accept(struct rebalancer *r, const struct call *call, int32_t ep
     p->owned |= p->assigned;
     if (epoch == p->revoked_epoch) {
         /* Between two target assignments, a member can drop a topic and subscribe to it again. It
-         * then owns the partitions in the same epoch, and may commit them (KIP-1251). */
+         * then owns the partitions in the same epoch, and may commit them (KIP-1251; Kafka 4.3.1's
+         * CurrentAssignmentBuilder and ConsumerGroup.validateOffsetCommit). */
         p->revoked &= ~p->assigned;
     }
     p->in_sync = true;
