@@ -77,10 +77,13 @@ static enum err describe_error(const struct tls_layer *t, struct err_text *why)
 static enum net_step fail_handshake(struct tls_layer *t, int error, enum err *reason,
                                     struct err_text *why)
 {
+    /* OpenSSL reports a reset as a failed system call, but an orderly close as a protocol error. */
+    bool is_closed = error != SSL_ERROR_SSL ||
+                     ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING;
     t->broken = true;
     if (why->text[0] != '\0') {
         *reason = ERR_ACCESS; /* The peer's certificate could not be verified. */
-    } else if (error == SSL_ERROR_SSL) {
+    } else if (!is_closed) {
         *reason = describe_error(t, why);
     } else if (t->is_server) {
         *reason = ERR_CLOSED;
@@ -88,8 +91,9 @@ static enum net_step fail_handshake(struct tls_layer *t, int error, enum err *re
     } else {
         /* A plaintext listener reads the ClientHello as an oversized frame and disconnects. */
         *reason = ERR_CLOSED;
-        err_set(why, "the broker closed the connection during the TLS handshake: the listener's "
-                     "security.protocol may be PLAINTEXT or SASL_PLAINTEXT");
+        err_set(why, "the broker closed the connection during the TLS handshake: its "
+                     "security.protocol may be PLAINTEXT or SASL_PLAINTEXT, or it is at a "
+                     "connection limit");
     }
     ERR_clear_error();
     return NET_STEP_FAILED;

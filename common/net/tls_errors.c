@@ -122,7 +122,6 @@ enum err net_tls_describe_error(unsigned long error, bool has_client_cert, struc
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
-    case SSL_R_UNEXPECTED_EOF_WHILE_READING:
         return ERR_FAIL(why, ERR_UNSUPPORTED,
                         "the listener does not use TLS: its security.protocol may be PLAINTEXT or "
                         "SASL_PLAINTEXT");
@@ -151,8 +150,6 @@ enum err net_tls_describe_server_error(unsigned long error, struct err_text *why
     const char *reason = ERR_reason_error_string(error);
     reason = reason != NULL ? reason : "unknown reason";
     switch (ERR_GET_REASON(error)) {
-    case SSL_R_UNEXPECTED_EOF_WHILE_READING:
-        return ERR_FAIL(why, ERR_CLOSED, "the client closed the connection");
     case SSL_R_HTTP_REQUEST:
         return ERR_FAIL(why, ERR_UNSUPPORTED,
                         "the client does not use TLS, and sent an HTTP request: use a TCP health "

@@ -151,7 +151,7 @@ class SecureConnection(unittest.TestCase):
             ('signed by Test Authority, which is not trusted', 'OLD',
              '--command-config', self.properties('security.protocol=SSL')),
             ('received TLS data on a plaintext connection', 'SCRAM'),
-            ('the listener does not use TLS', 'PLAINTEXT', *ssl),
+            ('security.protocol may be PLAINTEXT', 'PLAINTEXT', *ssl),
             ('the listener does not use SASL', 'PLAINTEXT', '--command-config', self.far()),
             ('the listener may require SASL', 'FAR')])
 

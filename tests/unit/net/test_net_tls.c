@@ -3,7 +3,10 @@
 #include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 
+#include <netinet/in.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "common/net/tls.h"
 #include "tests/support/test_main.h"
@@ -268,6 +271,32 @@ static void test_a_listener_without_tls(void **state)
     net_tls_free(tls);
 }
 
+/* A broker at a connection limit closes new connections. The client must try again later. */
+static void test_close_during_the_handshake_is_not_permanent(void **state)
+{
+    struct tls_fixture *s = *state;
+    struct side *c = &s->f->client;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+    assert_int_equal(listen(listener, 1), 0);
+
+    struct net_tls *tls = create_context(s, NULL);
+    side_connect(c, "127.0.0.1", ntohs(address.sin_port));
+    net_conn_layer(c->conn, net_tls_layer(tls, "localhost"));
+    int accepted = -1;
+    UNTIL(s->f, accepted >= 0 || (accepted = accept(listener, NULL, NULL)) >= 0);
+    assert_int_equal(shutdown(accepted, SHUT_WR), 0);
+    UNTIL(s->f, c->closed);
+    assert_int_equal(c->reason, ERR_CLOSED);
+    assert_non_null(strstr(c->why, "connection limit"));
+    close(accepted);
+    close(listener);
+    net_tls_free(tls);
+}
+
 /* `files` holds the contents of the truststore "t" and of the keystore "k". */
 static enum err read_file(void *files, const char *path, struct bytes *out, struct err_text *text)
 {
@@ -357,6 +386,8 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_old_protocols_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_client_certificate, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_listener_without_tls, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_close_during_the_handshake_is_not_permanent, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_stores, setup, teardown),
         cmocka_unit_test_setup_teardown(test_pkcs12, setup, teardown),
     };
