@@ -250,6 +250,12 @@ static enum err replace_node(struct change *c)
     struct layout_node *node = NULL;
     RETURN_IF_ERROR(find_existing(c, "--replace-host", c->request->replaced_host, &node));
     const char *host = node->host;
+    if (c->layout->is_on_kubernetes) {
+        return ERR_FAIL(
+            c->text, ERR_INVALID,
+            "--replace-host would revoke the certificate of a pod that still uses it: "
+            "see \"Replacing a volume\" in kubernetes.md, or use --rotate after a leak");
+    }
     if (c->request->host_count > 1 || c->request->controllers != NULL) {
         return ERR_FAIL(c->text, ERR_INVALID,
                         "--replace-host takes at most one HOST, the successor");

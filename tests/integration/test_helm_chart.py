@@ -33,6 +33,7 @@ def test_the_revision_changes_with_the_files_of_existing_nodes(site):
     site.init(PODS[3])
     assert check_files(site) == revisions[0]
     assert 'remove only the last' in site.init('--remove-host', PODS[1], '--confirm', PODS[1], status=2)
+    assert 'Replacing a volume' in site.init('--replace-host', PODS[1], '--confirm', PODS[1], status=2)
     with open(site.root / 'prod' / PODS[1] / 'broker.ini', 'a') as settings:
         settings.write('num.partitions = 2\n')
     for change in (), ('--renew', PODS[2]), ('--remove-host', PODS[3], '--confirm', PODS[3]):
