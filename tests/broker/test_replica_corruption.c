@@ -997,6 +997,7 @@ static void test_damaged_leader_causes_no_truncation(void **state)
     brokers_produce(t, "t", 1);
     brokers_kill(t, 2);
     brokers_run(t, 15000);
+    await_checkpoints(t);
     assert_true(brokers_segment(t, 1, "t", path, sizeof path));
     brokers_kill(t, 1);
     struct sim_node *node = brokers_get(t, 1)->node;
@@ -1009,6 +1010,7 @@ static void test_damaged_leader_causes_no_truncation(void **state)
     sim_disk_remove(node, "/data/b/.barnabas-commits");
     brokers_start(t, 1);
     brokers_run(t, 15000);
+    assert_true(log_damage_hides_epochs(replica_log(brokers_replica(t, 1, "t")), RECORDS + 1));
     brokers_produce(t, "t", 1);
     brokers_start(t, 2);
     brokers_await_isr(t, 1, "t", 2);
