@@ -8,6 +8,7 @@ Broker 1 has a small memory plan, because by default its history and its free bu
 raises the lowest level too, so the test compares the minimum of the second quarter of the run with that of the last. The logs and
 caches need a quarter of an hour to reach their limits, so a run of under an hour does not judge the memory or the open files.
 """
+import itertools
 import os
 import random
 import re
@@ -26,6 +27,7 @@ from tests.support import history_checker
 from tests.support.cluster import Cluster, read
 from tests.support.downloads import kafka_jars
 from tests.support.programs import HEAP_USAGE_REPORTER, ROOT
+from tests.support.record_batch_builder import crc32c
 from tests.support.variants import LONG_SEED
 
 pytestmark = [pytest.mark.long, pytest.mark.soak, pytest.mark.root, pytest.mark.needs('kcat', 'openssl', 'java', 'javac')]
@@ -35,6 +37,8 @@ SAMPLE_S = 5
 JUDGED_RUN_S = 3600
 MAX_GROWTH_KIB = 1024
 MEMORY_PLAN_BYTES = 128 << 20
+NAME_HASHES = 16384  # STORED_NAME_HASHES
+USED_NAME_HASHES = 128
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
 NO_CACHES = 'glibc.malloc.tcache_count=0'
 # Each segment and leader epoch costs memory. Short retention and frequent metadata snapshots keep their number
@@ -90,11 +94,16 @@ class Usage(threading.Thread):
 
 
 class TopicChurn(faults.TopicCreator):
-    """Deletes every topic that it creates, so that the metadata size stays constant."""
+    """Deletes every topic that it creates, so that the metadata size stays constant.
+
+    The table `name-epochs` keeps a row for the hash of each deleted name, and would take many hours to fill. The names therefore
+    share a few hashes. No name is used twice, because that would hide a leak for each name.
+    """
 
     def run(self):
+        names = (name for name in map('p-{}'.format, itertools.count()) if crc32c(name.encode()) % NAME_HASHES < USED_NAME_HASHES)
         while not self.stopping.wait(1):
-            name = 'p-%d' % self.requested
+            name = next(names)
             self.requested += 1
             self.retry(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000, configs=[('deleted.topic.retention.ms', '30000')]), 36)
             self.retry(self.delete_listed, 0)
