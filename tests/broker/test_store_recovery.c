@@ -306,6 +306,8 @@ static void damage_in_every_compacted_replica_is_repaired(void **state UNUSED)
     (void)brokers_read(t, brokers_leader(t, "t"), "t", 0);
     brokers_run(t, BACKUP_MS);
     assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), 2);
+    struct replica *repaired = brokers_replica(t, brokers_leader(t, "t"), "t");
+    assert_int_equal(log_dir_damage_stats(replica_dir(repaired)).repaired, 1);
 }
 
 static void an_outdated_copy_repairs_nothing(void **state UNUSED)
