@@ -3,6 +3,7 @@
 #include "tests/broker/consumer_group_fixture.h"
 
 #include "broker/coordinator/runtime/coordinator.h"
+#include "broker/server/server_internal.h"
 #include "common/wire/messages/add_partitions_to_txn.h"
 #include "common/wire/messages/consumer_group_heartbeat.h"
 #include "common/wire/messages/create_partitions.h"
@@ -50,6 +51,46 @@ static void test_first_member(void **state)
         assert_int_equal(out->groups.items->error_code,
                          version == 5 ? KAFKA_NONE : KAFKA_GROUP_ID_NOT_FOUND);
     }
+    group_fixture_free(f);
+}
+
+static void on_appended(struct replica_append *append)
+{
+    fail_msg("an append with acks=0 has waited, and ended with error %d", append->error);
+}
+
+/* Appends the ConsumerGroupTargetAssignmentMetadata record of group "g", and no other. */
+static void append_assignment_epoch(struct group_fixture *f, uint8_t epoch)
+{
+    const uint8_t key[] = {0, 6, 0, 1, 'g'};
+    const uint8_t value[] = {0, 0, 0, 0, 0, epoch, 0};
+    struct broker *broker = f->broker->broker;
+    struct batch_builder builder;
+    LOCAL_BYTES(bytes);
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(broker->env), (struct wire_bytes){key, sizeof key},
+                      (struct wire_bytes){value, sizeof value}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+    batch_builder_free(&builder);
+
+    struct replica *replica = groups_coordinator(broker->groups)->shards->replica;
+    struct buf *buf = buf_copy(bytes.data, bytes.size);
+    struct replica_append append = {.done = on_appended, .from_coordinator = true};
+    assert_true(replica_append(replica, buf, 0, buf->size, 0, &append));
+    assert_int_equal(append.error, KAFKA_NONE);
+    buf_unref(buf);
+}
+
+/* Only Barnabas can skip a damaged range of the log, so these epochs are not from Kafka. */
+static void test_group_epoch_was_skipped(void **state UNUSED)
+{
+    struct group_fixture *f = group_fixture_new(NULL);
+    EXPECT(JOIN(f, "a"), 2, 0xf);
+    append_assignment_epoch(f, 9);
+    wait_ms(f, 1000);
+    reload(f);
+    EXPECT(JOIN(f, "b"), 10, 0);
+    EXPECT(heartbeat(f, "a", 2, 0xf), 2, 0x3);
     group_fixture_free(f);
 }
 
@@ -425,6 +466,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_first_member),
+        cmocka_unit_test(test_group_epoch_was_skipped),
         cmocka_unit_test(test_assignment_interval),
         cmocka_unit_test(test_handover),
         cmocka_unit_test(test_timeouts),

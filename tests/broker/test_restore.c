@@ -787,6 +787,31 @@ static void a_restore_waits_for_a_partition_that_an_election_has_undone(void **s
     assert_true(await_done(id)->partitions.items[1].is_done);
 }
 
+/* A power cut and an unclean election can take only the marker that resets the producers. */
+static void a_lost_reset_marker_is_written_again(void **state UNUSED)
+{
+    commit_and_save("g", 0);
+    lose_cluster_after_commit();
+    request_download();
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    fail_gets("/cluster/");
+    assert_int_equal(status_after(5000, id)->state, RESTORE_OFFSETS);
+    struct log *log = brokers_replica(f.cluster, 1, "t")->log;
+    int64_t end_offset = log_end(log);
+    log_truncate(log, end_offset - 1);
+    brokers_stop(f.cluster, 1);
+    brokers_start(f.cluster, 1);
+    tiered_set_outage(f.cluster, false);
+    await_done(id);
+
+    log = brokers_replica(f.cluster, 1, "t")->log;
+    assert_int_equal(log_end(log), end_offset);
+    struct log_producer producer = {.id = -1};
+    assert_in_range(log_producers(log, NULL), 0, 1);
+    (void)log_producers(log, &producer);
+    assert_int_not_equal(producer.id, f.id);
+}
+
 static void a_group_resumes_at_the_last_offset_from_before_the_cut(void **state)
 {
     (void)state;
@@ -1611,6 +1636,7 @@ TEST_MAIN()
         RESTORE_TEST(a_download_obeys_the_fetch_quota),
         RESTORE_TEST(a_delayed_report_does_not_rewind_a_group),
         RESTORE_TEST(a_restore_waits_for_a_partition_that_an_election_has_undone),
+        RESTORE_TEST(a_lost_reset_marker_is_written_again),
         RESTORE_TEST(a_group_resumes_at_the_last_offset_from_before_the_cut),
         RESTORE_TEST(a_group_that_began_after_the_cut_starts_at_the_first_record),
         RESTORE_TEST(only_changes_add_checkpoints_and_at_a_limited_rate),
