@@ -6,7 +6,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 
-enum { ENDPOINT_CONTROLLERS = 2, USUAL_VOTERS = 3, INTERVAL_MS = 30000, CONFIRM_MS = 5000 };
+enum { ENDPOINT_CONTROLLERS = 2, INTERVAL_MS = 30000, CONFIRM_MS = 5000 };
 
 static bool is_voter_address(const struct broker *broker, const char *host, uint16_t port)
 {
@@ -69,7 +69,6 @@ static bool is_needed(const struct broker *broker)
 {
     const struct broker_settings *settings = broker->settings;
     return quorum_leader(broker->quorum) == broker->node_id && settings->voters.count == 0 &&
-           quorum_voters(broker->quorum)->count < USUAL_VOTERS &&
            ARRAY_ANY(server, settings->bootstrap_servers.items, settings->bootstrap_servers.count,
                      !is_voter_address(broker, server->host, server->port));
 }

@@ -1,8 +1,8 @@
 /* Finds out whether this node may lead a second cluster, which was meant to be part of another.
  *
  * `format --standalone` cannot tell an unreachable cluster from hosts that are not set up yet. The
- * leader of a quorum with fewer than three voters therefore keeps asking its bootstrap servers for
- * their cluster and their leader. The result is only reported. Event-loop thread only. */
+ * quorum's leader therefore keeps asking the bootstrap servers that are not its voters for their
+ * cluster and their leader. The result is only reported. Event-loop thread only. */
 #pragma once
 
 #include "common/base/prelude.h"

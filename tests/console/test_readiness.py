@@ -96,6 +96,23 @@ def test_two_standalone_controllers(cluster_id, finding):
     assert '%s %s' % (second.controller_address, finding) in await_cause(cluster, 'second_cluster')['symptoms']
 
 
+@pytest.mark.long
+def test_a_second_cluster_with_three_voters():
+    cluster = new_dynamic_quorum(4)
+    *members, other = cluster.brokers
+    other.cluster_id = 'b3RoZXItY2x1c3Rlci1pZA'
+    members[0].format('--standalone')
+    other.format('--standalone')
+    members[0].start()
+    for node in members[1:]:
+        node.settings.append('controller.quorum.auto.join.enable=true')
+        node.format('--no-initial-controllers').start()
+    wait_for('three voters', lambda: console(cluster, 'quorum', 'describe').count('follower') == 2)
+    wait_for('the end of the first warning', lambda: 'second_cluster' not in causes(cluster))
+    other.start()
+    assert '%s belongs to cluster b3Ro' % other.controller_address in await_cause(cluster, 'second_cluster')['symptoms']
+
+
 def test_check_config_refuses_credentials_that_other_nodes_would():
     authority = Authority()
     node = new_cluster('SSL', *authority.settings(authority.issue(days=7, lifetime_days=7, usages='serverAuth'))).broker(2)
