@@ -159,9 +159,19 @@ def apply_variant(item):
     return not only or item.parent.name in only or '%s.%s' % (item.parent.name, item.name) in only
 
 
+def assign_default_suite(config, items):
+    """tests/long.sh selects tests by their suite, so it would never run a long test without one."""
+    suites = {line.partition(':')[0] for line in config.getini('markers') if line.endswith(': a suite of tests/long.sh')}
+    for item in items:
+        names = {marker.name for marker in item.iter_markers()}
+        if 'long' in names and not names & {'manual', 'interop', *suites}:
+            item.add_marker('scenarios')
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     items[:] = filter(apply_variant, items)
+    assign_default_suite(config, items)
     if config.getoption('start_within') is None:
         ranks = {name: rank for rank, name in enumerate(config.getini('first_files'))}
         items.sort(key=lambda item: ranks.get(path_of(item).stem, len(ranks)))
