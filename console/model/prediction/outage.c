@@ -260,10 +260,21 @@ void outage_add_link_cause(const struct outage *o, const struct model_impact *im
     }
 }
 
-static const char *describe_unresponsive(int32_t broker, char out[TEXT_MAX])
+static bool includes_broker(const struct outage *o)
 {
-    return text_format(out, "broker %d may become a leader, but does not respond to this console",
-                       (int)broker);
+    return ARRAY_ANY(id, o->nodes, o->node_count, model_find_broker(o->model, *id) != NULL);
+}
+
+/* The brokers do not notice the loss of a dedicated controller that only follows. */
+static bool affects_brokers(const struct outage *o)
+{
+    return includes_broker(o) || outage_includes(o, o->model->quorum.leader) || o->loses_quorum;
+}
+
+static const char *describe_unresponsive(const struct outage *o, int32_t broker, char out[TEXT_MAX])
+{
+    return text_format(out, "broker %d %s, but does not respond to this console", (int)broker,
+                       includes_broker(o) ? "may become a leader" : "is needed for the failover");
 }
 
 /* Returns why it is unknown whether the remaining nodes can take over, or NULL. */
@@ -271,15 +282,16 @@ static const char *find_link_doubt(const struct outage *o, char out[TEXT_MAX])
 {
     const struct model *m = o->model;
     bool loses_controller = outage_includes(o, m->quorum.leader);
+    bool needs_brokers = affects_brokers(o);
     FOR_EACH(r, m->link_reports, m->link_report_count) {
         const struct model_voter *voter = model_find_voter(m, r->node);
-        bool is_needed = model_broker_is_alive(m, r->node) ||
+        bool is_needed = (needs_brokers && model_broker_is_alive(m, r->node)) ||
                          (loses_controller && voter != NULL && is_voter_left(o, voter));
         if (!is_needed || outage_includes(o, r->node)) {
             continue;
         }
         if (is_unresponsive(o, r->node)) {
-            return describe_unresponsive(r->node, out);
+            return describe_unresponsive(o, r->node, out);
         }
         if (r->state != LINKS_READ && r->state != LINKS_UNSUPPORTED) {
             return text_format(out, "node %d %s", (int)r->node, links_gap_text(r));
@@ -361,8 +373,8 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
         explain(&v, "no: no controller", "there is no controller to elect new leaders");
         return v;
     }
-    const struct model_broker *hidden =
-        ARRAY_FIND(b, m->brokers, m->broker_count, is_hidden_from_console(o, b));
+    const struct model_broker *hidden = ARRAY_FIND(
+        b, m->brokers, m->broker_count, is_hidden_from_console(o, b) && affects_brokers(o));
     if (impact->loses_quorum && (hidden == NULL || is_quorum_loss_certain(o))) {
         explain(&v, "no: quorum loss", "the metadata quorum would lose its majority");
     } else if (hidden != NULL && impact->certain > 0) {
@@ -370,7 +382,7 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
                       "go offline or fall below min.insync.replicas");
     } else if (hidden != NULL) {
         v.safety = OUTAGE_UNKNOWN;
-        explain(&v, "unknown", describe_unresponsive(hidden->id, text));
+        explain(&v, "unknown", describe_unresponsive(o, hidden->id, text));
         return v;
     } else if (impact->offline > 0) {
         explain_count(&v, impact->offline, "would go offline", "go offline");

@@ -240,6 +240,34 @@ static void test_hidden_broker_does_not_hide_certain_outage(void **state)
     }
 }
 
+/* Voters 7 to 9 are dedicated, and 8 leads. Source: seed 2006 of tests/incidents. */
+static void test_hidden_broker_matters_only_to_a_controller_failover(void **state)
+{
+    static const struct {
+        int32_t lost;
+        const char *why;
+    } cases[] = {
+        {7, "its partitions and the metadata quorum have enough other replicas"},
+        {8, "broker 5 is needed for the failover, but does not respond to this console"},
+        {4, "broker 5 may become a leader, but does not respond to this console"},
+    };
+    (void)state;
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct model *m = new_cluster("456", 2);
+        m->quorum.leader += 6;
+        for (int i = 0; i < m->quorum.node_count; i++) {
+            m->quorum.nodes[i].node += 6;
+        }
+        set_links(m, (struct model_link){.state = LINK_OK});
+        model_find_broker(m, 5)->unresponsive_since_ms = NOW_MS;
+        model_freeze(m);
+        struct outage o = outage_of(m, &c->lost, 1);
+        struct model_impact impact = outage_impact(&o);
+        assert_string_equal(outage_judge(&o, &impact).why, c->why);
+        model_unref(m);
+    }
+}
+
 static void test_silent_broker_is_not_called_down(void **state)
 {
     (void)state;
@@ -480,6 +508,7 @@ TEST_MAIN()
         cmocka_unit_test(test_leaders_move_only_where_clients_can_connect),
         cmocka_unit_test(test_silent_broker_is_not_called_down),
         cmocka_unit_test(test_hidden_broker_does_not_hide_certain_outage),
+        cmocka_unit_test(test_hidden_broker_matters_only_to_a_controller_failover),
         cmocka_unit_test(test_unclean_elections_and_brokers_that_are_down),
         cmocka_unit_test(test_safe_is_qualified),
         cmocka_unit_test(test_invalid_selections),
