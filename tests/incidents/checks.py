@@ -30,6 +30,12 @@ def explains_failures(output, faults):
     return output.status != OK or any(fault.notice and re.search('(?m)^notice.*(%s)' % fault.notice, output.stdout) for fault in faults)
 
 
+def was_refused(output, faults):
+    """Returns whether a broker at a connection limit did not admit this console, which then has fewer facts than one that it did."""
+    return any(re.search(r'brokers? [\d, ]*%d[^\n:]*(not responding|does not respond)' % fault.limited_broker, output.stdout)
+               for fault in faults if fault.limited_broker)
+
+
 def poll(condition, seconds, pause_s=0.5):
     """Returns whether the condition became true in time."""
     end = time.monotonic() + seconds
@@ -89,11 +95,12 @@ class Operator:
         """Repeats a check while its verdicts differ, and returns the last ones. An unreachable address gives no verdict."""
         for _ in range(ROUNDS):
             outputs = check()
-            verdicts = {output.status: output for output, bootstrap in zip(outputs, self.bootstraps) if output.stdout or ',' in bootstrap}
-            if len(verdicts) <= 1:
+            verdicts = {(was_refused(output, self.faults), output.status): output
+                        for output, bootstrap in zip(outputs, self.bootstraps) if output.stdout or ',' in bootstrap}
+            if agrees := len(verdicts) == len({is_refused for is_refused, _ in verdicts}):
                 break
             time.sleep(SETTLE_S)
-        self.require(len(verdicts) <= 1, 'the verdict depends on the bootstrap broker', '\n  '.join(map(str, verdicts.values())))
+        self.require(agrees, 'the verdict depends on the bootstrap broker', '\n  '.join(map(str, verdicts.values())))
         return outputs
 
     def working(self, at):

@@ -17,6 +17,7 @@ class Fault:
     description: str
     notice: str = None  # If clients are to blame, `ok` is right together with a notice that matches this pattern.
     must_warn: bool = False  # Nodes have lost a link that they need, so `ok` is wrong even while all clients work.
+    limited_broker: int = None  # This broker admits only some of the consoles that ask at the same time.
 
 
 def block(cluster, rng, port, links):
@@ -136,7 +137,7 @@ def connection_limit(cluster, rng):
                           'listener.name.client.max.connections=4'])
     node.settings.append(setting)  # A dynamic limit could lock out the console that has to remove it.
     cluster.restart(node)
-    yield Fault('broker %d has %s' % (node.node_id, setting), 'connection')
+    yield Fault('broker %d has %s' % (node.node_id, setting), 'connection', limited_broker=node.node_id)
     node.settings.remove(setting)
     cluster.restart(node)
 

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.incidents.checks import advised_commands, explains_failures, nodes_called_down
+from tests.incidents.checks import advised_commands, explains_failures, nodes_called_down, was_refused
 from tests.incidents.deployment import Output
 from tests.incidents.faults import Fault
 from tests.support.programs import BUILD, ROOT
@@ -35,3 +35,8 @@ def test_nodes_that_are_called_down_are_found():
 def test_only_a_notice_about_the_mistake_excuses_ok():
     output = Output(0, 'ok        cluster x\nnotice    a quota starves a client\n', '', 0, 0)
     assert [explains_failures(output, [Fault('', notice)]) for notice in ('quota', 'login', None)] == [True, False, False]
+
+
+def test_only_a_connection_limit_explains_a_refused_console():
+    output = Output(3, 'Unknown if node 2 fails: broker 6 may become a leader, but does not respond to this console.\n', '', 0, 0)
+    assert [was_refused(output, [Fault('', limited_broker=broker)]) for broker in (6, 2, None)] == [True, False, False]
