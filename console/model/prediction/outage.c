@@ -77,7 +77,8 @@ struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
         ARRAY_ANY(b, m->brokers, m->broker_count, b->unresponsive_since_ms != 0);
     FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (outage_includes(&o, v->node)) {
-            loses_voter |= v->voter && model_voter_is_active(m, v) && !is_unresponsive(&o, v->node);
+            /* A voter that the console cannot reach may still serve the quorum. */
+            loses_voter |= v->voter && model_voter_is_active(m, v);
         } else {
             o.voters_left += model_voter_is_dependable(m, v);
         }

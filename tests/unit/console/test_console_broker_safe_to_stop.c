@@ -103,7 +103,8 @@ static void test_unresponsive_brokers_do_not_count(void **state)
     model_freeze(draft);
     assert_true(model_find_broker(draft, 1)->stop.offline > 0);
     assert_true(model_find_broker(draft, 1)->stop.loses_quorum);
-    assert_false(model_find_broker(draft, 2)->stop.loses_quorum);
+    /* Voter 2 has fetched recently, so it may be the one that still gives voter 1 a majority. */
+    assert_true(model_find_broker(draft, 2)->stop.loses_quorum);
     model_unref(draft);
 }
 

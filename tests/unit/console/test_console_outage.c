@@ -240,6 +240,28 @@ static void test_hidden_broker_does_not_hide_certain_outage(void **state)
     }
 }
 
+/* Node 2 leads the quorum, but does not respond to the console. Source: seed 2099 of
+ * tests/incidents. */
+static void test_hidden_voter_still_counts_for_the_quorum(void **state)
+{
+    static const struct {
+        int other_voters;
+        int silent_voters;
+        const char *verdict;
+    } cases[] = {{0, 0, "no: quorum loss"}, {2, 1, "no: quorum loss"}, {2, 0, "yes"}};
+    (void)state;
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct model *m = new_cluster("456", 2);
+        m->quorum.nodes[0].voter = m->quorum.nodes[2].voter = c->other_voters > 0;
+        m->quorum.nodes[2].last_fetch_ms -= c->silent_voters > 0 ? 60000 : 0;
+        set_links(m, (struct model_link){.state = LINK_OK});
+        model_find_broker(m, 2)->unresponsive_since_ms = NOW_MS;
+        model_freeze(m);
+        assert_string_equal(outage_judge_broker(m, model_find_broker(m, 2)).brief, c->verdict);
+        model_unref(m);
+    }
+}
+
 /* Voters 7 to 9 are dedicated, and 8 leads. Source: seed 2006 of tests/incidents. */
 static void test_hidden_broker_matters_only_to_a_controller_failover(void **state)
 {
@@ -508,6 +530,7 @@ TEST_MAIN()
         cmocka_unit_test(test_leaders_move_only_where_clients_can_connect),
         cmocka_unit_test(test_silent_broker_is_not_called_down),
         cmocka_unit_test(test_hidden_broker_does_not_hide_certain_outage),
+        cmocka_unit_test(test_hidden_voter_still_counts_for_the_quorum),
         cmocka_unit_test(test_hidden_broker_matters_only_to_a_controller_failover),
         cmocka_unit_test(test_unclean_elections_and_brokers_that_are_down),
         cmocka_unit_test(test_safe_is_qualified),
