@@ -107,7 +107,7 @@ def test_a_second_cluster_with_three_voters():
     for node in members[1:]:
         node.settings.append('controller.quorum.auto.join.enable=true')
         node.format('--no-initial-controllers').start()
-    wait_for('three voters', lambda: console(cluster, 'quorum', 'describe').count('follower') == 2)
+    wait_for('three voters', lambda: console(cluster, 'quorum', 'describe').count(' voter ') == 2)
     wait_for('the end of the first warning', lambda: 'second_cluster' not in causes(cluster))
     other.start()
     assert '%s belongs to cluster b3Ro' % other.controller_address in await_cause(cluster, 'second_cluster')['symptoms']
