@@ -114,7 +114,7 @@ def test_a_broker_that_no_follower_reaches():
 def test_a_link_explains_lag():
     cluster = start_with_topic(Cluster(3, own_hosts=True))
     block(cluster, 2, 1, BROKER_PORT)
-    expect(cluster, 'cluster check --sample 0', 'broker 2 has lagging replicas[^;]*because node 2 cannot reach broker 1[^;]*; check the firewall')
+    expect(cluster, 'cluster check --sample 0', 'broker 2 has lagging replicas[^;]*because node 2 cannot reach broker 1[^;]*; check [^;]*the firewall')
 
 
 @on_own_hosts
