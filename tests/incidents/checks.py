@@ -154,7 +154,7 @@ class Operator:
         self.counts[' '.join(['advised:', noun, verb, *preview])] += 1
         is_invalid = '--help' in output.stderr if verb in ('check', 'what-if') else output.status == 2
         self.require(not is_invalid, 'an advised command is invalid', '%s: %s' % (command, output))
-        if is_invalid or preview or re.match('list|describe|check|status|consume|explain|what-if', verb):
+        if is_invalid or preview or 'Nothing was changed.' in output.stdout or re.match('list|describe|check|status|consume|explain|what-if', verb):
             return None
         self.counts['advised changes that were applied'] += output.status == 0
         return output
