@@ -81,6 +81,11 @@ static void warn_no_leader(struct broker *broker)
                  "log in %s is empty, so it joins a quorum but does not create a cluster. Start "
                  "the other controllers, or " QUORUM_MISSING_METADATA_REMEDY,
                  broker->settings->metadata_dir);
+    } else if (quorum_disk_is_full(broker->quorum)) {
+        env_warn(broker->env,
+                 "metadata quorum: this node cannot vote or follow a leader, because the disk of "
+                 "%s is full; free some space, or see " RUNBOOK_FULL_DISK,
+                 broker->settings->metadata_dir);
     } else {
         env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
                               "majority of the voters, or all of them in a new cluster. A voter "

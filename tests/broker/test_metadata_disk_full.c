@@ -147,6 +147,32 @@ static void test_no_space_for_new_quorum_epoch(void **state)
     three_brokers_free(t);
 }
 
+static void note_quorum_warning(void *ctx, const struct logger_record *record)
+{
+    if (strstr(record->message, "metadata quorum: ") != NULL) {
+        err_set(ctx, "%s", record->message);
+    }
+}
+
+/* The other voters have a leader, so the runbook for a lost quorum would do harm. Source: seed 2121
+ * of tests/incidents. */
+static void test_full_voter_does_not_report_a_lost_quorum(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    int32_t active = brokers_active_controller(t);
+    struct one_broker *full = brokers_get(t, active % 3 + 1);
+    struct err_text warning = {""};
+    *sim_node_env(full->node)->logger =
+        (struct logger){.level = LOGGER_WARN, .sink = note_quorum_warning, .ctx = &warning};
+    sim_disk_fail(full->node, 1U << SIM_WRITE, "/data/a", 1, ERR_NO_SPACE, true);
+    brokers_kill(t, active);
+    brokers_start(t, active);
+    brokers_run(t, 20000);
+    assert_non_null(strstr(warning.text, "the disk of /data/a is full"));
+    three_brokers_free(t);
+}
+
 /* With an exhausted file system quota, the volume reports free space although writes fail with
  * ENOSPC. The broker must stay fenced for as long as its metadata writes fail. */
 static void test_broker_over_quota_stays_fenced(void **state)
@@ -235,6 +261,7 @@ TEST_MAIN()
         cmocka_unit_test(test_stale_leader_stops_acknowledging),
         cmocka_unit_test(test_slow_broker_is_not_fenced),
         cmocka_unit_test(test_no_space_for_new_quorum_epoch),
+        cmocka_unit_test(test_full_voter_does_not_report_a_lost_quorum),
         cmocka_unit_test(test_broker_over_quota_stays_fenced),
         cmocka_unit_test(test_snapshots_leave_space_for_log),
         cmocka_unit_test(test_deposed_leader_ignores_old_metadata),
