@@ -25,8 +25,8 @@ static void merges(void **state UNUSED)
         LOCAL_BYTES(merged);
         LOCAL_BYTES(overridden);
         ini_merge(one->current, one->before, one->after, &merged, &overridden);
-        assert_string_equal(merged.data, one->merged);
-        assert_string_equal(overridden.data, one->overridden);
+        assert_string_equal((const char *)merged.data, one->merged);
+        assert_string_equal((const char *)overridden.data, one->overridden);
     }
 }
 

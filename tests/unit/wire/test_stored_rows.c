@@ -152,7 +152,7 @@ static void check_sample(const struct sample *sample, const char *text)
     FOR_EACH_MUTABLE(c, json.data, json.size) {
         *c = *c == '"' ? '\'' : *c;
     }
-    assert_string_equal(json.data, sample->json);
+    assert_string_equal((const char *)json.data, sample->json);
     assert_string_equal(stored_row_encode(row.table, value, &arena), sample->version_0);
     assert_int_equal(stored_table_of(wire_str(stored_resource_of(row.table, text)), row.key, text),
                      row.table);
