@@ -2,10 +2,16 @@
 
 Conn.call() sends any request. Conn.request(), Reader and text() work on bytes, for requests that a schema cannot express.
 """
+import _ssl
+import ctypes
 import socket
 import struct
 
 from tests.support.protocol_codec import find_api
+
+# Python 3.13 leaves the reset of one TLS connection in OpenSSL's error queue, and raises it again for the next that has to wait
+# (https://github.com/python/cpython/issues/148594).
+clear_tls_errors = ctypes.CDLL(getattr(_ssl, '__file__', None)).ERR_clear_error
 
 
 def text(value):
@@ -50,6 +56,7 @@ class Conn:
 
     def receive(self, size):
         data = bytearray()
+        clear_tls_errors()
         while len(data) < size:
             piece = self.sock.recv(size - len(data))
             if not piece:
@@ -58,6 +65,7 @@ class Conn:
         return bytes(data)
 
     def send_frame(self, frame):
+        clear_tls_errors()
         self.sock.sendall(struct.pack('>i', len(frame)) + frame)
 
     def receive_frame(self):
