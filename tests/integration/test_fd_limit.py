@@ -33,10 +33,10 @@ def produce(conn, partitions, batch):
     return list(errors.values())
 
 
-def fetch_body(offsets, session=0, epoch=-1, max_bytes=50 << 20):
+def fetch_body(offsets, session=0, epoch=-1, max_bytes=50 << 20, max_wait_ms=500):
     rows = b''.join(struct.pack('>iqqi', p, at, -1, 1 << 20) for p, at in offsets.items())
     topics = struct.pack('>i', 1) + kafka_client.text('t') + struct.pack('>i', len(offsets)) + rows
-    return struct.pack('>iiiibii', -1, 500, 1, max_bytes, 0, session, epoch) + topics + struct.pack('>i', 0)
+    return struct.pack('>iiiibii', -1, max_wait_ms, 1, max_bytes, 0, session, epoch) + topics + struct.pack('>i', 0)
 
 
 def parse_fetch(response):
@@ -104,7 +104,9 @@ class FileDescriptorLimit(unittest.TestCase):
     def test_cold(self):
         slow = kafka_client.Conn(self.broker.address)
         slow.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
-        frame = struct.pack('>hhi', 1, 7, 1) + kafka_client.text('slow') + fetch_body(dict.fromkeys(range(PARTITIONS), 0))
+        # The broker skips the disk reads that remain when the wait expires.
+        body = fetch_body(dict.fromkeys(range(PARTITIONS), 0), max_wait_ms=60000)
+        frame = struct.pack('>hhi', 1, 7, 1) + kafka_client.text('slow') + body
         slow.sock.sendall(struct.pack('>i', len(frame)) + frame)  # This client leaves the response unread.
         self.assertTrue(select.select([slow.sock], [], [], 60)[0], 'the response did not begin')
         with kafka_client.Conn(self.broker.address) as conn:
