@@ -1616,15 +1616,31 @@ static void test_obeys_tenant_policies(void **state)
     send_restore(KAFKA_POLICY_VIOLATION);
 }
 
+static int run_borrowing_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        RESTORE_TEST(takes_over_unless_copying_is_disabled),
+        RESTORE_TEST(borrows_segments_and_never_deletes_them),
+        RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
+        SLOW_TEST(RESTORE_TEST(a_take_over_needs_no_high_watermark)),
+        RESTORE_TEST(a_take_over_downloads_once_and_passes_damage),
+        RESTORE_TEST(a_take_over_keeps_aborted_records_hidden),
+        RESTORE_TEST(the_source_of_a_borrower_is_known_after_its_hold),
+        RESTORE_TEST(an_earlier_point_keeps_borrowed_segments),
+        RESTORE_TEST(the_points_of_a_deleted_topic_keep_borrowed_segments),
+        RESTORE_TEST(a_take_over_reports_what_earlier_points_borrow),
+        RESTORE_TEST(records_that_expire_at_once_do_not_delay_a_take_over),
+        RESTORE_TEST(retention_waits_for_a_take_over),
+        RESTORE_TEST(a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),
-        RESTORE_TEST(takes_over_unless_copying_is_disabled),
         RESTORE_TEST(a_partition_saves_its_inherited_settings),
-        RESTORE_TEST(borrows_segments_and_never_deletes_them),
-        RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
-        SLOW_TEST(RESTORE_TEST(a_take_over_needs_no_high_watermark)),
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),
         RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
         RESTORE_TEST(a_gap_is_refused_unless_one_side_is_chosen),
@@ -1665,16 +1681,7 @@ TEST_MAIN()
         RESTORE_TEST(an_earlier_time_selects_its_offsets_and_settings),
         RESTORE_TEST(last_segments_with_damaged_indexes_are_downloaded),
         RESTORE_TEST(unreadable_group_offsets_are_reported),
-        RESTORE_TEST(a_take_over_downloads_once_and_passes_damage),
-        RESTORE_TEST(a_take_over_keeps_aborted_records_hidden),
         RESTORE_TEST(a_held_topic_keeps_its_rows_until_the_purge),
-        RESTORE_TEST(the_source_of_a_borrower_is_known_after_its_hold),
-        RESTORE_TEST(an_earlier_point_keeps_borrowed_segments),
-        RESTORE_TEST(the_points_of_a_deleted_topic_keep_borrowed_segments),
-        RESTORE_TEST(a_take_over_reports_what_earlier_points_borrow),
-        RESTORE_TEST(records_that_expire_at_once_do_not_delay_a_take_over),
-        RESTORE_TEST(retention_waits_for_a_take_over),
-        RESTORE_TEST(a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment),
         SLOW_TEST(RESTORE_TEST(many_partitions_keep_the_download_slots_busy)),
         RESTORE_TEST(a_source_cannot_leave_the_store),
         RESTORE_TEST(a_restored_compacted_log_is_described_whole),
@@ -1685,5 +1692,5 @@ TEST_MAIN()
         RESTORE_TEST(a_mixed_cluster_refuses),
         RESTORE_TEST(a_claim_raises_the_generation),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL) + run_borrowing_tests();
 }
