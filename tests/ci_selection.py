@@ -43,7 +43,7 @@ TESTS_BY_SOURCE = {
     'broker/setup': 'setup securing_guide',
     'broker/share': 'tenants responses',
     'broker/telemetry': 'tenants',
-    'broker/tier': 'backup backup_status restore restore_settings recovery_points store_recovery topic_purge backup_tenants disaster',
+    'broker/tier': 'backup backup_status restore restore_settings restore_points store_recovery topic_purge backup_tenants disaster',
     'broker/docs': 'operations_guide securing_guide',
     'common/acl': 'security',
     'common/aws': 's3_contract',

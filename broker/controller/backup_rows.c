@@ -1,4 +1,4 @@
-/* Happy path: the batch that deletes a topic also keeps its recovery points, until they expire or
+/* Happy path: the batch that deletes a topic also keeps its restore points, until they expire or
  * the topic is purged. A purge of an existing topic is a row that each partition's leader applies.
  *
  * Failure modes: a partition may have no leader for a long time, so that row stays as long as its
@@ -145,11 +145,11 @@ const char *backup_rows_describe_erasure(const struct controller *controller,
         }
         /* The controller does not know the values in the brokers' files. */
         if (value == NULL && image_config_value(image, type, name, history_key) != NULL) {
-            return "; that later erases any recovery points beyond the remaining default";
+            return "; that later erases any restore points beyond the remaining default";
         }
         return value != NULL &&
                        strtoll(value, NULL, 10) < backups_history_ms(image, NULL, default_ms)
-                   ? "; that later erases the older recovery points of the topics that use this "
+                   ? "; that later erases the older restore points of the topics that use this "
                      "default"
                    : "";
     }
@@ -163,7 +163,7 @@ const char *backup_rows_describe_erasure(const struct controller *controller,
         return "; that ends the topic's backup";
     }
     return lowers_history(controller, next_image, topic)
-               ? "; that later erases the topic's older recovery points"
+               ? "; that later erases the topic's older restore points"
                : "";
 }
 
@@ -275,7 +275,7 @@ void backup_rows_prune(const struct controller *controller, struct record_list *
     FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
         if (row->number <= env_expiry_ms(controller->env) && count++ < PRUNED_BACKUPS_MAX) {
             env_info(controller->env,
-                     "controller: giving up the recovery points of deleted topic id %s: "
+                     "controller: giving up the restore points of deleted topic id %s: "
                      "remote.backup.history.ms has passed",
                      row->key);
             stored_table_delete(records, STORED_DELETED_BACKUPS, row->key);
@@ -394,7 +394,7 @@ void purge_backup_handle(struct controller *controller, struct api_call *call,
         stored_table_put(records, image, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
         audit_about_topic(&controller->audit, topic->name);
         controller_audit(
-            controller, call, "purged the earlier recovery points of topic %s%s", topic->name,
+            controller, call, "purged the earlier restore points of topic %s%s", topic->name,
             row.before_ms == INT64_MAX
                 ? ""
                 : arena_printf(call->arena, " before Unix time %lld ms", (long long)row.before_ms));

@@ -6,7 +6,7 @@
 
 /* Returns true if the topic has a backup target, of its own or by default. */
 bool backup_rows_has_target(const struct controller *controller, const struct image_topic *topic);
-/* Returns for how many ms the topic's recovery points would outlast its deletion, which may be 0.
+/* Returns for how many ms the topic's restore points would outlast its deletion, which may be 0.
  */
 int64_t backup_rows_history_ms(const struct controller *controller,
                                const struct image_topic *topic);
@@ -40,7 +40,7 @@ HANDLERS(purge_backup);
 void backup_rows_on_heartbeat(struct controller *controller,
                               const struct broker_heartbeat_request *request,
                               struct record_list *records);
-/* Returns "", or a static clause if the configs of the resource in `next_image` erase recovery
+/* Returns "", or a static clause if the configs of the resource in `next_image` erase restore
  * points. */
 const char *backup_rows_describe_erasure(const struct controller *controller,
                                          const struct image *next_image, enum image_resource type,

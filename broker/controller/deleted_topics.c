@@ -202,7 +202,7 @@ enum kafka_error deleted_topics_check(const struct controller *controller,
     }
     if (!may_keep_backup(controller->image, call, budget)) {
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
-                        "the cluster keeps the recovery points of too many topics that this user "
+                        "the cluster keeps the restore points of too many topics that this user "
                         "has deleted; erase some with "
                         "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0 and "
                         "run `barnabas backup purge`",
@@ -212,7 +212,7 @@ enum kafka_error deleted_topics_check(const struct controller *controller,
             held_topic_was_undeleted(controller->image, &topic->id) ||
         records->out.bytes.size >= BACKUP_BATCH_BYTES_MAX) {
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
-                        "the request deletes too many topics to keep the recovery points of %s; "
+                        "the request deletes too many topics to keep the restore points of %s; "
                         "delete it in another request",
                         topic->name);
     }
@@ -279,7 +279,7 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     const char *warning = incomplete_count == 0
                               ? ""
                               : arena_printf(call->arena,
-                                             "; its recovery points may lack the newest records of "
+                                             "; its restore points may lack the newest records of "
                                              "%d partition%s, whose upload was not confirmed",
                                              QUANTITY((int)incomplete_count));
     audit_about_topic(&controller->audit, topic->name);

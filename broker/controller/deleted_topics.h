@@ -14,7 +14,7 @@ struct hold_budget {
     size_t earlier_backups; /* If so, the principal's rows in STORED_DELETED_BACKUPS. */
 };
 
-/* Returns POLICY_VIOLATION, and sets `text`, if the topic's recovery points cannot be kept. */
+/* Returns POLICY_VIOLATION, and sets `text`, if the topic's restore points cannot be kept. */
 enum kafka_error deleted_topics_check(const struct controller *controller,
                                       const struct api_call *call, const struct image_topic *topic,
                                       struct hold_budget *budget, const struct record_list *records,

@@ -6,7 +6,7 @@
  * - The store or a leader is down. The deletion continues at its deadline, and records how many
  *   partitions were not confirmed.
  * - A leader is replaced. Its report no longer counts, because its successor may not have seen its
- *   last recovery point.
+ *   last restore point.
  * - The request is refused or cancelled, or the controller fails over. A row is deleted as soon as
  *   no request of the active controller needs it. */
 #include "broker/controller/final_uploads.h"

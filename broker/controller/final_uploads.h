@@ -16,7 +16,7 @@ struct final_upload_wait {
     size_t capacity;
 };
 
-/* Adds a topic that the current request will delete. Ignores one that keeps no recovery points, and
+/* Adds a topic that the current request will delete. Ignores one that keeps no restore points, and
  * any once the wait is over. */
 void final_uploads_add(struct controller *controller, struct final_upload_wait *wait,
                        const struct image_topic *topic);
@@ -27,7 +27,7 @@ bool final_uploads_defer(struct controller *controller, struct final_upload_wait
                          int32_t timeout_ms);
 /* Ends a struct final_upload_wait. Topics that still exist then accept records again. */
 void final_uploads_release(void *state);
-/* Returns the number of partitions whose recovery points may lack records after a deletion now. */
+/* Returns the number of partitions whose restore points may lack records after a deletion now. */
 int32_t final_uploads_count_incomplete(const struct controller *controller,
                                        const struct image_topic *topic);
 void final_uploads_on_heartbeat(struct controller *controller,

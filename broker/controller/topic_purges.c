@@ -1,4 +1,4 @@
-/* Happy path: one batch ends the topic's hold, gives up its recovery points, and stores a row that
+/* Happy path: one batch ends the topic's hold, gives up its restore points, and stores a row that
  * lists every broker. Each broker leaves the list when it reports that it finds nothing of the
  * topic (server/purge_report.c). The purge is finished when the list is empty.
  *
@@ -128,7 +128,7 @@ static void add_pending(struct stored_topic_purge *purge, int32_t broker_id)
     }
 }
 
-/* Ends the hold and the recovery points, and completes `purge` from them. */
+/* Ends the hold and the restore points, and completes `purge` from them. */
 static void release_topic(const struct image *image, const struct uuid *id,
                           struct stored_topic_purge *purge, struct arena *arena,
                           struct record_list *records)

@@ -1,6 +1,6 @@
 /* The committed facts that decide how long a backup's objects stay in the store.
  *
- * STORED_DELETED_BACKUPS has a row for each deleted topic whose recovery points are kept,
+ * STORED_DELETED_BACKUPS has a row for each deleted topic whose restore points are kept,
  * STORED_BACKUP_PURGES the last purge of each existing topic, and STORED_RESTORES the topics that
  * may borrow segments. Threading is as in image.h. */
 #pragma once
@@ -21,7 +21,7 @@ enum { FINAL_UPLOAD_WAIT_MAX_MS = 10000 };
  * controller/final_uploads.c. `image` may be NULL. */
 int64_t backups_final_upload_offset(const struct image *image, const struct uuid *id);
 
-/* Returns true if the topic is deleted, and a hold or its recovery points still need its objects.
+/* Returns true if the topic is deleted, and a hold or its restore points still need its objects.
  */
 bool backups_keep_deleted(const struct image *image, const struct uuid *id);
 /* Returns the Unix time until which the points of a deleted topic are kept if they may lack its
@@ -52,7 +52,7 @@ void backups_index_sources(struct restore_sources *sources, const struct image *
 /* Returns true if any topic was restored from this one. */
 bool backups_is_source(const struct restore_sources *sources, const struct uuid *id);
 
-/* A topic whose log or recovery points may need a partition's segments within these offsets. */
+/* A topic whose log or restore points may need a partition's segments within these offsets. */
 struct borrower {
     struct uuid topic_id;
     int64_t start_offset;

@@ -61,7 +61,7 @@ struct description_state {
     struct backup_partition content;
     struct arena content_arena;
     struct history_segments
-        needed;             /* By the recovery points. Its items are NULL until it is loaded. */
+        needed;             /* By the restore points. Its items are NULL until it is loaded. */
     int64_t min_end_offset; /* No shorter chain may replace the stored one of a mirrored log. */
     int64_t written_ms;
     int64_t current_ms; /* When `stored` last had the log start offset, or the epoch began. */

@@ -331,7 +331,7 @@ static uint64_t hash_content(struct backup_cluster content)
     return hash_bytes(out.bytes.data, out.bytes.size);
 }
 
-/* Returns the earliest time of which a recovery point may need the group offsets. */
+/* Returns the earliest time of which a restore point may need the group offsets. */
 static int64_t oldest_cut_ms(const struct cluster_task *task)
 {
     const struct backup_offsets *offsets = &task->cluster->offsets;

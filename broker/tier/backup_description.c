@@ -1,7 +1,7 @@
 /* Keeps the description of a partition in the object store current.
  *
  * Happy path: the leader first reads the old description, which has the history, and says which
- * copies of an untiered log fit together. It writes a new recovery point whenever its chain has
+ * copies of an untiered log fit together. It writes a new restore point whenever its chain has
  * changed. The open transactions come from the last upload.
  *
  * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
@@ -658,7 +658,7 @@ static void warn_of_loss(const struct description_state *description, struct des
     if (ARRAY_ANY(archive, task->content.archives.items, task->content.archives.count,
                   archive->precedes_loss && archive->generation == old->generation)) {
         tier_log_line(description->partition, LOGGER_WARN,
-                      "the log lacks records that were backed up. The recovery point with offsets "
+                      "the log lacks records that were backed up. The restore point with offsets "
                       "%lld to %lld is kept until it is purged; "
                       "restore it with `barnabas backup restore %s --at %s --as NAME`",
                       (long long)old->log_start_offset, (long long)old->end_offset - 1,

@@ -184,7 +184,7 @@ static bool expects_take_over(const struct tiered_partition *partition, int64_t 
            (failure.message == NULL || env_now_ms(tier->env) - failure.since_ms < target_ms);
 }
 
-/* A recovery point with an expired borrowed segment would need the source for the whole history.
+/* A restore point with an expired borrowed segment would need the source for the whole history.
  * Such a segment therefore expires either before the first point, or after its take-over. */
 static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partition,
                                          int64_t target_ms, int64_t limit)

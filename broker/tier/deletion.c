@@ -2,7 +2,7 @@
  *
  * Happy path: partitions take turns, with a batch of segments each. A deletion writes
  * DELETE_SEGMENT_STARTED for all of them, deletes their objects, and writes
- * DELETE_SEGMENT_FINISHED. A segment that a recovery point or a borrower needs stops after the
+ * DELETE_SEGMENT_FINISHED. A segment that a restore point or a borrower needs stops after the
  * first step, which hides it from reads. A later deletion finishes it, as Apache Kafka would.
  *
  * Failure modes: a segment whose deletion fails keeps its state, and a later review finds it again.
@@ -285,7 +285,7 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
            image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
 }
 
-/* A replaced leader does not know its successor's recovery points, and in a mirrored log, copies
+/* A replaced leader does not know its successor's restore points, and in a mirrored log, copies
  * that the successor describes can look outdated to it. */
 static bool may_have_successors_segment(const struct segment_deletion *deletion)
 {

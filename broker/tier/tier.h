@@ -158,7 +158,7 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
  * them. Returns true if they are being uploaded, so that the caller should wait and ask again. For
  * a repartition topic of Kafka Streams, lowers *offset to the backed-up end instead. */
 bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
-/* Returns true if the replica leads, and its newest recovery point has the whole log. Otherwise a
+/* Returns true if the replica leads, and its newest restore point has the whole log. Otherwise a
  * leader uploads the rest, and the caller should ask again. Producers must have been stopped. */
 bool tiered_partition_finish_backup(struct tiered_partition *partition);
 

@@ -32,7 +32,7 @@ enum backup_unread_records {
     UNREAD_LOST      /* Records that the log had lost, so only a purge removes the segments. */
 };
 
-/* Why a generation of recovery points has ended. */
+/* Why a generation of restore points has ended. */
 enum backup_archive_cause {
     ARCHIVE_NONE,
     ARCHIVE_FULL,            /* It had many points. The next one has the same records. */
@@ -67,7 +67,7 @@ enum backup_check_state {
     BACKUP_STATE_PASSED,
     BACKUP_STATE_PENDING, /* The leader is new. */
     BACKUP_STATE_OVERDUE, /* The store has failed, or the last check is too old. */
-    BACKUP_STATE_DAMAGED  /* An object that a recovery point needs is missing or damaged. */
+    BACKUP_STATE_DAMAGED  /* An object that a restore point needs is missing or damaged. */
 };
 
 /* A check needs the right to list objects, which tiering without a backup target does not. */

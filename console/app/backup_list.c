@@ -158,7 +158,7 @@ int backup_list_run(const struct options *o)
     }
     if (c->pattern_count == 0 && c->topics.count > 0 && !c->topics.items->is_selected) {
         fprintf(stderr,
-                "barnabas: the backup has over %d partitions; name topics to see their recovery "
+                "barnabas: the backup has over %d partitions; name topics to see their restore "
                 "points\n",
                 CATALOG_SUMMED_PARTITIONS_MAX);
     }

@@ -218,7 +218,7 @@ static const struct command commands[] = {
      .action = &action_topic_undelete, .options = "as replace allow-loss",
      .confirm = "NAME with --replace, or cluster to replace several", .example = "orders"},
     {"topic purge", "NAME",
-     "erase all deleted topics of this name and their recovery points, and wait for every broker; "
+     "erase all deleted topics of this name and their restore points, and wait for every broker; "
      "NAME may be the id of one",
      .action = &action_topic_purge, .options = "unheld", .confirm = "NAME",
      .example = "orders --confirm orders"},
@@ -328,7 +328,7 @@ static const struct command commands[] = {
     {"backup describe", "", "show what a disaster would lose of each topic, and the restores",
      .view = &view_backups},
     {"backup list", "[NAME]...",
-     "list the topics of a backup with their recovery points, or the partitions of some; exits "
+     "list the topics of a backup with their restore points, or the partitions of some; exits "
      "with 1 if it has a problem",
      .run = backup_list_run, .options = "source source-cluster verify at points filter",
      .formats = "csv", .example = "'*' --source cluster-1/"},
@@ -345,7 +345,7 @@ static const struct command commands[] = {
      "copy the segments that a restored topic borrows from its source; TOPIC may be a pattern",
      .action = &action_backup_take_over, .options = "no-wait", .example = "orders"},
     {"backup purge", "TOPIC",
-     "erase a topic's earlier recovery points, and with them its deleted records",
+     "erase a topic's earlier restore points, and with them its deleted records",
      .action = &action_backup_purge, .options = "before", .confirm = "TOPIC",
      .example = "orders --before 2d --dry-run"},
     {"backup claim", "", "make this cluster the owner of its key prefix in the object store",

@@ -414,7 +414,7 @@ const struct row_action row_actions[] = {
     {OBJECT_BACKUP, "restore topics from a backup", "backup restore ", INPUT_CREATE, ONLY_BARNABAS,
      .hint = "restore"},
     {OBJECT_BACKUP, "take over the borrowed segments", .line = "backup take-over {id}"},
-    {OBJECT_BACKUP, "purge earlier recovery points", "backup purge {id}", .input = INPUT_DELETE,
+    {OBJECT_BACKUP, "purge earlier restore points", "backup purge {id}", .input = INPUT_DELETE,
      .hint = "purge"},
     {OBJECT_BACKUP, "claim the key prefix", "backup claim", ONLY_BARNABAS},
 

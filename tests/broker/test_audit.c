@@ -264,7 +264,7 @@ static void add_voter(struct raw_conn *c)
     raw_conn_call(c, WIRE_ADD_RAFT_VOTER, 0, request, &arena);
 }
 
-static void test_erasure_of_recovery_points_is_named(void **state)
+static void test_erasure_of_restore_points_is_named(void **state)
 {
     (void)state;
     static const struct {
@@ -274,9 +274,9 @@ static void test_erasure_of_recovery_points_is_named(void **state)
         const char *clause; /* NULL if nothing is erased. */
     } steps[] = {
         {"t", "remote.backup.target.ms", "600000", NULL},
-        {"", "remote.backup.history.ms", "86400000", "erases the older recovery points of the"},
+        {"", "remote.backup.history.ms", "86400000", "erases the older restore points of the"},
         {"t", "remote.backup.history.ms", "172800000", NULL},
-        {"t", "remote.backup.history.ms", "0", "erases the topic's older recovery points"},
+        {"t", "remote.backup.history.ms", "0", "erases the topic's older restore points"},
         {"t", "remote.log.delete.on.disable", "true", NULL},
         {"t", "remote.backup.target.ms", "-1", "ends the topic's backup"},
         {"", "remote.backup.history.ms", NULL, "beyond the remaining default"},
@@ -399,7 +399,7 @@ TEST_MAIN()
         cmocka_unit_test(test_groups_and_a_client_that_disconnects),
         cmocka_unit_test(test_change_without_a_majority_is_unconfirmed),
         cmocka_unit_test(test_administrative_changes),
-        cmocka_unit_test(test_erasure_of_recovery_points_is_named),
+        cmocka_unit_test(test_erasure_of_restore_points_is_named),
         cmocka_unit_test(test_full_backlog_refuses_changes),
     };
     int failures = cmocka_run_group_tests(tests, NULL, NULL);

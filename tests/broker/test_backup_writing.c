@@ -785,7 +785,7 @@ static void one_principal_cannot_block_the_deletions_of_another(void **state UNU
     image_free(copy.image);
 }
 
-static void a_deletion_needs_room_for_its_recovery_points(void **state UNUSED)
+static void a_deletion_needs_room_for_its_restore_points(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
     create_untiered_topic("delete");
@@ -1407,7 +1407,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(retention_waits_for_the_upload_until_the_target_is_missed,
                                   end_cluster),
         cmocka_unit_test_teardown(a_second_purge_does_not_cancel_the_first, end_cluster),
-        cmocka_unit_test_teardown(a_deletion_needs_room_for_its_recovery_points, end_cluster),
+        cmocka_unit_test_teardown(a_deletion_needs_room_for_its_restore_points, end_cluster),
         SLOW_TEST(cmocka_unit_test_teardown(one_principal_cannot_block_the_deletions_of_another,
                                             end_cluster)),
         cmocka_unit_test_teardown(a_file_without_the_history_does_not_shorten_it, end_cluster),

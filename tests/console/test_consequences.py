@@ -25,7 +25,7 @@ HOUR_MS = 3600000
 LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -1, -2, -4, -5
 COVERED = set()
 # These need a damaged log, a backup or several nodes.
-ELSEWHERE = {'partition skip-damage': 'tests/integration/test_damage.py', 'backup purge': 'tests/integration/test_recovery_points.py',
+ELSEWHERE = {'partition skip-damage': 'tests/integration/test_damage.py', 'backup purge': 'tests/integration/test_restore_points.py',
              'partition elect-unclean': 'tests/console/test_unclean_election.py'}
 WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster downgrade-feature', 'broker unregister', 'quorum remove-voter',
                    'quorum unregister'}

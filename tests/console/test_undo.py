@@ -320,7 +320,7 @@ ACTIONS = {
     **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
     **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim'], Elsewhere('tests/console/test_backup.py')),
     'topic adopt': Elsewhere('tests/integration/test_lost_metadata.py'),
-    'backup purge': Elsewhere('tests/integration/test_recovery_points.py'),
+    'backup purge': Elsewhere('tests/integration/test_restore_points.py'),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
     'cluster acknowledge-losses': Elsewhere('tests/console/test_timeline.py'),
     'set-aside purge': Elsewhere('tests/console/test_set_aside.py'),

@@ -88,7 +88,7 @@ def test_records_outlast_the_correction_of_a_clock_that_was_ahead_at_the_start()
 
 @pytest.mark.slow
 class Backup(unittest.TestCase):
-    def test_a_brief_leap_back_hides_no_recovery_point(self):
+    def test_a_brief_leap_back_hides_no_restore_point(self):
         store = tempfile.TemporaryDirectory()
         self.addCleanup(store.cleanup)
         cluster = BackupCluster(self, 1, {'rsm.config.storage.root': store.name}, 'clock/', own_clock=True)

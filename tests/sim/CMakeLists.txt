@@ -18,7 +18,7 @@ program(sim
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
     checkers/lost_records.c checkers/excused_losses.c workloads/loss_operator.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
-    workloads/operator_mistakes.c workloads/backup_purge.c checkers/recovery_points.c checkers/stored_points.c
+    workloads/operator_mistakes.c workloads/backup_purge.c checkers/restore_points.c checkers/stored_points.c
     faults/segment_backup.c faults/segment_checkpoints.c checkers/checkpointed_bytes.c faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c checkers/restored_offsets.c

@@ -222,7 +222,7 @@ static void print_tiering(const struct tiering_stats *t)
            t->runs, t->copied, t->deleted, t->diverged, t->abandoned, t->aborted_uploads,
            t->downloads, t->rebuilt_followers, t->store_faults, t->store_errors, t->late_requests,
            t->damaged_objects, t->restored_objects);
-    printf("; recovery points: %" PRIu64 " records, %" PRIu64 " deleted from their log, %" PRIu64
+    printf("; restore points: %" PRIu64 " records, %" PRIu64 " deleted from their log, %" PRIu64
            " lost by it, %" PRIu64 " purges, %" PRIu64 " restores",
            t->reported_records, t->replaced_records, t->lost_records, t->purges,
            t->earlier_restores);

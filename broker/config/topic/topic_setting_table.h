@@ -150,10 +150,10 @@ enum { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
     NO_FIELD(                                                                                      \
         LONG, "remote.backup.history.ms", NULL, RANGE(0, INT64_MAX / 4, "ms"),                     \
         FLAGS(SETTING_BARNABAS_ONLY | SETTING_UNLISTED), SYNONYMS("remote.backup.history.ms"),     \
-        DOC("Specifies how long a recovery point is kept after it is replaced, or after the "      \
+        DOC("Specifies how long a restore point is kept after it is replaced, or after the "       \
             "topic is deleted. It applies if the topic has a backup target. A value of 0 keeps "   \
             "only the newest point. The cluster's setting of the same name is the default."),      \
-        BROKER_DOC("Specifies how long the recovery points of topics with a backup target are "    \
+        BROKER_DOC("Specifies how long the restore points of topics with a backup target are "     \
                    "kept. The default is 7 days, but 0, which keeps only the newest point, in a "  \
                    "cluster that was created by Apache Kafka or by Barnabas 0.10.0 or earlier."))  \
     X(LONG, backup_target_ms, "remote.backup.target.ms", "-1", RANGE(-1, INT32_MAX, "ms"),         \

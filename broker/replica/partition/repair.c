@@ -309,7 +309,7 @@ static void on_patched(struct repair *repair)
 }
 
 /* A full disk and a crash can undo an advance of the log start offset. The store then has copies of
- * the deleted segments only for its earlier recovery points. */
+ * the deleted segments only for its earlier restore points. */
 static void note_remote_segment(struct repair *repair)
 {
     const struct replica *replica = repair->replica;

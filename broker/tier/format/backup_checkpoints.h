@@ -38,7 +38,7 @@ enum err backup_prune_checkpoints(const struct remote_call *call,
 /* Where the restored records of a partition end. */
 typedef struct describe_backup_request_cut backup_cut;
 
-/* Returns the cut of a recovery point. Its time is -1 if the point is zeroed. */
+/* Returns the cut of a restore point. Its time is -1 if the point is zeroed. */
 backup_cut backup_cut_of(const struct backup_location *location,
                          const struct backup_partition *point, struct arena *arena);
 

@@ -1,4 +1,4 @@
-/* Happy path: a log only grows at its end and shrinks at its start, so a recovery point is a range
+/* Happy path: a log only grows at its end and shrinks at its start, so a restore point is a range
  * of offsets in one chain of segments. The replaced point joins the description's earlier points,
  * and expires remote.backup.history.ms later.
  *

@@ -1,4 +1,4 @@
-/* Decides which recovery points a partition's description keeps. These functions do no I/O, and may
+/* Decides which restore points a partition's description keeps. These functions do no I/O, and may
  * run on any thread. schema/backup_description.msg explains the fields, and README.md the objects.
  * Times are Unix times. */
 #pragma once

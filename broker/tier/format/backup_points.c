@@ -278,7 +278,7 @@ enum err backup_select_point(const struct remote_call *call, const struct backup
     *point = extract_point(&generation, index, arena);
     /* A partition that was added to the topic later had no records at that time. */
     if (point->time_ms > at_ms && (location->partition == 0 || point->end_offset > 0)) {
-        err_set(text, "the backup has no recovery point at or before %s",
+        err_set(text, "the backup has no restore point at or before %s",
                 backup_format_time(at_ms, arena));
         report_object(&reader, BACKUP_NO_POINT, wire_str(""));
         return ERR_NOT_FOUND;

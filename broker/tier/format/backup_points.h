@@ -1,4 +1,4 @@
-/* Reads a partition's recovery points. These functions block, so only jobs may call them. Errors
+/* Reads a partition's restore points. These functions block, so only jobs may call them. Errors
  * and results are as in backup_objects.h. Times are Unix times. */
 #pragma once
 

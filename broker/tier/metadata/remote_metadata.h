@@ -31,7 +31,7 @@
 enum remote_segment_state {
     REMOTE_COPY_STARTED,
     REMOTE_COPY_FINISHED,
-    REMOTE_DELETE_STARTED, /* The log has released it. Recovery points may keep its objects. */
+    REMOTE_DELETE_STARTED, /* The log has released it. Restore points may keep its objects. */
     REMOTE_DELETE_FINISHED /* The segment is forgotten. */
 };
 
@@ -86,7 +86,7 @@ struct remote_log {
     const struct remote_segment *const *segments;
     size_t segment_count;
     int64_t finished_bytes; /* The total size of the segments in the state COPY_FINISHED. */
-    int64_t stored_bytes;   /* The same including DELETE_STARTED, which recovery points may keep. */
+    int64_t stored_bytes;   /* The same including DELETE_STARTED, which restore points may keep. */
 };
 
 struct remote_metadata;

@@ -82,7 +82,7 @@ int64_t retention_deleted_end(const struct tier_view *view);
 int64_t retention_plan_start(const struct tier_view *view, int64_t local_expired_end);
 /* Returns true if the log no longer needs the segment. Requires view->may_delete. */
 bool retention_is_obsolete(const struct tier_view *view, const struct remote_segment *segment);
-/* Returns true if a recovery point or a borrower may need the objects of an obsolete segment. */
+/* Returns true if a restore point or a borrower may need the objects of an obsolete segment. */
 bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment);
 
 /* borrowing.c */

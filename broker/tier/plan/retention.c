@@ -2,7 +2,7 @@
  *
  * Happy path: retention.ms and retention.bytes advance the leader's log start offset past whole
  * remote segments. A segment below that offset is obsolete, as is every segment of a topic that was
- * deleted or is no longer tiered (an orphan). Its objects stay until no recovery point and no
+ * deleted or is no longer tiered (an orphan). Its objects stay until no restore point and no
  * borrower needs them either.
  *
  * Failure modes:

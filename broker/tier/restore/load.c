@@ -6,7 +6,7 @@
  *
  * Failure modes: every replica's log is a prefix of the same records, so a new attempt or a new
  * leader continues at its log end offset. If the indexes of the last segment are damaged, the log
- * restarts before that segment, which is downloaded. Each attempt selects its recovery point again,
+ * restarts before that segment, which is downloaded. Each attempt selects its restore point again,
  * and fails if a running source has replaced the loaded records after a loss. */
 #include "broker/log/log.h"
 #include "broker/log/repair/local_start.h"
@@ -66,7 +66,7 @@ static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
     }
 }
 
-/* The preview counts only the expired records of the recovery point itself. */
+/* The preview counts only the expired records of the restore point itself. */
 static void report_expired_extension(struct partition_restore *r)
 {
     const struct restore_plan *plan = &r->attempt.plan;
@@ -491,10 +491,9 @@ static void apply_plan(struct partition_restore *r)
                             "the source's leader epoch has overtaken this "
                             "topic's; delete the topic and restore it again");
     } else if (diverges_from_plan(log, log_assigned_end(log), &a->plan)) {
-        a->error =
-            ERR_FAIL(&a->text, ERR_STALE,
-                     "the source's newest recovery point no longer has the records that were "
-                     "already restored; delete the topic and restore it again with --at");
+        a->error = ERR_FAIL(&a->text, ERR_STALE,
+                            "the source's newest restore point no longer has the records that were "
+                            "already restored; delete the topic and restore it again with --at");
     } else if (a->borrowed_count > 0) {
         restore_record_segments(r);
     } else {

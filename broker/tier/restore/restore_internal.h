@@ -13,7 +13,7 @@ struct restore_plan {
     struct backup_location source;
     struct backup_partition description; /* Cut to the offsets and segments to restore. */
     const char *omission;                /* "" if nothing was cut. */
-    bool is_extended; /* It starts before its recovery point, for the sake of a group. */
+    bool is_extended; /* It starts before its restore point, for the sake of a group. */
     int64_t next_producer_id;
 };
 

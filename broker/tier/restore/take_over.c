@@ -1,7 +1,7 @@
 /* Starts and follows the take-over of a restored partition's borrowed segments.
  *
  * A take-over copies only the segments of the log. A segment that has left the log stays in the
- * state DELETE_STARTED while a recovery point needs it. It counts as borrowed, so its source keeps
+ * state DELETE_STARTED while a restore point needs it. It counts as borrowed, so its source keeps
  * it. */
 #include "broker/log/log.h"
 #include "broker/tier/backup.h"
@@ -23,7 +23,7 @@ const char *take_over_update(struct tiered_partition *partition, bool is_request
                                 log_configuration(partition->log)->tiered;
     if (!partition->is_taking_over) {
         return is_requested && history_count > 0
-                   ? "earlier recovery points need borrowed segments that have left the log; keep "
+                   ? "earlier restore points need borrowed segments that have left the log; keep "
                      "the source until those points expire, or give them up with `barnabas backup "
                      "purge`"
                    : NULL;

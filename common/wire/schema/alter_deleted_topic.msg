@@ -12,7 +12,7 @@
 #   INVALID_REQUEST             anything else that is impossible
 request alter_deleted_topic_request versions 0-1 flexible 0- key 20011
   topic_id uuid 0-
-  purge bool 0-  # Erases the topic's data and recovery points in place of undeleting it. It need not be held.
+  purge bool 0-  # Erases the topic's data and restore points in place of undeleting it. It need not be held.
   # Deletes, and holds, a topic that has taken the name, as one does that clients create automatically.
   replace bool 0-
   allow_lost bool 0-  # Lost partitions stay offline until an unclean leader election.

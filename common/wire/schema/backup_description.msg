@@ -11,7 +11,7 @@ data backup_header versions 0 flexible 0- key 20000
   sequence int64 0-
   writer_id int64 0- tag 10600 0-  # See struct backup_cursor.
 
-# The untagged fields are the newest recovery point, which is all that a backup of release 0.10.0 has.
+# The untagged fields are the newest restore point, which is all that a backup of release 0.10.0 has.
 data backup_partition versions 0 flexible 0- key 20001
   time_ms int64 0-
   topic string 0-  # As in the keys of the segments.
@@ -155,7 +155,7 @@ data backup_cluster versions 0 flexible 0- key 20002
     name string 0-
     value string 0-
   default_access int8 0- tag 10003 0-  # enum backup_access
-  deleted_topics []deleted_topic 0- tag 10010 0-  # Those whose recovery points are kept.
+  deleted_topics []deleted_topic 0- tag 10010 0-  # Those whose restore points are kept.
     topic_id uuid 0-
     partition_count int32 0-
     deleted_ms int64 0-

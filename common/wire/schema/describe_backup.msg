@@ -15,7 +15,7 @@ request describe_backup_request versions 0 flexible 0- key 20005
     name string 0-
     value string 0- null 0-
   with_defaults bool 0- tag 10001 0-
-  at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
+  at_ms int64 0- tag 10010 0-  # Selects the newest restore points at or before this Unix time. 0 selects the newest of all.
   lists_points bool 0- tag 10011 0-  # BACKUP_PARTITIONS: also read the archives, and fill `points`.
   skips_objects bool 0- tag 10012 0-  # BACKUP_PARTITIONS: do not look for the segments' objects.
   cuts []cut 0- tag 10050 0-  # BACKUP_CHECKPOINT: the partitions to restore, as BACKUP_PARTITIONS gave them.

@@ -4,7 +4,7 @@
 # A topic is listed as soon as DeleteTopics has succeeded, or never. At most 8192 topics are held.
 request list_deleted_topics_request versions 0 flexible 0- key 20010
   name string 0- null 0- default null  # Null lists all. Several held topics may have one name.
-  includes_backups bool 0- tag 10000 0-  # Then also lists the topics of which only the recovery points are left.
+  includes_backups bool 0- tag 10000 0-  # Then also lists the topics of which only the restore points are left.
   includes_purges bool 0- tag 10220 0-  # Then also lists the unfinished purges, with a deleted_ms of 0.
   # With includes_purges: a name or the text of an id, whose last finished purge is then the last entry.
   # A name does not select a purge that is older than the live topic of that name.
@@ -28,7 +28,7 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     deleted_by string 0-  # a principal
     deleted_ms int64 0-  # Unix time
     expires_ms int64 0-  # Unix time, or 0 if the topic is no longer held
-    backup_expires_ms int64 0- tag 10000 0-  # Its recovery points are kept until this Unix time. It is 0 without any, and if only a purge ends them.
+    backup_expires_ms int64 0- tag 10000 0-  # Its restore points are kept until this Unix time. It is 0 without any, and if only a purge ends them.
     borrowers string 0- tag 10001 0-  # The restored topics that borrow its segments, with commas.
     source string 0- tag 10220 0-  # With includes_purges: the topic from which it was restored, if any.
     purge_status string 0- tag 10221 0-  # What its purge waits for, fit to show; empty without a purge.
@@ -39,6 +39,6 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     stranded_partition_count int32 0- default -1 tag 10230 0-
     # With includes_backups: the partitions whose final upload was not confirmed before the deletion.
     incomplete_partition_count int32 0- tag 10240 0-
-  backup_history_ms int64 0- tag 10000 0-  # How long the recovery points of the live topic `name` would be kept.
+  backup_history_ms int64 0- tag 10000 0-  # How long the restore points of the live topic `name` would be kept.
   confirms_purges bool 0- tag 10220 0-  # includes_purges was understood, so a purge that is not listed has finished. The console of 0.11.0 requires it.
   renamed_tiered_count int32 0- tag 10230 0-  # The live tiered topics whose remote segments have another name.

@@ -1,4 +1,4 @@
-# A private API: gives up the recovery points of an existing topic, also those from before a loss. Each partition's
+# A private API: gives up the restore points of an existing topic, also those from before a loss. Each partition's
 # leader writes a current point, which stays, and then deletes the objects that only the others needed.
 # Any broker forwards it to the active controller. It needs ALTER on the cluster, and can be repeated.
 # Errors: UNKNOWN_TOPIC_ID; UNSUPPORTED_VERSION in a mixed cluster; INVALID_REQUEST during a restore from the topic.

@@ -27,7 +27,7 @@ request restore_topic_request versions 0-1 flexible 0- key 20006
   validate_only bool 0-
   borrow bool 0- tag 10000 0-  # Starts no take-over.
   with_defaults bool 0- tag 10001 0-  # The sender has set the source's dynamic defaults that this cluster lacked.
-  at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
+  at_ms int64 0- tag 10010 0-  # Selects the newest restore points at or before this Unix time. 0 selects the newest of all.
   # The group offsets to restore, from DescribeBackup's BACKUP_CHECKPOINT for all topics of the applications.
   # With 0, the broker chooses them for this topic alone.
   checkpoint_id int64 0- tag 10050 0-

@@ -77,7 +77,7 @@ data stored_topic_purge versions 0 flexible 0- key 20022
   borrows bool 0- tag 10220 0-  # See list_deleted_topics.msg.
   live_topic_id uuid 0- tag 10221 0-  # The topic that had the name at the last request by name, or zero.
 
-# A deleted topic that borrowed segments, and has neither a hold nor recovery points.
+# A deleted topic that borrowed segments, and has neither a hold nor restore points.
 data stored_deleted_borrower versions 0 flexible 0- key 20026
   metadata_offset int64 0-  # When the row was added.
   name string 0-
@@ -104,7 +104,7 @@ data stored_restore versions 0 flexible 0- key 20014
   error_message string 0-
   at_ms int64 0- tag 10010 0-
   checkpoint_id int64 0- tag 10050 0-  # Has the group offsets. 0 selects the newest description.
-  extends_points bool 0- tag 10051 0-  # Groups need records from before the start of a recovery point.
+  extends_points bool 0- tag 10051 0-  # Groups need records from before the start of a restore point.
   is_replicated bool 0- tag 10052 0-  # All replicas have been in sync at or after the end of the restore.
 
 data stored_restore_progress versions 0 flexible 0- key 20015

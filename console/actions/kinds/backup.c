@@ -145,7 +145,7 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
         text_add(out, "; for the last point before a loss, use --at %sZ",
                  time_format_utc(p->is.loss_point_ms, TEXT_BUFFER));
     } else if (start >= end && p->is.stored_bytes > 0 && p->problems.count == 0) {
-        text_add(out, "; other recovery points have some, see --at");
+        text_add(out, "; other restore points have some, see --at");
     }
     if (p->is.open_transaction_count > 0) {
         text_add(out, "; aborts %d open transaction%s", (int)p->is.open_transaction_count,

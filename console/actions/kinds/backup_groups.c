@@ -7,7 +7,7 @@
 enum { NAMED_TOPICS_MAX = 5 };
 
 struct selection_totals {
-    int64_t newest_ms; /* Of the recovery points. */
+    int64_t newest_ms; /* Of the restore points. */
     int64_t open_transactions;
     int unselected_count; /* The existing topics with a backup that are not restored. */
     int unsaved_count;    /* The existing topics without a backup. */

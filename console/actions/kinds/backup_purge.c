@@ -1,4 +1,4 @@
-/* `backup purge`: gives up the earlier recovery points of an existing topic.
+/* `backup purge`: gives up the earlier restore points of an existing topic.
  *
  * Happy path: the preview counts the points in the store. The controller records the purge, and the
  * action waits until every partition's description shows it.
@@ -126,7 +126,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     }
     bool has_loss = false;
     action_resource_begin(plan, t->partitions.count);
-    text_add(plan->title, "Purge the recovery points of %s", TEXT_SAFE(spec->topic));
+    text_add(plan->title, "Purge the restore points of %s", TEXT_SAFE(spec->topic));
     FOR_EACH_ITEM(partition, t->partitions) {
         char *points = TEXT_BUFFER;
         has_loss |= describe_purged_points(&partition->is, purge_before_ms(spec), points);
@@ -135,8 +135,8 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
                     .bytes = MODEL_NONE);
         /* The points change with every upload, so the rows compare only the partitions. */
         struct action_row *row = action_resource_row(
-            plan, TEXT_FORMAT("%s-%d", spec->topic, (int)partition->is.partition),
-            "recovery points", NULL);
+            plan, TEXT_FORMAT("%s-%d", spec->topic, (int)partition->is.partition), "restore points",
+            NULL);
         row->topic_id = t->is.topic_id;
         row->data = arena_strdup(&plan->arena, points);
     }

@@ -246,7 +246,7 @@ void bulk_delete_report_upload(struct action_plan *plan, const struct action_row
     FOR_EACH_ITEM(t, deleted->topics) {
         if (uuid_equal(&t->topic_id, &row->topic_id) && t->incomplete_partition_count > 0) {
             action_leave_out(plan, row->topic, -1,
-                             "the final upload of %d partition%s, so the recovery points may lack "
+                             "the final upload of %d partition%s, so the restore points may lack "
                              "the newest records%s",
                              (int)t->incomplete_partition_count,
                              text_plural(t->incomplete_partition_count),

@@ -70,7 +70,7 @@ char *held_topics_describe(const struct list_deleted_topics_response_topic *t, c
     text_add(out, "id %s, deleted %s, %d partition%s, %s", UUID_TEXT(&t->topic_id),
              time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
              text_plural(t->partition_count),
-             t->expires_ms == 0 ? "only recovery points"
+             t->expires_ms == 0 ? "only restore points"
                                 : TEXT_FORMAT("%d lost", (int)t->lost_partition_count));
     return out;
 }

@@ -71,7 +71,7 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     plan->needs_verification = keeps_points;
     if (keeps_points) {
         PLAN_DETAIL(plan, "backup",
-                    "its newest records are uploaded; its recovery points are kept for %s",
+                    "its newest records are uploaded; its restore points are kept for %s",
                     TEXT_AGE(held->backup_history_ms));
     }
     if (t->internal) {

@@ -102,7 +102,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     if (is_live) {
         PLAN_NOTE(plan, "The existing topic of this name keeps its records.");
     }
-    PLAN_NOTE(plan, "The deleted topic's own files, remote segments and recovery points will be "
+    PLAN_NOTE(plan, "The deleted topic's own files, remote segments and restore points will be "
                     "erased permanently.");
     return true;
 }

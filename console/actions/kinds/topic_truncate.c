@@ -131,7 +131,7 @@ static bool is_blocked(struct action_plan *plan, const struct model *m, const st
                plan->detail_count < ACTION_MAX_DETAILS / 2) {
         plan->irreversible = "use `backup restore --at` instead";
         PLAN_DETAIL(plan, "backup",
-                    "recovery points keep the records; `barnabas backup purge %s` erases them",
+                    "restore points keep the records; `barnabas backup purge %s` erases them",
                     TEXT_SAFE(t->name));
     }
     return plan->notice[0] != '\0';

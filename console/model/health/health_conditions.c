@@ -788,7 +788,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .summary = "{{ $value }} partition(s) of {{ $labels.topic }} on "
                 "{{ $labels.instance }} have lost records that their backup still has.",
             .runbook = "A replica that lacked backed-up records has become the leader. The "
-                "backup keeps the last recovery point before that loss. `barnabas backup describe` "
+                "backup keeps the last restore point before that loss. `barnabas backup describe` "
                 "gives the commands that restore the point under another name, and that give it "
                 "up."}},
     [MODEL_REASON_HANGING] = {

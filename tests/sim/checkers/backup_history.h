@@ -86,7 +86,7 @@ struct backup_header backup_history_decode(const struct bytes *content,
 /* Decodes the folder's newest description into `arena`. Zeroes `out` if there is none. */
 bool backup_history_read(struct sim *sim, const char *folder, const struct wire_message *type,
                          void *out, struct arena *arena);
-/* Decodes the partition's newest recovery point into `arena`. Zeroes `out` if there is none. */
+/* Decodes the partition's newest restore point into `arena`. Zeroes `out` if there is none. */
 bool backup_history_describe(struct simulation *run, const struct known_topic *topic, int32_t index,
                              struct backup_partition *out, struct arena *arena);
 /* Returns the key of a segment's records, or NULL if the store lacks one of its objects. */

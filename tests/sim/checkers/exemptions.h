@@ -215,7 +215,7 @@
     X(UNRECORDED_DELETION, EXCUSED,                                                                \
       "Segments whose deletion reached neither the disk nor the store are reported as lost.")      \
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
-    X(PURGED_POINT, EXCUSED, "A purge gives up recovery points before they expire.")               \
+    X(PURGED_POINT, EXCUSED, "A purge gives up restore points before they expire.")                \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
     LIMIT(EMPTY_DESCRIPTION, EXCUSED, "limits.md#limit-empty-description",                         \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
@@ -224,7 +224,7 @@
     LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "limits.md#limit-full-without-backlog",                   \
           "Other data may keep a disk full that has freed all but its active segments.")           \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
-      "After an unclean election, only an earlier recovery point may have reported records.")      \
+      "After an unclean election, only an earlier restore point may have reported records.")       \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \
     X(EXPOSURE_OF_RESTORE_MARKER, SKIPPED,                                                         \
       "A transaction marker that a restore wrote counts only from when this process had it.")      \

@@ -83,7 +83,7 @@ static void check_record(struct simulation *run, const struct kept_partition *pa
     }
     report_violation(&run->status,
                      "data loss: offset %" PRId64
-                     " of %s was backed up, and no complete recovery point has it",
+                     " of %s was backed up, and no complete restore point has it",
                      record->offset, partition->name);
 }
 

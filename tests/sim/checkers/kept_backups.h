@@ -1,5 +1,5 @@
 /* Checks the backups in the runs of faults/store_scenario.h, where no backed-up record may expire:
- *   - A record that either history has backed up stays in a complete recovery point.
+ *   - A record that either history has backed up stays in a complete restore point.
  *   - No segment or archive of the lost history is overwritten, and a lost topic keeps all objects.
  *   - Exactly the partitions and topics that the cluster has lost are reported.
  *   - No broker reports a second writer, and all backups finally catch up. */

@@ -748,7 +748,7 @@ static const char *reason_to_delete(struct simulation *run, const struct known_s
         segment->state == REMOTE_COPY_STARTED && backup_history_has_target(run, topic->name);
     if (!log_configuration(log)->tiered && !may_finish) {
         bool is_needed = backup_history_has_target(run, topic->name) &&
-                         recovery_points_name_segment(run, &segment->id);
+                         restore_points_name_segment(run, &segment->id);
         return is_needed ? NULL : "belongs to a topic that is not tiered";
     }
     /* As in Kafka, records that an unclean election discarded stay until retention passes them. */

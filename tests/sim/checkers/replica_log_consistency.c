@@ -10,7 +10,7 @@
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
-#include "tests/sim/checkers/recovery_points.h"
+#include "tests/sim/checkers/restore_points.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
 static bool peek(const struct server *server, const char *dir, const struct tracked_log *tracked,
@@ -225,7 +225,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
             if (tracked->history != NULL) {
                 image_history_add(tracked->history, status, data, batch.size);
                 healing_moves_on_commit(server->simulation);
-                recovery_points_on_commit(server->simulation);
+                restore_points_on_commit(server->simulation);
             }
             if (tracked->on_commit != NULL) {
                 tracked->on_commit(server->simulation, data, &batch);

@@ -1,4 +1,4 @@
-/* Reads the recovery points of a partition, and their records, from the bucket. Only the decoding
+/* Reads the restore points of a partition, and their records, from the bucket. Only the decoding
  * of an object is shared with the product. A segment counts as intact until a broker deletes one of
  * its objects, because faults/object_damage.c has its own checks. */
 #pragma once

@@ -33,7 +33,7 @@ void disaster_begin(struct simulation *run)
     }
     FOR_EACH(object, disaster->objects, disaster->object_count) {
         sim_store_put(run->sim, object->key, object->content.data, object->content.size);
-        recovery_points_on_source_object(run, SIM_STORE_PUT, object->key);
+        restore_points_on_source_object(run, SIM_STORE_PUT, object->key);
     }
     if (disaster->generation > 0) {
         if (random_chance(run, 50)) {
@@ -139,7 +139,7 @@ void disaster_remove_source(struct simulation *run, const struct restore_plan *p
     FOR_EACH(object, disaster->objects, disaster->object_count) {
         if (strstr(object->key, original) != NULL) {
             sim_store_remove(run->sim, object->key);
-            recovery_points_on_source_object(run, SIM_STORE_DELETE, object->key);
+            restore_points_on_source_object(run, SIM_STORE_DELETE, object->key);
         }
     }
 }

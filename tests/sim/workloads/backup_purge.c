@@ -1,4 +1,4 @@
-/* Purges backups at random in some runs. After the last fault, purges only the recovery points that
+/* Purges backups at random in some runs. After the last fault, purges only the restore points that
  * cannot expire in time, so that the others must go by themselves. */
 #include "broker/metadata/held_topics.h"
 #include "common/wire/messages/alter_deleted_topic.h"
@@ -29,12 +29,12 @@ static void purge(struct backup_purger *self, const struct uuid *id, bool is_del
         struct alter_deleted_topic_request *body = call->body;
         body->topic_id = *id;
         body->purge = true;
-        recovery_points_on_topic_purge(run, id);
+        restore_points_on_topic_purge(run, id);
     } else {
         struct purge_backup_request *body = call->body;
         bool purges_all = run->recovering || random_chance(run, 50);
         body->topic_id = *id;
-        body->before_ms = purges_all ? INT64_MAX : recovery_points_choose_time(run, id);
+        body->before_ms = purges_all ? INT64_MAX : restore_points_choose_time(run, id);
     }
     sim_note(run->sim, "the operator purges the backup of topic id %s", UUID_TEXT(id));
     run->stats->tiering.purges++;
@@ -53,7 +53,7 @@ static void step(struct actor *actor)
     if (self->in_flight || !acts) {
         return;
     }
-    struct uuid id = recovery_points_choose_topic(run, run->recovering);
+    struct uuid id = restore_points_choose_topic(run, run->recovering);
     if (!uuid_is_zero(&id) && !held_topic_exists(image, &id)) { /* undelete.c purges held topics. */
         purge(self, &id, image_topic_by_id(image, &id) == NULL);
     }

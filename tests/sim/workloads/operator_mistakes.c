@@ -220,7 +220,7 @@ static void restore_earlier_point(struct mistaken_operator *self)
     struct simulation *run = self->actor.simulation;
     const struct uuid *id = &self->topic_ids[random_below(run, self->topic_number + 1)];
     const struct server *server = &run->servers[random_below(run, run->broker_count)];
-    int64_t at_ms = recovery_points_choose_time(run, id);
+    int64_t at_ms = restore_points_choose_time(run, id);
     if (at_ms < 0 || !server->ready || server->broker->tier == NULL) {
         return;
     }
@@ -247,11 +247,11 @@ static void check_restore(struct mistaken_operator *self, const struct image *im
     ASSERT(is_readable);
     self->has_checked_restore = true;
     run->stats->tiering.earlier_restores++;
-    if (!recovery_points_had_range(run, &topic.source_topic_id, topic.at_ms, result.start_offset,
-                                   result.end_offset)) {
+    if (!restore_points_had_range(run, &topic.source_topic_id, topic.at_ms, result.start_offset,
+                                  result.end_offset)) {
         report_violation(&run->status,
                          "a restore at %" PRId64 " has the offsets [%" PRId64 ", %" PRId64
-                         "), which no recovery point had by then",
+                         "), which no restore point had by then",
                          topic.at_ms, result.start_offset, result.end_offset);
     }
 }

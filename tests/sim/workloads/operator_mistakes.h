@@ -1,5 +1,5 @@
 /* An operator who makes the mistakes that a backup exists for, on topics with a backup target.
- * checkers/recovery_points.c judges the results. */
+ * checkers/restore_points.c judges the results. */
 #pragma once
 
 #include "tests/sim/simulation.h"

@@ -38,7 +38,7 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
     if (run->disaster != NULL) {
         disaster_on_object(run, op, key, node);
     }
-    recovery_points_on_object(run, op, key, node == NULL);
+    restore_points_on_object(run, op, key, node == NULL);
     if (node == NULL) {
         run->stats->tiering.late_requests++;
         remote_history_on_object(run, NULL, op, key);
@@ -73,7 +73,7 @@ struct tiering *tiering_new(struct simulation *run)
     struct tiering *tiering = mem_zalloc(sizeof *tiering);
     struct retention_history *retention = &tiering->retention;
     tiering->remote = remote_history_new();
-    tiering->points = recovery_points_new();
+    tiering->points = restore_points_new();
     tiering->history_ms = choose_history_ms(run);
     sim_note(run->sim, "remote.backup.history.ms is %lld", (long long)tiering->history_ms);
     retention->retention_ms =
@@ -101,7 +101,7 @@ void tiering_free(struct simulation *run)
         stats->aborted_uploads += totals.aborted_uploads;
         stats->store_errors += totals.injected_errors;
         remote_history_free(run->tiering->remote, run->stats);
-        recovery_points_free(run->tiering->points);
+        restore_points_free(run->tiering->points);
         object_damage_free(&run->tiering->damage);
         retention_history_free(&run->tiering->retention);
         mem_free(run->tiering->reports.items);
@@ -115,7 +115,7 @@ void tiering_step(struct simulation *run)
     if (tiering == NULL) {
         return;
     }
-    recovery_points_step(run);
+    restore_points_step(run);
     for (int i = 0; i < run->broker_count; i++) {
         int64_t wall_ms = clocks_latest_ms(&run->servers[i], tiering->retention.retention_ms);
         if (wall_ms > tiering->retention.max_wall_ms) {
@@ -337,7 +337,7 @@ static void step(struct actor *actor)
     } else if (run->producers_done) {
         admin->settled_pass = simulation_pass(run);
         struct err_text why;
-        if (!recovery_points_are_settled(run, &why) ||
+        if (!restore_points_are_settled(run, &why) ||
             (run->disaster != NULL && !backup_history_is_settled(run, &why))) {
             snprintf(admin->unsettled, sizeof admin->unsettled, "%.255s", why.text);
         } else if (object_damage_is_settled(run, admin->unsettled, sizeof admin->unsettled)) {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "common/wire/messages/create_topics.h"
-#include "tests/sim/checkers/recovery_points.h"
+#include "tests/sim/checkers/restore_points.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/checkers/tiered_retention.h"
@@ -20,7 +20,7 @@ enum { REMOTE_METADATA_PARTITIONS = 2, TIERING_REQUEST_TIMEOUT_MS = 2000 };
 
 struct tiering {
     struct remote_history *remote;
-    struct recovery_points *points;
+    struct restore_points *points;
     int64_t history_ms; /* remote.backup.history.ms */
     struct retention_history retention;
     struct backup_reports reports;

@@ -201,7 +201,7 @@ static void alter(struct undelete_workload *w, const struct uuid *id, bool purge
         .new_name = wire_str(new_name),
         .allow_lost = run->recovering || random_chance(run, 20)};
     if (purge) {
-        recovery_points_on_topic_purge(run, id);
+        restore_points_on_topic_purge(run, id);
     }
     faults_on_request(run);
     send_to(call, cluster_any());
@@ -519,7 +519,7 @@ static void check_final_upload(struct undelete_workload *w, const struct generat
             end_offset = MAX(end_offset, record->offset + 1);
         }
     }
-    recovery_points_check_final_upload(w->actor.simulation, &g->id, index, end_offset);
+    restore_points_check_final_upload(w->actor.simulation, &g->id, index, end_offset);
 }
 
 static void check_held(struct undelete_workload *w, struct generation *g)

@@ -1,4 +1,4 @@
-/* Tests which recovery points a description keeps, and what a restore reads from them. */
+/* Tests which restore points a description keeps, and what a restore reads from them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

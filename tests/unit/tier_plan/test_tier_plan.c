@@ -29,7 +29,7 @@ enum {
     OUTDATED = 1 << 9,  /* It was uploaded before the compaction. */
     RECENT = 1 << 10,   /* The unfinished upload has only just been noticed. */
     UNRECORDED = 1 << 11,
-    NEEDED = 1 << 12, /* An earlier recovery point has it. */
+    NEEDED = 1 << 12, /* An earlier restore point has it. */
     LENT = 1 << 13
 };
 

@@ -1,4 +1,4 @@
-"""Recovery points undo the accidents that erased the backups of release 0.10.0, and a purge erases them."""
+"""Restore points undo the accidents that erased the backups of release 0.10.0, and a purge erases them."""
 import json
 import tempfile
 import time
@@ -19,7 +19,7 @@ def now():
     return datetime.fromtimestamp(time.time(), timezone.utc).isoformat(timespec='milliseconds')
 
 
-class RecoveryPoints(unittest.TestCase):
+class RestorePoints(unittest.TestCase):
     def setUp(self):
         self.store = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.cluster = BackupCluster(self, 1, {'rsm.config.storage.root': str(self.store)}, 'one/')
@@ -86,7 +86,7 @@ class RecoveryPoints(unittest.TestCase):
                              [record for record in records if record.offset < point['end_offset']])
         row = next(row for row in self.cluster.rows('backup list') if row['topic'] == 'orders')
         self.assertEqual((row['points'], row['stored_bytes']), (len(points), points[-1]['size_bytes']))
-        self.assertRegex(self.command('backup restore orders --as early --at 2d', 1), 'no recovery point at or before')
+        self.assertRegex(self.command('backup restore orders --as early --at 2d', 1), 'no restore point at or before')
         self.assertIn('--at', self.command('backup restore orders --at 17', 2))
 
     def test_a_bad_compaction_is_undone_unless_its_archive_is_lost(self):
@@ -120,7 +120,7 @@ class RecoveryPoints(unittest.TestCase):
     def test_a_deleted_topic_keeps_its_points_until_it_is_purged(self):
         self.command('cluster alter-config %s deleted.topic.retention.ms=0 --confirm cluster' % TARGET)
         records, before = self.fill('orders', '', 'first'), now()
-        self.assertIn('recovery points', self.command('topic delete orders --confirm orders'))
+        self.assertIn('restore points', self.command('topic delete orders --confirm orders'))
         self.assertIn('backup restore', self.command('topic undelete orders', 1))
         self.fill('orders', '', 'second', 'third')
         self.assertEqual(self.restored('orders', before), records)

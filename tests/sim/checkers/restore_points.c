@@ -1,4 +1,4 @@
-#include "tests/sim/checkers/recovery_points.h"
+#include "tests/sim/checkers/restore_points.h"
 
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/replica_internal.h"
@@ -78,7 +78,7 @@ struct backed_up_partition {
     } purges;
 };
 
-struct recovery_points {
+struct restore_points {
     struct stored_segments segments;
     struct backed_up_partition *items;
     size_t count;
@@ -87,12 +87,12 @@ struct recovery_points {
     int64_t next_poll_us;
 };
 
-struct recovery_points *recovery_points_new(void)
+struct restore_points *restore_points_new(void)
 {
-    return mem_zalloc(sizeof(struct recovery_points));
+    return mem_zalloc(sizeof(struct restore_points));
 }
 
-void recovery_points_free(struct recovery_points *self)
+void restore_points_free(struct restore_points *self)
 {
     FOR_EACH_MUTABLE(partition, self->items, self->count) {
         stored_points_free(&partition->points);
@@ -135,7 +135,7 @@ static void note_deletion(const struct simulation *run, struct backed_up_partiti
     }
 }
 
-void recovery_points_on_commit(struct simulation *run)
+void restore_points_on_commit(struct simulation *run)
 {
     for (size_t i = 0; run->tiering != NULL && i < run->tiering->points->count; i++) {
         note_deletion(run, &run->tiering->points->items[i]);
@@ -272,9 +272,9 @@ static void poll_partition(struct simulation *run, struct backed_up_partition *p
     }
 }
 
-void recovery_points_step(struct simulation *run)
+void restore_points_step(struct simulation *run)
 {
-    struct recovery_points *self = run->tiering->points;
+    struct restore_points *self = run->tiering->points;
     FOR_EACH(server, run->servers, run->server_count) {
         if (server->broker != NULL && server->broker->quorum != NULL) {
             self->max_expiry_ms = MAX(self->max_expiry_ms, env_expiry_ms(server->broker->env));
@@ -395,7 +395,7 @@ static void check_records(struct simulation *run, struct backed_up_partition *pa
             report_violation(&run->status,
                              "data loss: offset %" PRId64
                              " of %s (epoch %d) was reported as backed up, "
-                             "and no complete recovery point has it, although %s",
+                             "and no complete restore point has it, although %s",
                              reported->record.offset, partition->name, reported->record.epoch,
                              reasons[reported->state]);
         }
@@ -455,7 +455,7 @@ static void check_points(struct simulation *run, struct backed_up_partition *par
         }
         if (problem != NULL) {
             report_violation(&run->status,
-                             "the recovery point of %s at %" PRId64 " with the offsets [%" PRId64
+                             "the restore point of %s at %" PRId64 " with the offsets [%" PRId64
                              ", %" PRId64 ") %s",
                              partition->name, point->time_ms, point->start_offset,
                              point->end_offset, problem);
@@ -484,7 +484,7 @@ static void check_partition(struct simulation *run, struct backed_up_partition *
 }
 
 /* A description's key ends in TOPICID/PARTITION/NAME. Returns NULL for any other key. */
-static struct backed_up_partition *find_or_add_partition(struct recovery_points *self,
+static struct backed_up_partition *find_or_add_partition(struct restore_points *self,
                                                          const char *key)
 {
     struct backed_up_partition added = {0};
@@ -507,16 +507,16 @@ static bool names_segment(const struct stored_points *points, const struct uuid 
     return ARRAY_ANY(named, points->segment_ids, points->segment_count, uuid_equal(named, id));
 }
 
-bool recovery_points_name_segment(const struct simulation *run, const struct uuid *id)
+bool restore_points_name_segment(const struct simulation *run, const struct uuid *id)
 {
-    const struct recovery_points *self = run->tiering->points;
+    const struct restore_points *self = run->tiering->points;
     return ARRAY_ANY(partition, self->items, self->count, names_segment(&partition->points, id));
 }
 
-void recovery_points_on_object(struct simulation *run, enum sim_store_op op, const char *key,
-                               bool is_late)
+void restore_points_on_object(struct simulation *run, enum sim_store_op op, const char *key,
+                              bool is_late)
 {
-    struct recovery_points *self = run->tiering->points;
+    struct restore_points *self = run->tiering->points;
     struct segment_key parts;
     if (remote_history_parse_key(key, &parts)) {
         stored_segments_on_object(&self->segments, run->sim, op, key);
@@ -541,14 +541,14 @@ void recovery_points_on_object(struct simulation *run, enum sim_store_op op, con
     }
 }
 
-void recovery_points_on_source_object(struct simulation *run, enum sim_store_op op, const char *key)
+void restore_points_on_source_object(struct simulation *run, enum sim_store_op op, const char *key)
 {
     if (remote_history_parse_key(key, &(struct segment_key){0})) {
-        recovery_points_on_object(run, op, key, false);
+        restore_points_on_object(run, op, key, false);
     }
 }
 
-void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *topic_id)
+void restore_points_on_topic_purge(struct simulation *run, const struct uuid *topic_id)
 {
     for (size_t i = 0; run->tiering != NULL && i < run->tiering->points->count; i++) {
         struct backed_up_partition *partition = &run->tiering->points->items[i];
@@ -556,8 +556,8 @@ void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *t
     }
 }
 
-void recovery_points_check_final_upload(struct simulation *run, const struct uuid *topic_id,
-                                        int32_t index, int64_t end_offset)
+void restore_points_check_final_upload(struct simulation *run, const struct uuid *topic_id,
+                                       int32_t index, int64_t end_offset)
 {
     struct stored_deleted_backup deleted;
     if (run->tiering == NULL ||
@@ -566,7 +566,7 @@ void recovery_points_check_final_upload(struct simulation *run, const struct uui
         deleted.incomplete_partition_count > 0) {
         return;
     }
-    const struct recovery_points *self = run->tiering->points;
+    const struct restore_points *self = run->tiering->points;
     if (!ARRAY_ANY(item, self->items, self->count,
                    item->index == index && uuid_equal(&item->topic_id, topic_id) &&
                        item->points.description.end_offset >= end_offset)) {
@@ -608,7 +608,7 @@ static int64_t history_end_ms(const struct simulation *run,
     return end_ms;
 }
 
-struct uuid recovery_points_choose_topic(struct simulation *run, bool only_lasting)
+struct uuid restore_points_choose_topic(struct simulation *run, bool only_lasting)
 {
     struct uuid chosen = {0};
     int count = 0;
@@ -632,12 +632,12 @@ struct uuid recovery_points_choose_topic(struct simulation *run, bool only_lasti
 static const struct backed_up_partition *find_first_partition(const struct simulation *run,
                                                               const struct uuid *topic_id)
 {
-    const struct recovery_points *self = run->tiering->points;
+    const struct restore_points *self = run->tiering->points;
     return ARRAY_FIND(item, self->items, self->count,
                       item->index == 0 && uuid_equal(&item->topic_id, topic_id));
 }
 
-int64_t recovery_points_choose_time(struct simulation *run, const struct uuid *topic_id)
+int64_t restore_points_choose_time(struct simulation *run, const struct uuid *topic_id)
 {
     const struct backed_up_partition *partition = find_first_partition(run, topic_id);
     if (partition == NULL || partition->points.count == 0) {
@@ -646,8 +646,8 @@ int64_t recovery_points_choose_time(struct simulation *run, const struct uuid *t
     return partition->points.items[random_below(run, (int64_t)partition->points.count)].time_ms;
 }
 
-bool recovery_points_had_range(const struct simulation *run, const struct uuid *topic_id,
-                               int64_t at_ms, int64_t start_offset, int64_t end_offset)
+bool restore_points_had_range(const struct simulation *run, const struct uuid *topic_id,
+                              int64_t at_ms, int64_t start_offset, int64_t end_offset)
 {
     const struct backed_up_partition *partition = find_first_partition(run, topic_id);
     return ARRAY_ANY(point, partition->digests.items, partition->digests.count,
@@ -672,12 +672,12 @@ static void find_leftover(void *ctx, const char *key, UNUSED struct bytes *conte
     }
 }
 
-bool recovery_points_are_settled(struct simulation *run, struct err_text *why)
+bool restore_points_are_settled(struct simulation *run, struct err_text *why)
 {
     why->text[0] = '\0';
     FOR_EACH_ITEM(partition, *run->tiering->points) {
         if (history_end_ms(run, partition) >= 0) {
-            err_set(why, "the earlier recovery points of %s are left over", partition->name);
+            err_set(why, "the earlier restore points of %s are left over", partition->name);
             return false;
         }
         sim_store_walk_prefix(run->sim, partition->folder, find_leftover,
