@@ -10,7 +10,8 @@ file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 # Each module depends only on those listed before it.
 module(console_base FOLDERS base USES base LINKS PkgConfig::JANSSON)
-module(console_snapshot FOLDERS model/snapshot model/snapshot/fields USES console_base acl sasl wire)
+module(console_snapshot FOLDERS model/snapshot model/snapshot/fields model/snapshot/groups model/snapshot/storage
+  USES console_base acl sasl wire)
 module(console_health FOLDERS model/health USES console_snapshot)
 module(console_prediction FOLDERS model/prediction USES console_health placement)
 module(console_text FOLDERS model/text USES console_prediction LINKS PkgConfig::JANSSON)
@@ -28,7 +29,9 @@ module(console_records FOLDERS records USES console_cluster console_protobuf reg
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZLIB ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
-module(console_kinds FOLDERS actions/kinds USES console_journal regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
+module(console_kinds FOLDERS actions/kinds actions/kinds/backup actions/kinds/connect actions/kinds/groups actions/kinds/placement
+  actions/kinds/security actions/kinds/topics
+  USES console_journal regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_manifest FOLDERS manifest USES console_kinds wire LINKS PkgConfig::JANSSON PkgConfig::YAML)
 module(console_actions FOLDERS actions USES console_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
@@ -36,7 +39,8 @@ module(console_restart FOLDERS restart USES console_journal LINKS PkgConfig::LIB
 module(console_provision FOLDERS provision USES console_config LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_views FOLDERS ui/views USES console_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_journal console_views)
-module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart console_provision
+module(console_app FOLDERS app app/commands app/interactive app/output app/records
+  USES console_ui console_manifest console_actions console_recording console_migration console_restart console_provision
   LINKS Headers::ARCHIVE PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -1,6 +1,6 @@
 #include "broker/api/request_metrics.h"
 
-#include "broker/api/fetch.h"
+#include "broker/api/fetch/fetch.h"
 #include "broker/metrics/counters.h"
 #include "common/wire/kafka_error.h"
 #include "broker/api/access.h"

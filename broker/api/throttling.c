@@ -1,6 +1,6 @@
 #include "broker/api/throttling.h"
 
-#include "broker/api/fetch.h"
+#include "broker/api/fetch/fetch.h"
 #include "broker/metrics/quota_usage.h"
 #include "broker/security/client_quotas.h"
 #include "common/wire/decoded_frame.h"

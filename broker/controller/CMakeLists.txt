@@ -1,1 +1,2 @@
-module(controller FOLDERS . healing USES memory metrics metadata config env placement acl regex sasl wire base)
+module(controller FOLDERS . brokers healing partitions security topics
+  USES memory metrics metadata config env placement acl regex sasl wire base)

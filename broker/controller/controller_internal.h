@@ -11,8 +11,8 @@
 #pragma once
 
 #include "broker/controller/controller.h"
-#include "broker/controller/disk_usage.h"
-#include "broker/controller/evidence.h"
+#include "broker/controller/brokers/disk_usage.h"
+#include "broker/controller/brokers/evidence.h"
 #include "broker/env/audit.h"
 #include "broker/metadata/backups.h"
 #include "broker/metadata/image.h"

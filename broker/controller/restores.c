@@ -8,8 +8,8 @@
  * The topic waits for a partition that is loaded again after an unclean election. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/controller/name_epochs.h"
-#include "broker/controller/topic_purges.h"
+#include "broker/controller/topics/name_epochs.h"
+#include "broker/controller/topics/topic_purges.h"
 #include "broker/metadata/internal_topics.h"
 
 #include "broker/metadata/restores.h"

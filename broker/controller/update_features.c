@@ -6,7 +6,7 @@
  * Failure modes, each of which rejects the whole request: a node does not support a level; the
  * upgrade type does not match the direction of the change; a metadata.version downgrade crosses a
  * record format change and could lose metadata; a level requires a newer metadata.version. */
-#include "broker/controller/broker_failover.h"
+#include "broker/controller/brokers/broker_failover.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/feature_level_record.h"
 #include "common/wire/messages/update_features.h"

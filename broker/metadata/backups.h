@@ -18,7 +18,7 @@ int64_t backups_history_ms(const struct image *image, const struct image_configs
 
 enum { FINAL_UPLOAD_WAIT_MAX_MS = 10000 };
 /* Returns the metadata offset since which a deletion has waited for the topic's backup, or -1. See
- * controller/final_uploads.c. `image` may be NULL. */
+ * controller/topics/final_uploads.c. `image` may be NULL. */
 int64_t backups_final_upload_offset(const struct image *image, const struct uuid *id);
 
 /* Returns true if the topic is deleted, and a hold or its restore points still need its objects.

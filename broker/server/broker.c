@@ -1,7 +1,7 @@
 /* Creates, stops and frees a node. */
 #include "broker/server/broker.h"
 
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/api/metadata_cache.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/history/metadata_events.h"

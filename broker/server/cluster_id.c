@@ -125,7 +125,7 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
                                  struct voter_report *report)
 {
     struct wire_str id = response->cluster_id;
-    /* An unformatted Barnabas node responds with this error; see api/describe_cluster.c. */
+    /* An unformatted Barnabas node responds with this error; see api/admin/describe_cluster.c. */
     if (response->error_code == KAFKA_BROKER_NOT_AVAILABLE) {
         if (response->controller_id != voter_id) {
             return "the node at this address has a node.id that differs from the configured voter "

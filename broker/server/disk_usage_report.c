@@ -1,6 +1,7 @@
-/* Reports free space and replica sizes in heartbeats (controller/disk_usage.h). The cursor of a
- * collection is a slot of the replicas' change table, which a replica keeps for its lifetime. */
-#include "broker/controller/disk_usage.h"
+/* Reports free space and replica sizes in heartbeats (controller/brokers/disk_usage.h). The cursor
+ * of a collection is a slot of the replicas' change table, which a replica keeps for its lifetime.
+ */
+#include "broker/controller/brokers/disk_usage.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/replica/manager/held_replicas.h"

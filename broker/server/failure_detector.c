@@ -1,8 +1,9 @@
 /* Happy path: every node pings the quorum leader four times a second. Pings have a connection of
  * their own and are answered at once, so unlike heartbeats and fetches they never wait for a disk.
- * The active controller replaces a broker whose pings stop (controller/unresponsive_brokers.c). Its
- * response states that timeout, which the broker applies to its own leaderships too. If the leader
- * itself stops, the voter that succeeds it counts the silence from the leader's last response.
+ * The active controller replaces a broker whose pings stop
+ * (controller/brokers/unresponsive_brokers.c). Its response states that timeout, which the broker
+ * applies to its own leaderships too. If the leader itself stops, the voter that succeeds it counts
+ * the silence from the leader's last response.
  *
  * Failure modes: a leader without the Ping API, such as Apache Kafka, gets no pings, and only
  * Kafka's timeouts apply. An unanswered ping closes its connection, and the next opens another. If

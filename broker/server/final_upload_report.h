@@ -1,5 +1,5 @@
-/* The broker's part of controller/final_uploads.c. It keeps no state: while a deletion waits, each
- * heartbeat repeats the whole report. */
+/* The broker's part of controller/topics/final_uploads.c. It keeps no state: while a deletion
+ * waits, each heartbeat repeats the whole report. */
 #pragma once
 
 #include "common/base/prelude.h"

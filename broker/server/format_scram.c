@@ -1,6 +1,6 @@
 /* Parses the --add-scram arguments of `barnabasd format`, which have the syntax of `kafka-storage
  * format` (KIP-900): MECHANISM=[name=NAME,password=PASSWORD]. Messages never quote a value. */
-#include "broker/controller/scram_credentials.h"
+#include "broker/controller/security/scram_credentials.h"
 #include "broker/server/server_internal.h"
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"

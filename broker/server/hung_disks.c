@@ -3,8 +3,8 @@
  * Happy path: a directory is hung once one file operation has taken log.dir.hang.timeout.ms, and a
  * log in it has not stored its pending records for half of that time. The second condition excuses
  * a long sync of background work. Heartbeats report the directory, and the controller removes its
- * replicas from the ISRs (broker/controller/hung_disks.c). When the operation returns, the replicas
- * wait for another timeout before they rejoin, and twice as long after each recurrence.
+ * replicas from the ISRs (broker/controller/brokers/hung_disks.c). When the operation returns, the
+ * replicas wait for another timeout before they rejoin, and twice as long after each recurrence.
  *
  * Failure modes:
  * - One sync can have much to write, so it gets several timeouts while the device makes progress.

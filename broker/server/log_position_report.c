@@ -1,5 +1,5 @@
 /* Reports the log positions of leaderless partitions in heartbeats, so that the controller can
- * compare them (controller/unclean_recovery.c).
+ * compare them (controller/partitions/unclean_recovery.c).
  *
  * Happy path: a heartbeat response lists partitions, and the next heartbeat follows shortly with
  * their positions.

@@ -1,6 +1,6 @@
 /* Startup: opens the log directories, determines the cluster id, binds the listeners and opens the
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/api/local_request.h"
 #include "broker/api/metadata_cache.h"
 #include "broker/api/throttling.h"

@@ -5,7 +5,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/journal.h"
 #include "console/app/action_runner.h"
-#include "console/app/print_action.h"
+#include "console/app/output/print_action.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 

@@ -1,6 +1,6 @@
 #include "console/app/poll_priorities.h"
 
-#include "console/app/listing_gaps.h"
+#include "console/app/output/listing_gaps.h"
 #include "console/term/column.h"
 
 /* Gives priority to the partitions or groups on screen. */

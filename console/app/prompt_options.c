@@ -1,6 +1,6 @@
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/app/print_view_once.h"
+#include "console/app/output/print_view_once.h"
 #include "console/ui/commands.h"
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)

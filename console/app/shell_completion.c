@@ -1,7 +1,7 @@
 #include "console/app/commands.h"
 
 #include "console/app/command_table.h"
-#include "console/app/print_view_once.h"
+#include "console/app/output/print_view_once.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/model/text/command_completion.h"
 #include "console/term/filter.h"

@@ -9,8 +9,8 @@
 #include "console/cluster/poller_internal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/group_diagnosis.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/groups/group_diagnosis.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 enum { MAX_PARTITIONS = 100, MAX_FETCH_VERSION = 12, READ_COMMITTED = 1 };
 enum { PARTITION_BYTES = 64 << 10, RESPONSE_BYTES = 1 << 20 };

@@ -9,7 +9,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/set_aside.h"
 #include "console/base/clock.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/state_topics.h"
 

@@ -13,7 +13,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/base/clock.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"

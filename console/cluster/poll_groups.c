@@ -15,7 +15,7 @@
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
 #include "console/base/clock.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 
 enum { GROUPS_PER_REQUEST = 100 };
 /* In the units of poll_budget(), a group costs one fifth of a partition for each committed offset,

@@ -5,7 +5,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 static void on_tiered_offsets(struct call *c, const void *response)
 {

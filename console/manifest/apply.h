@@ -3,7 +3,7 @@
 #pragma once
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/kinds/policy_preview.h"
+#include "console/actions/kinds/security/policy_preview.h"
 #include "console/manifest/manifest.h"
 #include "console/manifest/service_topics.h"
 

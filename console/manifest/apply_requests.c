@@ -12,7 +12,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
 #include "console/actions/engine/partition_requests.h"
-#include "console/actions/kinds/alter_security.h"
+#include "console/actions/kinds/security/alter_security.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/manifest/apply.h"
 

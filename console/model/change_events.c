@@ -6,11 +6,11 @@
 #include "console/model/change_events.h"
 
 #include "console/model/health/health.h"
-#include "console/model/snapshot/group_diagnosis.h"
+#include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/connect.h"
-#include "console/model/snapshot/damage.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/timeline.h"
 
 /* The maximum number of partition events of one kind (leader, ISR or replica change) to list per

@@ -1,7 +1,7 @@
 #include "console/model/observed_activity.h"
 
-#include "console/model/snapshot/group_activity.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/groups/group_type.h"
 
 struct observation {
     struct group_activity activity;

@@ -1,5 +1,5 @@
 /* The pane below a table, which shows the details of the selected row. */
-#include "console/model/snapshot/lag_history.h"
+#include "console/model/snapshot/groups/lag_history.h"
 #include "console/term/column.h"
 #include "console/term/chart.h"
 #include "console/term/panel.h"

@@ -1,7 +1,7 @@
 #include "console/ui/page.h"
 
 #include "console/model/snapshot/broker_status.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/group_detail.h"
 #include "console/ui/views/object_summary.h"

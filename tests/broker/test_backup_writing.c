@@ -12,7 +12,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
-#include "broker/controller/deleted_topics.h"
+#include "broker/controller/topics/deleted_topics.h"
 #include "broker/metadata/stored_tables.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"

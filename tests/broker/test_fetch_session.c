@@ -1,6 +1,6 @@
 /* Tests incremental fetch sessions (KIP-227): session epochs, response contents, the work per
  * request, and cache eviction. */
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"

@@ -1,6 +1,6 @@
 /* Tests the partitions that a connection keeps for a consumer without a fetch session. The expected
  * response is the one that a new connection gets. */
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"

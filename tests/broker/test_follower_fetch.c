@@ -1,6 +1,6 @@
 /* Tests how a leader handles follower fetches. Broker 1 is real and leads partition r-0. The test
  * sends the requests of its follower, broker 2. */
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/controller/controller.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"

@@ -1,6 +1,6 @@
 /* Tenant policies and the nodes' capacity, on simulated brokers whose controller works in the
  * smallest slices. */
-#include "broker/controller/policies.h"
+#include "broker/controller/security/policies.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"

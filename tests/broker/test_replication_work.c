@@ -1,6 +1,6 @@
 /* Counts the partitions that leaders check for their followers, which must be proportional to the
  * partitions that change. */
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/follower/fetcher_internal.h"

@@ -3,7 +3,7 @@
  * register a broker without self-healing, so that the controller makes no decisions of its own. */
 #include "broker/config/self_healing_config.h"
 #include "broker/controller/controller_internal.h"
-#include "broker/controller/cordons.h"
+#include "broker/controller/brokers/cordons.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/server/server_internal.h"

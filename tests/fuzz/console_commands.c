@@ -5,7 +5,7 @@
 
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/app/print_view_once.h"
+#include "console/app/output/print_view_once.h"
 #include "console/cluster/session.h"
 
 int skip_fsync(int fd) __asm__("__wrap_fsync");

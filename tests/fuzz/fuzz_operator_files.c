@@ -6,8 +6,8 @@
 
 #include "common/base/assert.h"
 #include "console/actions/kinds/json_file.h"
-#include "console/actions/kinds/offsets_csv.h"
-#include "console/app/record_input.h"
+#include "console/actions/kinds/groups/offsets_csv.h"
+#include "console/app/records/record_input.h"
 #include "console/manifest/manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

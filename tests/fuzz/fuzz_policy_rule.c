@@ -1,7 +1,7 @@
 /* Fuzzes the parser of policy rules, and their verdicts. The input has four lines: a rule's name,
  * its value, the value of an outer rule, and a topic's name or config. A name of one byte selects a
  * topic config. */
-#include "broker/controller/policy_rule.h"
+#include "broker/controller/security/policy_rule.h"
 #include "tests/support/broker_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -57,6 +57,8 @@ INTERNAL_HEADERS = {
 TABLE_HEADERS = {
     "broker/config": "settings_tables.h",
     "console/app": "commands.h",
+    "console/app/commands": "../commands.h",
+    "console/app/records": "../commands.h",
     "console/model/health": "condition_causes.h",
     "console/model/snapshot/fields": "../fields.h",
     "console/ui": "commands.h",

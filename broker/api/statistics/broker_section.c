@@ -1,6 +1,6 @@
 /* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
 #include "broker/api/handlers.h"
-#include "broker/api/history.h"
+#include "broker/api/admin/history.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/config/broker_config.h"
 #include "broker/log/dir/dir_statistics.h"

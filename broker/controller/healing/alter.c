@@ -1,6 +1,6 @@
 /* AlterSelfHealing, a private API (common/wire/schema/alter_self_healing.msg, which lists the
  * errors). It only writes rows. The loop acts on them in its next step. */
-#include "broker/controller/cordons.h"
+#include "broker/controller/brokers/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"

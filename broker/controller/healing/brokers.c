@@ -3,7 +3,7 @@
  * An absence is the sum of the monotonic time for which active controllers have observed it. A jump
  * of the clock, a stalled controller or an outage of the whole cluster therefore starts no rebuild.
  * Nor does time count while too many brokers are down, because they seldom return together. */
-#include "broker/controller/cordons.h"
+#include "broker/controller/brokers/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/controller/mixed_cluster.h"
 #include "common/wire/messages/broker_heartbeat.h"

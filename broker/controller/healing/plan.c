@@ -4,7 +4,7 @@
  * A plan is due when the observations change or a goal has used up its moves, and otherwise at
  * growing intervals. Brokers are asked for the sizes of their replicas only if a goal needs a plan,
  * and a cluster without goals or metadata changes is not planned at all. */
-#include "broker/controller/cordons.h"
+#include "broker/controller/brokers/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/env/client_job.h"
 #include "broker/metadata/held_topics.h"

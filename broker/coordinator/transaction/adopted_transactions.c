@@ -1,4 +1,4 @@
-/* Ends the transactions that were open in an adopted topic (controller/adopt_topic.c), whose
+/* Ends the transactions that were open in an adopted topic (controller/topics/adopt_topic.c), whose
  * producers no coordinator knows.
  *
  * Happy path: the broker becomes the leader of an adopted partition -> it finds a transaction of

@@ -6,7 +6,8 @@
  * Happy path: the first request asks for a pipelined session, and a Barnabas leader agrees. The
  * fetcher then sends a request whenever it has stored more records, and keeps others waiting at the
  * leader, which answers one whenever it has new records. fetch_pacing.h decides how many. The
- * leader sends at most a request's max_bytes beyond what is stored (broker/api/fetch_progress.h).
+ * leader sends at most a request's max_bytes beyond what is stored
+ * (broker/api/fetch/fetch_progress.h).
  *
  * Any other leader gets one request at a time, after the previous response is stored. If a
  * partition becomes ready while that leader is delaying a fetch, the session's next request

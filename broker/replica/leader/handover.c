@@ -1,9 +1,9 @@
 /* Hands a partition over to another leader without losing or duplicating a record.
  *
- * Happy path: the metadata asks for a handover (controller/handover.c). Once the ISR is nearly
- * caught up, the leader pauses: writers defer their records with replica_defer_write(). When every
- * ISR member has the whole log and all appends are answered, the leader asks for the commit with
- * AlterPartition. The metadata then names a new leader, and the pending writes are refused.
+ * Happy path: the metadata asks for a handover (controller/partitions/handover.c). Once the ISR is
+ * nearly caught up, the leader pauses: writers defer their records with replica_defer_write(). When
+ * every ISR member has the whole log and all appends are answered, the leader asks for the commit
+ * with AlterPartition. The metadata then names a new leader, and the pending writes are refused.
  *
  * Failure modes:
  * - A follower or a disk is slow (handover_judge.c). The leader resumes, and sends the reason.

@@ -11,7 +11,7 @@
  *   keeps min.insync.replicas members. For the other partitions it asks the controller to move
  *   leadership, unless that would lose acks=1 records.
  * - A leader does not respond: the follower says so in its heartbeats, and keeps probing. The
- *   controller decides on moves with these reports (broker/controller/reachability.c).
+ *   controller decides on moves with these reports (broker/controller/brokers/reachability.c).
  * - A link fails repeatedly: the follower rejoins an ISR that does not need it only after
  *   replica.lag.time.max.ms without a failure.
  * - This broker stalls: silence is counted in timer ticks, so the stall does not count.

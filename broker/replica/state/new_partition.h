@@ -1,5 +1,5 @@
 /* Recognizes a partition that was just created empty. Its leader epoch need not be 0, because a
- * recreated topic continues the epochs of its name (controller/name_epochs.h). */
+ * recreated topic continues the epochs of its name (controller/topics/name_epochs.h). */
 #pragma once
 
 #include "broker/replica/replica_internal.h"

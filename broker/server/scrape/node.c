@@ -1,5 +1,5 @@
 /* The metrics whose number does not grow with topics or groups. */
-#include "broker/api/fetch_session.h"
+#include "broker/api/fetch/fetch_session.h"
 #include "broker/env/tls.h"
 #include "broker/env/trusted_clock.h"
 #include "broker/history/node_history.h"

@@ -1,5 +1,5 @@
 /* The store has only committed records, so it ranks like a replica whose high watermark is its end
- * offset (KIP-966; controller/unclean_recovery.c).
+ * offset (KIP-966; controller/partitions/unclean_recovery.c).
  *
  * Happy path: the log is a prefix of the stored copy, and is extended.
  *

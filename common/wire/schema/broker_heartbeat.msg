@@ -46,7 +46,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     topic_id uuid 0-
     request_offset int64 0-  # from the purge's row
     remains string 0-  # what is left, with the remedy; empty if everything is durably erased
-  final_uploads []final_upload 0- tag 10240 0- ignorable  # see controller/final_uploads.c
+  final_uploads []final_upload 0- tag 10240 0- ignorable  # see controller/topics/final_uploads.c
     topic_id uuid 0-
     request_offset int64 0-  # from the topic's row
     partitions []uploaded_partition 0-  # those that the broker leads, and whose backup has the whole log

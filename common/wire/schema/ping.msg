@@ -7,7 +7,7 @@ request ping_request versions 0 flexible 0- key 20002
   broker_epoch int64 0- default -1
   timeout_ms int32 0-  # The silence after which the sender's broker may be replaced; 0 for a whole session.
   is_waiting_for_disk bool 0-  # The sender cannot fetch metadata until its own write is synced.
-  # These serve broker/controller/blocked_principals.c.
+  # These serve broker/controller/security/blocked_principals.c.
   blocks_offset int64 0- tag 0 0- default -1  # Identifies the list of blocked principals that the sender enforces.
   principals []string 0- tag 1 0-  # The sender's own, on the controller and inter-broker listeners; "" if unknown.
   # Serves broker/server/clock_check.c.

@@ -62,7 +62,7 @@ data stored_purge versions 0 flexible 0- key 20021
   # If remote.backup.history.ms was lowered: until when a deletion of the topic keeps its points. A row without a purge has offset 0.
   kept_until_ms int64 0- tag 10600 0-
 
-# See controller/topic_purges.c.
+# See controller/topics/topic_purges.c.
 data stored_topic_purge versions 0 flexible 0- key 20022
   finished_offset int64 0-  # A metadata offset, or 0 while any broker is pending.
   request_offset int64 0-  # The metadata offset of the last request.

@@ -8,7 +8,7 @@
 #include "console/base/config_value.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/security.h"
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/model/snapshot/totals.h"
 
 enum { MAX_NAMED = 3, MAX_NAME_CELLS = 40 };

@@ -2,7 +2,7 @@
 
 #include "console/actions/engine/consequences.h"
 #include "console/base/config_value.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 static const char *const setting_names[RETENTION_SETTINGS] = {
     [RETENTION_MS] = "retention.ms",

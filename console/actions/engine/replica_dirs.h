@@ -5,7 +5,7 @@
 #pragma once
 
 #include "console/actions/engine/admin_request.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 /* Returns true, and marks the plan as pending, until poll_scope.all_dir_contents has been read. */
 bool replica_dirs_await(struct action_plan *plan, const struct model *m);

@@ -11,7 +11,7 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/model/text/set_aside_filter.h"
 
 enum { BATCH_ITEMS = 500 };

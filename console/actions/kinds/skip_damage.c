@@ -7,9 +7,9 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 struct skip_args {
     int64_t offset; /* In the damaged range, or MODEL_NONE if there is only one range. */

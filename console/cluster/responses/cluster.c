@@ -13,7 +13,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/base/text_format.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 bool is_authorization_error(enum kafka_error error_code)
 {

@@ -17,7 +17,7 @@
 #include "console/cluster/responses/reported_activity.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 

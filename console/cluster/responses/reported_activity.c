@@ -2,7 +2,7 @@
 
 #include "common/base/utf8.h"
 #include "console/model/snapshot/fields.h"
-#include "console/model/snapshot/group_activity.h"
+#include "console/model/snapshot/groups/group_activity.h"
 
 DEFINE_ORDER(by_id, struct awaited_member, strcmp(a->member_id, b->member_id))
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/wire/messages/describe_set_aside.h"
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 
 /* Adds a page of items or totals to the broker's report. `arena` is the draft's. */
 void apply_set_aside_page(struct arena *arena, int32_t broker, struct set_aside_report *r,

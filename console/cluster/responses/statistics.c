@@ -5,10 +5,10 @@
 #include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/snapshot/damage.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/shared_topics.h"
 
 struct page {

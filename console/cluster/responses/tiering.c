@@ -2,7 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/restore.h"
-#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/broker_status.h"
 
 enum { SOURCE_DEFAULT = 5 }; /* Kafka's ConfigSource.DEFAULT_CONFIG. */

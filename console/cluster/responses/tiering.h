@@ -1,4 +1,4 @@
-/* Applies what responses say about tiered storage (console/model/snapshot/tiering.h). */
+/* Applies what responses say about tiered storage (console/model/snapshot/storage/tiering.h). */
 #pragma once
 
 #include "common/wire/messages/describe_configs.h"

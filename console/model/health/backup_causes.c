@@ -2,7 +2,7 @@
 #include "console/model/health/condition_causes.h"
 
 #include "console/base/time_format.h"
-#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/storage/backup.h"
 
 static void describe_check(const char *topic, const struct model_partition *p,
                            struct model_cause *c)

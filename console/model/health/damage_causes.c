@@ -2,8 +2,8 @@
 #include "console/model/health/condition_causes.h"
 
 #include "console/base/advice.h"
-#include "console/model/snapshot/damage.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 static bool is_same_damage(const struct damaged_range *a, const struct damaged_range *b)
 {

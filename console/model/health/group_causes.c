@@ -2,7 +2,7 @@
 
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/group_obstacle.h"
+#include "console/model/snapshot/groups/group_obstacle.h"
 #include "console/model/health/group_progress.h"
 
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX])

@@ -2,7 +2,7 @@
  * of its members (member_load.h) and its recent rebalances (group_activity.h). */
 #pragma once
 
-#include "console/model/snapshot/group_diagnosis.h"
+#include "console/model/snapshot/groups/group_diagnosis.h"
 
 enum {
     GROUP_RESTART_MS = 30000, /* A rebalance or a deployment may take this long. */

@@ -2,11 +2,11 @@
  * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
  * time without a commit is compared with the group's own commit interval. */
 #include "console/model/health/group_readiness.h"
-#include "console/model/snapshot/commit_history.h"
+#include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/health/member_load.h"
-#include "console/model/snapshot/group_activity.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/groups/group_type.h"
 
 enum {
     HALF_WINDOW_MS = 15000,

@@ -1,7 +1,7 @@
 #include "console/model/health/group_readiness.h"
 
 #include "console/model/health/group_progress.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/topology.h"
 
 /* Keeps the first topic of the first kind, and counts the topics of that kind. */

@@ -1,7 +1,7 @@
 /* Finds the obstacle, if any, that keeps a share or streams group from getting work. */
 #pragma once
 
-#include "console/model/snapshot/group_obstacle.h"
+#include "console/model/snapshot/groups/group_obstacle.h"
 
 /* Sets g->obstacle. Sets g->progress to MODEL_NOT_READY if the group has members, and the obstacle
  * is not one that a starting group passes within GROUP_MIN_OBSERVED_MS. */

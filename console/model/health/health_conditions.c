@@ -7,7 +7,7 @@
 #include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/policy_usage.h"

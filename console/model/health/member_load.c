@@ -1,9 +1,9 @@
 #include "console/model/health/member_load.h"
 
 #include "console/model/health/group_progress.h"
-#include "console/model/snapshot/commit_history.h"
-#include "console/model/snapshot/group_activity.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/commit_history.h"
+#include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/totals.h"
 
 enum {

@@ -3,7 +3,7 @@
 
 #include "common/base/runbooks.h"
 #include "console/base/advice.h"
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 
 int64_t set_aside_count_unexplained(const struct model *m)
 {

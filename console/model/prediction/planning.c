@@ -1,7 +1,7 @@
 #include "console/model/prediction/planning.h"
 
-#include "console/model/snapshot/dir_contents.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/dir_contents.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 int64_t planning_partition_bytes(const struct model_partition *p)
 {

@@ -5,7 +5,7 @@
 #include "console/model/derive.h"
 #include "console/model/health/timeline_merge.h"
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
 #include "console/model/health/health_conditions.h"

@@ -1,7 +1,7 @@
 #include "console/model/snapshot/broker_status.h"
 
 #include "common/wire/metadata_version.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 enum { OLD_METADATA_MS = 10000, FULL_DIVISOR = 50, FULL_BYTES = 256 << 20 };
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "console/base/text_format.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 enum broker_traffic {
     TRAFFIC_IN, /* From producers. */

@@ -4,7 +4,7 @@
 
 #include "common/base/utf8.h"
 #include "console/model/snapshot/fields.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/timeline.h"
 

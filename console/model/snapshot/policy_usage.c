@@ -1,6 +1,6 @@
 #include "console/model/snapshot/policy_usage.h"
 
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 
 struct item_list {
     struct set_aside_entry *items;

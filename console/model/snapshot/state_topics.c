@@ -1,7 +1,7 @@
 #include "console/model/snapshot/state_topics.h"
 
 #include "console/base/config_value.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 const char *const cleanup_setting_names[CLEANUP_SETTINGS] = {"cleanup.policy", "retention.ms",
                                                              "retention.bytes"};

@@ -1,6 +1,6 @@
 #include "console/model/snapshot/totals.h"
 
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 
 static int64_t count_records(int64_t log_start_offset, int64_t end_offset)
 {

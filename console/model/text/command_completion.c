@@ -3,9 +3,9 @@
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/security.h"
 #include "console/model/text/security_syntax.h"
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/model/snapshot/transactions.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/connect.h"
 
 void completion_offer(const struct completion *c, const char *word)

@@ -1,7 +1,7 @@
 #include "console/model/text/group_rebalance.h"
 
-#include "console/model/snapshot/client_groups.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/snapshot/groups/group_type.h"
 
 enum { STATIC_MEMBER_LEFT_EPOCH = -2 };
 

@@ -1,7 +1,7 @@
 /* The arguments with which a command selects set-aside items. */
 #pragma once
 
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 
 /* Selects the items that have one of the ids, if any are given, and meet every condition. */
 struct set_aside_filter {

@@ -3,7 +3,7 @@
 #include "console/base/advice.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/prediction/outage.h"
-#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"

@@ -1,5 +1,5 @@
 /* The backups view: each topic's exposure, and the progress and result of its restore. */
-#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/model/text/causes.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"

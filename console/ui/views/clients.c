@@ -1,5 +1,5 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
-#include "console/model/snapshot/client_groups.h"
+#include "console/model/snapshot/groups/client_groups.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/term/column.h"

@@ -1,5 +1,5 @@
 /* The damage view: one row for each damaged range of each replica. */
-#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

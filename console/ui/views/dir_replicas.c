@@ -1,5 +1,5 @@
 /* The replicas in one log directory, with the progress of those that are moving in or out. */
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/text/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"

@@ -1,9 +1,9 @@
 /* The members of one group, with their partitions or tasks. */
 
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/client_groups.h"
-#include "console/model/snapshot/group_activity.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/topology.h"
 #include "console/model/snapshot/totals.h"
 #include "console/term/column.h"

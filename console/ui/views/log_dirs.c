@@ -2,8 +2,8 @@
  * directories. */
 
 #include "console/model/health/health.h"
-#include "console/model/snapshot/damage.h"
-#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/text/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"

@@ -4,7 +4,7 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/timeline.h"
-#include "console/model/snapshot/group_diagnosis.h"
+#include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/totals.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"

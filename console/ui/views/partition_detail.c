@@ -4,7 +4,7 @@
 #include "console/ui/views/partition_detail.h"
 
 #include "console/model/health/group_causes.h"
-#include "console/model/snapshot/client_groups.h"
+#include "console/model/snapshot/groups/client_groups.h"
 #include "console/model/snapshot/clients.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"

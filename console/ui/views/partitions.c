@@ -2,7 +2,7 @@
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 #include "console/term/column.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/view.h"

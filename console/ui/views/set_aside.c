@@ -1,5 +1,5 @@
 /* The set-aside view: one row for each item of each broker. */
-#include "console/model/snapshot/set_aside_report.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

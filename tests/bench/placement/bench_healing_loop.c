@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "broker/config/broker_config.h"
-#include "broker/controller/disk_usage.h"
+#include "broker/controller/brokers/disk_usage.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/image.h"

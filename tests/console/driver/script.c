@@ -14,7 +14,7 @@
 
 #include "common/base/mem.h"
 #include "console/term/screen.h"
-#include "console/app/json_output.h"
+#include "console/app/output/json_output.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/console/driver/simulated_clock.h"
 

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "console/app/commands.h"
-#include "console/app/print_view_once.h"
+#include "console/app/output/print_view_once.h"
 #include "console/cluster/session.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/freshness.h"

@@ -10,7 +10,7 @@
  *   controller can therefore take over between two slices of a failover. */
 #include <string.h>
 
-#include "broker/controller/broker_failover.h"
+#include "broker/controller/brokers/broker_failover.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"

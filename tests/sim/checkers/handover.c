@@ -14,8 +14,8 @@
 #include "tests/sim/checkers/handover.h"
 
 #include "broker/api/handlers.h"
-#include "broker/controller/broker_failover.h"
-#include "broker/controller/handover.h"
+#include "broker/controller/brokers/broker_failover.h"
+#include "broker/controller/partitions/handover.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/api/fetch_progress.h"
+#include "broker/api/fetch/fetch_progress.h"
 #include "broker/log/log_internal.h"
 #include "broker/replica/follower/fetcher_internal.h"
 #include "broker/replica/leader/follower_tracking.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/api/fetch_progress.h"
+#include "broker/api/fetch/fetch_progress.h"
 #include "tests/support/test_main.h"
 
 enum { WINDOW_BYTES = 1000, RESPONSE_BYTES = 100 };

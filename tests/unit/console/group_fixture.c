@@ -7,7 +7,7 @@
 
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/topology.h"
 
 const struct cluster_state defaults = {

@@ -10,7 +10,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/derive.h"
-#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
 #include "console/model/text/gaps.h"

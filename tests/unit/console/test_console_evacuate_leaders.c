@@ -13,7 +13,7 @@
 #include "console/actions/action_executor.h"
 #include "console/actions/journal/journal.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/actions/kinds/replica_logs.h"
+#include "console/actions/kinds/placement/replica_logs.h"
 #include "console/app/command_table.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/broker_status.h"

@@ -10,7 +10,7 @@
 #include "console/cluster/responses/responses.h"
 #include "console/model/observed_activity.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_activity.h"
+#include "console/model/snapshot/groups/group_activity.h"
 #include "tests/support/test_main.h"
 
 static struct model *draft;

@@ -14,7 +14,7 @@
 #include "console/model/health/group_causes.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_activity.h"
+#include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/text/causes.h"
 #include "tests/support/test_main.h"
 

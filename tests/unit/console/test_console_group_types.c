@@ -15,7 +15,7 @@
 #include "console/model/health/group_readiness.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
-#include "console/model/snapshot/group_obstacle.h"
+#include "console/model/snapshot/groups/group_obstacle.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/prediction/outage_report.h"
 #include "console/model/recording/codec.h"

@@ -10,7 +10,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
-#include "console/actions/kinds/controller_plan.h"
+#include "console/actions/kinds/placement/controller_plan.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/derive.h"

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "console/actions/kinds/json_file.h"
-#include "console/actions/kinds/offsets_csv.h"
+#include "console/actions/kinds/groups/offsets_csv.h"
 #include "tests/support/test_main.h"
 
 enum { CSV = -1 };

@@ -8,8 +8,8 @@
 #include "console/model/derive.h"
 #include "console/model/health/group_judge.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_activity.h"
-#include "console/model/snapshot/lag_history.h"
+#include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/groups/lag_history.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 

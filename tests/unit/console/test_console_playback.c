@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "console/app/command_table.h"
-#include "console/app/recording_playback.h"
+#include "console/app/interactive/recording_playback.h"
 #include "console/model/derive.h"
 #include "console/model/recording/recording.h"
 #include "console/model/snapshot/draft.h"

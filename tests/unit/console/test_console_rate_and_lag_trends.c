@@ -13,7 +13,7 @@
 #include "console/model/rate_and_lag_trends.h"
 #include "console/base/time_series.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/group_activity.h"
+#include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/timeline.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -20,7 +20,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/recording/recording.h"
-#include "console/app/json_output.h"
+#include "console/app/output/json_output.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/totals.h"
 #include "console/ui/views/view.h"

@@ -13,7 +13,7 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/partition_requests.h"
-#include "console/actions/kinds/offsets_csv.h"
+#include "console/actions/kinds/groups/offsets_csv.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 

@@ -18,7 +18,7 @@
 #include "console/cluster/responses/statistics.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/derive.h"
-#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/recording/codec.h"
 #include "console/model/snapshot/draft.h"

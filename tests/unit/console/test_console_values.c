@@ -6,9 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/csv_output.h"
-#include "console/app/json_output.h"
-#include "console/app/listing_gaps.h"
+#include "console/app/output/csv_output.h"
+#include "console/app/output/json_output.h"
+#include "console/app/output/listing_gaps.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/recording/codec.h"

@@ -1,6 +1,6 @@
 /* Tests the judgement of failure evidence. The expected values follow "Failover" in
  * broker/ARCHITECTURE.md. */
-#include "broker/controller/evidence.h"
+#include "broker/controller/brokers/evidence.h"
 #include "common/base/mem.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"

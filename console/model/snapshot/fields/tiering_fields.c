@@ -1,6 +1,6 @@
 /* The fields of tiered storage. See rows.h for the notation. */
 #include "console/model/snapshot/fields/rows.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 
 /* clang-format off */
 #define OWNER struct tiering_failure

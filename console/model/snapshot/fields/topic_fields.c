@@ -2,7 +2,7 @@
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/snapshot/throughput.h"
-#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/storage/tiering.h"
 #include "console/model/snapshot/topic_usage.h"
 #include "console/model/snapshot/totals.h"
 

@@ -1,0 +1,216 @@
+/* The state of a Fetch request, and the state that a fetch session keeps between requests.
+ *
+ * A fetch_set holds the requested partitions. It belongs either to one sessionless request or to a
+ * fetch session (KIP-227). fetch.c checks only the partitions on the set's `due` list: those that
+ * the request lists, that changed since their last check, that have unsent records, or that must be
+ * checked on every request. Idle partitions in a session therefore cost nothing.
+ *
+ * fetch_partitions.c manages sets and fetch_session.c manages sessions. fetch_sessionless.c
+ * passes a set on to the next request of its connection. fetch_consumer.c and fetch_follower.c
+ * decide which offsets a consumer or a follower may read. fetch_response.c builds the response. */
+#pragma once
+
+#include "broker/api/api.h"
+#include "broker/api/fetch/fetch_progress.h"
+#include "broker/memory/account.h"
+#include "broker/replica/replica.h"
+#include "common/base/hash.h"
+#include "common/wire/messages/fetch.h"
+
+struct fetch;
+struct fetch_session;
+struct fetch_set;
+
+/* A partition's state for the current request. Idle partitions have none. */
+struct fetch_result {
+    struct fetch_response_partition out;
+    /* The records to send, owned here until the response is built. Size 0 means no records. */
+    struct api_range range;
+    int64_t record_count; /* The offsets that `range` spans, from progress.next_offset on. */
+    int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
+    /* For a pipelined set, the leader epoch of the offset before `range`. */
+    int32_t previous_epoch;
+    struct replica_fetch follower;
+};
+
+struct fetch_part {
+    struct fetch_set *set;
+    UT_hash_handle hh;       /* Entry in set->parts, which keeps the order of insertion. */
+    struct list touched;     /* Entry in fetch->touched, the partitions checked for this request. */
+    struct list outside_isr; /* Entry in set->outside_isr. */
+    int64_t recheck_ms;      /* When that entry is due. */
+    struct fetch_progress progress; /* Stays at the fetch offset unless the set is pipelined. */
+    struct replica_watch watch;
+    bool changed;       /* The replica has changed since the last check. */
+    bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
+    bool topic_was_known;
+    bool is_probe_recorded; /* The replica has noted the offset of the follower's latest probe. */
+    bool awaits_window;     /* Only a full window keeps the partition in set->due. */
+    /* The lowest clean offsets that were last sent to a follower
+     * (broker/replica/follower/compaction_copy.c). */
+    int64_t sent_lowest_clean;
+    int64_t sent_lowest_in_sync_clean;
+    /* The high watermark that the fetching replica already knows, because it reported the value or
+     * received it in an earlier response. INT64_MAX if neither has happened. */
+    int64_t known_high_watermark;
+
+    /* A sessionless request reads only the remaining fields of an idle partition, and its response
+     * only those from `result` on. They are adjacent because cache misses are most of that cost. */
+
+    /* Links the partition into one of the lists of partitions to read or to send: set->due,
+     * fetch->todo or fetch->served. */
+    struct list due;
+    struct fetch_request_partition requested;
+    struct replica *replica;     /* Valid until `watch` fires or is cancelled. */
+    struct fetch_result *result; /* NULL unless the partition is in fetch->touched. */
+    struct uuid topic_id;        /* Zero if the topic is unknown. */
+    /* The high watermark and log start offset that were last sent in this fetch session. Both are
+     * -1 initially and after an error. */
+    int64_t sent_high_watermark;
+    int64_t sent_log_start;
+    int32_t position; /* The index in set->listed. */
+    /* The fetch offset was the high watermark and the last stable offset of the last response. */
+    bool is_at_end;
+    /* The hash key: the partition index, followed by the topic id or the topic name. */
+    uint32_t key_size;
+    uint8_t key[];
+};
+
+struct fetch_set {
+    struct fetch_part *parts; /* A hash table of all partitions in the set. */
+    struct list due;
+    struct list outside_isr; /* The partitions whose ISR the follower has yet to join. */
+    int64_t bytes;           /* The memory of the partitions. */
+    bool by_id;
+    struct fetch *fetch;           /* The request in progress, or NULL. */
+    struct long_poll *poll;        /* That request's wait, which a changed partition wakes. */
+    struct fetch_session *session; /* NULL for a sessionless request. */
+    /* The time of the last fetch in a follower's fetch session; NULL for consumers. */
+    struct session_clock *pulse;
+    /* These four fields are for a sessionless set. */
+    struct fetch_part **listed; /* All partitions, in the order of the latest request. */
+    int32_t listed_count;
+    int16_t api_version;
+    struct memory_charge charge; /* Empty during a request, whose state_bytes count the set. */
+    /* The remaining fields are for a follower's pipelined session
+     * (broker/replica/follower/fetcher.c). */
+    bool is_pipelined;
+    struct fetch_window window;
+    struct list queued;       /* The requests that wait behind `fetch`, oldest first. */
+    struct list unapplied;    /* The requests whose partitions are not in the set yet. */
+    int64_t last_sequence;    /* Counts the incremental requests that have arrived. */
+    int64_t applied_sequence; /* Counts those that have been applied. */
+};
+
+void fetch_set_init(struct fetch_set *set, bool by_id);
+/* Frees the partitions of a set. No request may be in progress on the set. */
+void fetch_set_free(struct fetch_set *set);
+/* The same, until the turn is over. Returns true if no partition is left. */
+bool fetch_set_free_slice(struct fetch_set *set, struct env *env);
+int32_t fetch_set_count(const struct fetch_set *set);
+/* Returns `bytes` and the hash buckets that removed partitions have left behind. */
+int64_t fetch_set_bytes(const struct fetch_set *set);
+/* Returns the most that the request's partitions add to a set's `bytes`. */
+int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id);
+/* Adds or updates each partition that the request lists, and queues it to be checked. */
+void fetch_set_update(struct fetch_set *set, const struct fetch_request *body);
+/* Makes a sessionless set hold exactly the request's partitions. Queues each one unless it is at
+ * its end and is requested as before. */
+void fetch_set_replace(struct fetch_set *set, const struct fetch_request *body);
+/* Begins to load the first partitions of set->listed into the CPU's cache, from a field on. */
+void fetch_set_prefetch(const struct fetch_set *set, size_t field_offset);
+/* Returns the number of partitions that the request lists, with duplicates. */
+int32_t fetch_count_partitions(const struct fetch_request *body);
+/* Queues the partition to be checked, unless it is queued already. */
+void fetch_part_queue(struct fetch_part *part);
+/* Queues all partitions to be checked, including idle ones. */
+void fetch_set_recheck_all(struct fetch_set *set);
+/* Removes the partitions in the request's forgotten topics list. */
+void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
+                      struct replica_manager *replicas);
+bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *b);
+/* Returns the topic name, which points into `part`. The name is empty if the set uses topic ids. */
+struct wire_str fetch_part_topic_name(const struct fetch_part *part);
+struct uuid fetch_part_topic_id(const struct fetch_part *part);
+int32_t fetch_part_index(const struct fetch_part *part);
+/* Returns true if an incremental response must include the partition, because it has records, an
+ * error or changed offsets (Kafka's CachedPartition.maybeUpdateResponseData). */
+bool fetch_part_changed(const struct fetch_part *part);
+/* Records the offsets sent for the partition, for comparison in the session's next response. */
+void fetch_part_mark_sent(struct fetch_part *part);
+
+/* These two functions validate the fetch of one partition by a consumer or a follower, and fill in
+ * its response entry result->out, which must hold its default values. They return true if the
+ * caller should read the records in [progress.next_offset, limit_offset) from the log. */
+bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
+bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
+/* For a partition whose watch has not fired, repeats the checks that depend on the time and on
+ * other brokers. Returns true if the consumer gets no error, redirection or new high watermark. */
+bool fetch_consumer_is_still_served(struct request *request, const struct fetch_part *part);
+/* Queues a slice of the due partitions of set->outside_isr. Returns true if more are due. */
+bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_set *set);
+
+struct request *fetch_part_request(const struct fetch_part *part);
+/* Sets a partition error and forces an immediate response. The next request rechecks the
+ * partition. */
+void fetch_error(struct fetch_part *part, enum kafka_error error);
+/* Makes the Fetch request complete as soon as its remaining partitions have been checked, even if
+ * min_bytes has not been reached. */
+void fetch_respond_now(struct fetch_part *part);
+/* Shortens the wait for min_bytes, so that the Fetch request completes within `delay_ms`. */
+void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
+/* Completes a session's requests, if any, with a top-level error and no partitions. The session's
+ * next request reports the changes that they had found. */
+void fetch_abort(struct fetch_set *set, enum kafka_error error);
+
+/* Sets a partition's response entry to its default values. */
+void fetch_response_init_entry(struct fetch_response_partition *out, int32_t partition,
+                               bool reads_committed);
+/* Returns the response, in the request's arena, and moves the partitions' records into it. For an
+ * incremental fetch, `checked` links the partitions that may have changed through `touched`.
+ * Otherwise it is NULL. */
+struct fetch_response *fetch_response_build(struct request *request, struct fetch_set *set,
+                                            struct list *checked, bool may_have_errors);
+
+/* Returns the replica id in the request, which is negative for a consumer. */
+static inline int32_t fetch_replica_id(const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    return request->header.api_version >= 15 ? body->replica_state.replica_id : body->replica_id;
+}
+
+/* Returns true if another replica asks for batches that are damaged in its log. */
+bool fetch_is_repair(const struct request *request);
+/* Like fetch_check_consumer, for such a request. */
+bool fetch_check_repair(struct fetch_part *part, struct replica *replica);
+/* Returns true for a consumer with isolation.level=read_committed. */
+static inline bool fetch_reads_committed(const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    return body->isolation_level == 1 && fetch_replica_id(request) < 0;
+}
+
+/* Returns the set that the connection has kept, which the caller then owns, or NULL. */
+struct fetch_set *fetch_sessionless_take(struct request *request);
+typedef bool fetch_part_test(struct request *request, const struct fetch_part *part);
+/* Returns a set of the request's partitions, with all but the idle ones queued. It is `kept`, or a
+ * new set if that is NULL. A partition is idle only if it passes `is_still_served`. */
+struct fetch_set *fetch_sessionless_begin(struct request *request, struct fetch_set *kept,
+                                          fetch_part_test *is_still_served);
+/* Gives the set to the connection after a response was built from it, and charges it like a fetch
+ * session. Returns false if the caller still owns it. */
+bool fetch_sessionless_keep(struct request *request, struct fetch_set *set);
+void fetch_sessionless_free(struct fetch_set *set); /* `set` may be NULL. */
+
+/* Finds, creates or closes the request's session. Returns 0 and stores the session's partitions in
+ * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
+ * earlier request of the same session is completed without partitions. In a pipelined session it is
+ * not, and the caller must pass an incremental request to fetch_session_apply() later. */
+enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set **set);
+/* Applies an incremental request's partitions, between two passes. Returns false if the session
+ * cannot keep them; the caller must then end it. */
+bool fetch_session_apply(struct fetch_session *session, const struct request *request);
+/* Removes the session from the cache. Its set must not be used afterwards. */
+void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session);
+void fetch_sessions_count_check(struct fetch_sessions *all);
+int32_t fetch_session_id(const struct fetch_session *session);

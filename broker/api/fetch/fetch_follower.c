@@ -1,0 +1,139 @@
+/* Follower fetches. The fetch offset confirms that the follower has stored all earlier records,
+ * which can advance the high watermark.
+ *
+ * A forged replica id could therefore cause data loss (CVE-2018-1288). The client needs
+ * ClusterAction (fetch.c), the id must belong to a registered broker, the broker epoch must be
+ * current (KIP-903) and, in the replica module, the broker must host the partition. */
+#include "broker/api/fetch/fetch.h"
+#include "broker/replica/leader/compaction_progress.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+
+/* A response that would carry only a new high watermark waits this long for records. Otherwise a
+ * producer's next batch would find the followers busy with that extra round trip. */
+enum { OFFSETS_LINGER_MS = 5 };
+/* Not every obstacle to joining an ISR ends with an event, so an idle partition is checked again
+ * after this time. The time grows with the session, which limits the rate of these checks. */
+enum { RECHECK_MS = 100, RECHECKS_PER_MS = 50 };
+
+static bool may_join_isrs(const struct request *request)
+{
+    const struct image_broker *broker =
+        image_broker(request->api->image, fetch_replica_id(request));
+    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
+}
+
+bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_set *set)
+{
+    int64_t left = replicas_fetch_slice(request->api->replicas);
+    LIST_FOREACH(node, &set->outside_isr) {
+        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, outside_isr);
+        if (part->recheck_ms > env_now_ms(request->api->env) || !may_join_isrs(request)) {
+            break;
+        }
+        if (left-- == 0) {
+            return true;
+        }
+        list_remove(node);
+        fetch_part_queue(part);
+    }
+    return false;
+}
+
+static void schedule_recheck(struct fetch_part *part)
+{
+    const struct request *request = fetch_part_request(part);
+    if (!part->result->follower.is_outside_isr) {
+        list_remove(&part->outside_isr);
+    } else if (list_empty(&part->outside_isr)) {
+        /* The partitions of a fenced broker are due as soon as it is unfenced. */
+        int64_t delay_ms = RECHECK_MS + fetch_set_count(part->set) / RECHECKS_PER_MS;
+        part->recheck_ms = env_now_ms(request->api->env) + (may_join_isrs(request) ? delay_ms : 0);
+        list_push(&part->set->outside_isr, &part->outside_isr);
+    }
+}
+
+/* Checks the follower's id and broker epoch. Returns 0 or a retriable error, because either
+ * broker's metadata may simply be out of date. */
+static enum kafka_error validate_follower(const struct request *request,
+                                          const struct replica_fetch *fetch)
+{
+    const struct image_broker *broker = image_broker(request->api->image, fetch->replica_id);
+    if (broker == NULL) {
+        return KAFKA_UNKNOWN_LEADER_EPOCH;
+    }
+    if (fetch->broker_epoch < 0 || fetch->broker_epoch == broker->epoch) {
+        return KAFKA_NONE; /* Fenced brokers may fetch, so that they can catch up. */
+    }
+    return fetch->broker_epoch > broker->epoch ? KAFKA_UNKNOWN_LEADER_EPOCH
+                                               : KAFKA_NOT_LEADER_OR_FOLLOWER;
+}
+
+static void fill_replica_fetch(struct fetch_part *part)
+{
+    const struct request *request = fetch_part_request(part);
+    const struct fetch_request *body = request->body;
+    const struct fetch_request_partition *requested = &part->requested;
+    int16_t version = request->header.api_version;
+    struct replica_fetch *fetch = &part->result->follower;
+    fetch->replica_id = fetch_replica_id(request);
+    fetch->broker_epoch = version >= 15 ? body->replica_state.replica_epoch : -1;
+    fetch->current_leader_epoch = requested->current_leader_epoch;
+    fetch->fetch_offset = requested->fetch_offset;
+    fetch->sent_offset = part->progress.next_offset;
+    fetch->continues_probe = part->set->is_pipelined && part->is_probe_recorded;
+    fetch->last_fetched_epoch = requested->last_fetched_epoch;
+    fetch->log_start_offset = requested->log_start_offset;
+    fetch->clean_offset = requested->clean_offset;
+    fetch->needs_copy = requested->needs_copy;
+    fetch->is_damaged = requested->is_damaged;
+    /* The known high watermark is INT64_MAX if the follower has neither reported one (KIP-1166) nor
+     * received one in this fetch session. */
+    fetch->known_high_watermark = part->known_high_watermark;
+    fetch->known_log_start = part->sent_log_start >= 0 ? part->sent_log_start : INT64_MAX;
+    fetch->clock = part->set->pulse;
+}
+
+bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
+{
+    struct replica_fetch *fetch = &part->result->follower;
+    struct fetch_response_partition *out = &part->result->out;
+    fill_replica_fetch(part);
+    enum kafka_error error = validate_follower(fetch_part_request(part), fetch);
+    if (error != KAFKA_NONE) {
+        fetch_error(part, error);
+        return false;
+    }
+    bool more = replica_follower_fetch(replica, fetch);
+    part->is_probe_recorded |= fetch->recorded;
+    if (fetch->error != KAFKA_NONE) {
+        fetch_error(part, fetch->error);
+        if (fetch->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+            out->high_watermark = fetch->high_watermark; /* As in Kafka. */
+            out->log_start_offset = fetch->leader_log_start_offset;
+        }
+        return false;
+    }
+    out->high_watermark = fetch->high_watermark;
+    out->last_stable_offset = fetch->high_watermark;
+    out->log_start_offset = fetch->leader_log_start_offset;
+    out->diverging_epoch.epoch = fetch->diverging_epoch;
+    out->diverging_epoch.end_offset = fetch->diverging_end_offset;
+    compaction_describe(replica_log(replica), out);
+    part->result->limit_offset = fetch->limit_offset;
+    part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
+    if (more && part->set->is_pipelined) {
+        part->result->previous_epoch = log_epoch_at(replica_log(replica), fetch->sent_offset - 1);
+    }
+    schedule_recheck(part);
+    bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;
+    if (fetch->diverging_epoch >= 0 || (fetch->offsets_changed && followers_serve_consumers)) {
+        fetch_respond_now(part);
+    } else if (fetch->offsets_changed) {
+        fetch_respond_within(part, OFFSETS_LINGER_MS);
+    }
+    if (fetch->move_delay_ms > 0) {
+        fetch_respond_within(part, fetch->move_delay_ms);
+    }
+    return more;
+}

@@ -1,0 +1,389 @@
+/* The set of partitions of a Fetch request or fetch session. */
+#include "broker/api/fetch/fetch.h"
+#include "broker/api/long_poll.h"
+#include "broker/memory/account.h"
+#include "common/base/cpu_cache.h"
+#include "common/base/hash.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+
+void fetch_part_queue(struct fetch_part *part)
+{
+    part->awaits_window = false;
+    if (list_empty(&part->due)) {
+        list_push(&part->set->due, &part->due);
+    }
+}
+
+static void on_watch(struct replica_watch *watch)
+{
+    struct fetch_part *part = CONTAINER_OF(watch, struct fetch_part, watch);
+    part->changed = true;
+    fetch_part_queue(part);
+    if (part->set->poll != NULL) {
+        long_poll_wake(part->set->poll);
+    }
+}
+
+void fetch_set_init(struct fetch_set *set, bool by_id)
+{
+    *set = (struct fetch_set){.by_id = by_id};
+    list_init(&set->due);
+    list_init(&set->queued);
+    list_init(&set->unapplied);
+    list_init(&set->outside_isr);
+}
+
+/* Builds a partition's hash key in `buffer`. The key is valid until the buffer is reused. */
+static const uint8_t *key_of(const struct fetch_set *set, struct bytes *buffer,
+                             struct wire_str topic, const struct uuid *topic_id, int32_t partition)
+{
+    buffer->size = 0;
+    bytes_append(buffer, &partition, sizeof partition);
+    if (set->by_id) {
+        bytes_append(buffer, topic_id, sizeof *topic_id);
+    } else if (topic.size > 0) {
+        bytes_append(buffer, topic.data, (size_t)topic.size);
+    }
+    return buffer->data;
+}
+
+static int64_t part_bytes(size_t key_size)
+{
+    return memory_block_bytes(sizeof(struct fetch_part) + key_size) +
+           memory_block_bytes(sizeof(struct fetch_result)) + MEMORY_HASH_ITEM_BYTES;
+}
+
+int32_t fetch_count_partitions(const struct fetch_request *body)
+{
+    int64_t count =
+        ARRAY_SUM(int64_t, topic, body->topics.items, body->topics.count, topic->partitions.count);
+    return count < INT32_MAX ? (int32_t)count : INT32_MAX;
+}
+
+int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
+{
+    int64_t bytes = 0;
+    FOR_EACH_ITEM(topic, body->topics) {
+        size_t name_size = topic->topic.size > 0 ? (size_t)topic->topic.size : 0;
+        bytes += topic->partitions.count *
+                 part_bytes(sizeof(int32_t) + (by_id ? sizeof topic->topic_id : name_size));
+    }
+    return bytes;
+}
+
+static struct fetch_part *find_or_add_part(struct fetch_set *set, const uint8_t *key, size_t size)
+{
+    unsigned hash = (unsigned)hash_bytes(key, size);
+    struct fetch_part *part;
+    HASH_FIND_BYHASHVALUE(hh, set->parts, key, size, hash, part);
+    if (part != NULL) {
+        return part;
+    }
+    part = mem_zalloc(sizeof *part + size);
+    part->set = set;
+    set->bytes += part_bytes(size);
+    list_init(&part->due);
+    list_init(&part->outside_isr);
+    list_init(&part->touched);
+    list_init(&part->watch.node);
+    part->watch.fire = on_watch;
+    part->sent_high_watermark = -1;
+    part->sent_log_start = -1;
+    part->key_size = (uint32_t)size;
+    memcpy(part->key, key, size);
+    HASH_ADD_KEYPTR_BYHASHVALUE(hh, set->parts, part->key, size, hash, part);
+    return part;
+}
+
+static void part_free(struct fetch_part *part)
+{
+    ASSERT(list_empty(&part->touched) && part->result == NULL);
+    replica_watch_cancel(&part->watch);
+    fetch_progress_reset(&part->progress, &part->set->window, 0);
+    list_remove(&part->due);
+    list_remove(&part->outside_isr);
+    part->set->bytes -= part_bytes(part->key_size);
+    HASH_DEL(part->set->parts, part);
+    mem_free(part);
+}
+
+void fetch_set_free(struct fetch_set *set)
+{
+    ASSERT(set->fetch == NULL);
+    HASH_FOREACH(part, set->parts) {
+        part_free(part);
+    }
+    MEM_FREE_AND_NULL(set->listed);
+    RELEASE_AND_NULL(session_clock_unref, set->pulse);
+}
+
+bool fetch_set_free_slice(struct fetch_set *set, struct env *env)
+{
+    enum { PARTS_PER_CLOCK_READ = 16 };
+    struct fetch_part *part = set->parts;
+    for (int i = 1; part != NULL && (i % PARTS_PER_CLOCK_READ != 0 || !scheduler_turn_is_over(env));
+         i++) {
+        struct fetch_part *next = part->hh.next;
+        part_free(part);
+        part = next;
+    }
+    return part == NULL;
+}
+
+int32_t fetch_set_count(const struct fetch_set *set)
+{
+    return (int32_t)HASH_COUNT(set->parts);
+}
+
+int64_t fetch_set_bytes(const struct fetch_set *set)
+{
+    int64_t buckets = set->parts != NULL ? set->parts->hh.tbl->num_buckets : 0;
+    int64_t spare = buckets - HASH_INITIAL_NUM_BUCKETS - fetch_set_count(set);
+    return set->bytes + MAX(spare, 0) * (int64_t)sizeof(UT_hash_bucket);
+}
+
+/* Begins to read at the fetch offset, and repeats the offsets that the client may have missed. */
+static void reposition(struct fetch_part *part, const struct fetch_request_partition *requested)
+{
+    int32_t epoch = requested->current_leader_epoch;
+    int32_t previous_epoch = part->requested.current_leader_epoch;
+    if (epoch >= 0 && previous_epoch >= 0 && epoch != previous_epoch) {
+        /* Send the high watermark and log start offset again, because the client may have discarded
+         * the response from the previous leader epoch. */
+        part->sent_high_watermark = -1;
+        part->sent_log_start = -1;
+    }
+    bool reported = requested->high_watermark != INT64_MAX;
+    if (reported && requested->high_watermark < part->sent_high_watermark) {
+        /* The follower reports an older high watermark than the one last sent to it, so it has
+         * missed that update. Include the offsets in the next response again. */
+        part->sent_high_watermark = -1;
+        part->sent_log_start = -1;
+    }
+    if (requested->log_start_offset >= 0 && requested->log_start_offset < part->sent_log_start &&
+        requested->fetch_offset == part->requested.fetch_offset) {
+        /* An idle follower that has discarded a response would never learn the new offset. */
+        part->sent_log_start = requested->log_start_offset;
+    }
+    part->known_high_watermark = reported || part->sent_high_watermark < 0
+                                     ? requested->high_watermark
+                                     : part->sent_high_watermark;
+    if (part->set->is_pipelined) {
+        part->sent_high_watermark = -1; /* The follower ignores the responses in flight. */
+    }
+    part->is_probe_recorded = false;
+    fetch_progress_reset(&part->progress, &part->set->window, requested->fetch_offset);
+}
+
+static void update_part(struct fetch_part *part, const struct fetch_request_partition *requested)
+{
+    ASSERT(part->result == NULL);
+    if (part->set->is_pipelined && requested->is_replicating) {
+        fetch_progress_acknowledge(&part->progress, &part->set->window, requested->fetch_offset);
+    } else {
+        reposition(part, requested);
+    }
+    part->requested = *requested;
+    /* Fetch, unlike other APIs, treats any negative leader epoch as "not provided". */
+    part->requested.current_leader_epoch = MAX(requested->current_leader_epoch, -1);
+    fetch_part_queue(part);
+}
+
+void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
+{
+    LOCAL_BYTES(buffer);
+    ASSERT(set->fetch == NULL || set->is_pipelined);
+    FOR_EACH_ITEM(topic, body->topics) {
+        FOR_EACH_ITEM(requested, topic->partitions) {
+            const uint8_t *key =
+                key_of(set, &buffer, topic->topic, &topic->topic_id, requested->partition);
+            update_part(find_or_add_part(set, key, buffer.size), requested);
+        }
+    }
+}
+
+/* Compares the fields that the check of a consumer's partition reads. */
+static bool is_same_request(const struct fetch_request_partition *old,
+                            const struct fetch_request_partition *requested)
+{
+    return old->fetch_offset == requested->fetch_offset &&
+           old->current_leader_epoch == requested->current_leader_epoch &&
+           old->last_fetched_epoch == requested->last_fetched_epoch &&
+           old->partition_max_bytes == requested->partition_max_bytes;
+}
+
+/* Clients repeat or rotate the order of their partitions, so trying the successor of the previous
+ * partition in the last request saves most hash lookups. `next` is that successor's index. */
+static struct fetch_part *find_or_add_listed(struct fetch_set *set, const struct bytes *key,
+                                             int32_t *next)
+{
+    struct fetch_part *part =
+        set->listed_count > 0 ? set->listed[*next < set->listed_count ? *next : 0] : NULL;
+    if (part == NULL || part->key_size != key->size ||
+        memcmp(part->key, key->data, key->size) != 0) {
+        part = find_or_add_part(set, key->data, key->size);
+    }
+    *next = part->position + 1;
+    return part;
+}
+
+static bool is_listed(const struct fetch_part *part, struct fetch_part **listed, int32_t count)
+{
+    return part->position < count && listed[part->position] == part;
+}
+
+void fetch_set_replace(struct fetch_set *set, const struct fetch_request *body)
+{
+    ASSERT(set->session == NULL && set->fetch == NULL);
+    LOCAL_BYTES(key);
+    int32_t capacity = fetch_count_partitions(body);
+    struct fetch_part **listed = mem_array((size_t)capacity, sizeof(struct fetch_part *));
+    int32_t count = 0;
+    int32_t next = 0;
+    FOR_EACH_ITEM(topic, body->topics) {
+        (void)key_of(set, &key, topic->topic, &topic->topic_id, 0);
+        FOR_EACH_ITEM(requested, topic->partitions) {
+            memcpy(key.data, &requested->partition, sizeof requested->partition);
+            struct fetch_part *part = find_or_add_listed(set, &key, &next);
+            if (!is_listed(part, listed, count)) {
+                part->position = count;
+                listed[count++] = part;
+            }
+            if (!part->is_at_end || !is_same_request(&part->requested, requested)) {
+                update_part(part, requested);
+            }
+        }
+    }
+    for (int32_t i = 0; i < set->listed_count; i++) {
+        if (!is_listed(set->listed[i], listed, count)) {
+            part_free(set->listed[i]);
+        }
+    }
+    mem_free(set->listed);
+    set->listed = listed;
+    set->listed_count = count;
+}
+
+void fetch_set_prefetch(const struct fetch_set *set, size_t field_offset)
+{
+    enum { PARTS_MAX = 64 };
+    for (int32_t i = 0; i < MIN(set->listed_count, PARTS_MAX); i++) {
+        cpu_cache_load((const char *)set->listed[i] + field_offset,
+                       sizeof(struct fetch_part) + sizeof(struct uuid) - field_offset);
+    }
+}
+
+void fetch_set_recheck_all(struct fetch_set *set)
+{
+    for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
+        fetch_part_queue(part);
+    }
+}
+
+static void forget(struct fetch_part *part, struct replica_manager *replicas)
+{
+    struct uuid id = part->set->by_id ? fetch_part_topic_id(part) : part->topic_id;
+    struct replica *replica = replicas_find(replicas, &id, part->requested.partition);
+    if (replica != NULL && part->set->pulse != NULL) {
+        replica_detach_session(replica, part->set->pulse);
+    }
+    part_free(part);
+}
+
+void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
+                      struct replica_manager *replicas)
+{
+    LOCAL_BYTES(buffer);
+    ASSERT(set->fetch == NULL || set->is_pipelined);
+    FOR_EACH_ITEM(topic, body->forgotten_topics_data) {
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            const uint8_t *key =
+                key_of(set, &buffer, topic->topic, &topic->topic_id, topic->partitions.items[k]);
+            struct fetch_part *part = HASH_GET(set->parts, key, buffer.size);
+            if (part != NULL) {
+                forget(part, replicas);
+            }
+        }
+    }
+}
+
+bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *b)
+{
+    size_t index_size = sizeof a->requested.partition;
+    return a->key_size == b->key_size &&
+           memcmp(a->key + index_size, b->key + index_size, a->key_size - index_size) == 0;
+}
+
+struct wire_str fetch_part_topic_name(const struct fetch_part *part)
+{
+    size_t index_size = sizeof part->requested.partition;
+    struct wire_str name = wire_str("");
+    if (!part->set->by_id) {
+        name.data = (const char *)part->key + index_size;
+        name.size = (int32_t)(part->key_size - index_size);
+    }
+    return name;
+}
+
+struct uuid fetch_part_topic_id(const struct fetch_part *part)
+{
+    struct uuid id = uuid_zero();
+    if (part->set->by_id) {
+        ASSERT(part->key_size == sizeof part->requested.partition + sizeof id);
+        memcpy(&id, part->key + sizeof part->requested.partition, sizeof id);
+    }
+    return id;
+}
+
+int32_t fetch_part_index(const struct fetch_part *part)
+{
+    int32_t index = 0;
+    memcpy(&index, part->key, sizeof index);
+    return index;
+}
+
+bool fetch_part_changed(const struct fetch_part *part)
+{
+    const struct fetch_response_partition *out = &part->result->out;
+    return out->error_code != KAFKA_NONE || part->result->range.size > 0 ||
+           out->diverging_epoch.epoch >= 0 || out->preferred_read_replica >= 0 ||
+           out->high_watermark != part->sent_high_watermark ||
+           out->log_start_offset != part->sent_log_start ||
+           out->lowest_clean_offset != part->sent_lowest_clean ||
+           out->lowest_in_sync_clean_offset != part->sent_lowest_in_sync_clean;
+}
+
+static void advance_progress(struct fetch_part *part)
+{
+    struct fetch_result *result = part->result;
+    struct fetch_progress *progress = &part->progress;
+    if (result->out.error_code != KAFKA_NONE || result->out.diverging_epoch.epoch >= 0) {
+        fetch_progress_reject(progress);
+    } else if (result->range.size > 0) {
+        result->out.start_offset = progress->next_offset;
+        result->out.previous_epoch = result->previous_epoch;
+        fetch_progress_send(progress, &part->set->window,
+                            progress->next_offset + result->record_count, result->range.size);
+        if (progress->next_offset >= result->limit_offset && !part->changed) {
+            list_remove(&part->due); /* The next append or acknowledgement queues it again. */
+        }
+    }
+}
+
+void fetch_part_mark_sent(struct fetch_part *part)
+{
+    if (part->set->is_pipelined) {
+        advance_progress(part);
+    }
+    bool error = part->result->out.error_code != KAFKA_NONE;
+    part->sent_high_watermark = error ? -1 : part->result->out.high_watermark;
+    part->sent_log_start = error ? -1 : part->result->out.log_start_offset;
+    part->is_at_end = !error && part->requested.fetch_offset == part->sent_high_watermark &&
+                      part->result->out.last_stable_offset == part->sent_high_watermark;
+    part->sent_lowest_clean = part->result->out.lowest_clean_offset;
+    part->sent_lowest_in_sync_clean = part->result->out.lowest_in_sync_clean_offset;
+    if (!error) {
+        part->known_high_watermark = part->result->out.high_watermark;
+    }
+}

@@ -1,0 +1,50 @@
+/* Moves all replicas off a broker. */
+#include "common/wire/messages/list_deleted_topics.h"
+#include "console/actions/kinds/topics/held_topics.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/placement/rebalance.h"
+
+static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, struct err_text *text)
+{
+    const struct model_broker *b = action_find_broker(spec, m, text);
+    if (b == NULL || rebalance_reuse(plan, m)) {
+        return b != NULL;
+    }
+    text_add(plan->title, "Drain broker %d of all replicas", (int)b->id);
+    rebalance_plan(plan, m,
+                   (struct rebalance_goal){.kind = PLACEMENT_VACATE,
+                                           .broker = b->id,
+                                           .delegated = rebalance_delegated_plan(spec, m)},
+                   false);
+    rebalance_delegate(plan, spec, m, HEALING_DRAIN);
+    if (!held_topics_warn_stranded(spec, plan->notice) && plan->already_applied &&
+        rebalance_is_delegated(spec, m)) {
+        text_add(plan->notice, " Broker %d is drained, and can be switched off.", (int)b->id);
+    }
+    action_warn_hidden_topics(plan, m);
+    return true;
+}
+
+#define DRAIN .name = "drain", .plan = plan_drain, .empties_broker = true, REBALANCE_OPS
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    controller_plan_query(q, spec, m);
+    /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+    if (m->healing != NULL || m->awaits_healing) {
+        held_topics_query(q, spec, m);
+    } else {
+        q->data = arena_alloc(&q->arena, sizeof(struct list_deleted_topics_response));
+    }
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    static const struct action_ops asking = {DRAIN, CONTROLLER_PLAN_OPS, .query = query};
+    controller_plan_resolve(spec, m, &asking, HEALING_DRAIN);
+    return ERR_NONE;
+}
+
+ACTION_KIND(action_drain) = {DRAIN, .arguments = {action_spec_set_broker}, .resolve = resolve};

@@ -1,0 +1,320 @@
+/* Happy path: log in -> ask each node which files it uses -> set the administrator's password.
+ *
+ * Failure modes: if the administrator cannot log in, as after a leak, the recovery login is used. A
+ * node that does not respond has not finished, because it could return with any earlier files. */
+#include "console/app/commands/cluster_rotation.h"
+
+#include "common/sasl/scram.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_user_scram_credentials.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_delegation_token.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/statistics.h"
+#include "console/base/advice.h"
+#include "console/base/clock.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/config/connection_options.h"
+#include "console/cluster/responses/numbers.h"
+#include "console/cluster/session.h"
+#include "console/model/snapshot/model.h"
+#include "console/provision/random_text.h"
+
+/* `barnabasd setup` returns before the node has reloaded its files. */
+enum { REQUEST_TIMEOUT_MS = 20000, RELOAD_WAIT_MS = 3000, RETRY_MS = 250 };
+enum { SOURCE_DYNAMIC_BROKER = 2 };
+
+struct rotation {
+    struct cluster_dir *dir;
+    struct session session;
+    bool has_logged_in;
+    const char *problem; /* of the last request, or NULL */
+};
+
+#define SET_PROBLEM(r, ...) ((r)->problem = arena_printf(&(r)->dir->arena, __VA_ARGS__))
+
+static void on_cluster(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_cluster_response *response = result->response;
+    const struct cluster_layout *layout = &r->dir->before;
+    r->has_logged_in = response != NULL;
+    if (response == NULL) {
+        SET_PROBLEM(r, "cannot ask the nodes for their stage: %s", result->error_message);
+        return;
+    }
+    FOR_EACH_ITEM(broker, response->brokers) {
+        if (!ARRAY_ANY(node, layout->nodes, layout->node_count, node->id == broker->broker_id)) {
+            SET_PROBLEM(r,
+                        "broker %d runs, but is not in cluster.json, so it would be locked out: "
+                        "retire it first",
+                        broker->broker_id);
+        }
+    }
+}
+
+static void on_statistics(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_statistics_response *response = result->response;
+    const struct credentials *wanted = &r->dir->before.credentials;
+    if (response == NULL || response->broker == NULL) {
+        SET_PROBLEM(r, "does not report its files (%s): set it up and start it, or replace it",
+                    response == NULL ? result->error_message
+                                     : kafka_error_name(response->error_code));
+    } else if (numbers_find(response->broker->numbers, NUMBERS_CRL_NUMBER) != wanted->crl_number ||
+               numbers_find(response->broker->numbers, "barnabas_credentials_version") !=
+                   wanted->version) {
+        bool needs_restart = ARRAY_ANY(name, response->broker->restart_settings.items,
+                                       MAX(response->broker->restart_settings.count, 0),
+                                       wire_str_is(*name, "credentials.version"));
+        r->problem =
+            r->dir->before.is_on_kubernetes ? "does not use its current files: apply the Secret, "
+                                              "upgrade the Helm release, and wait for the rollout"
+            : needs_restart ? "has not applied its new settings: send it SIGHUP, or run `barnabas "
+                              "cluster restart` if `barnabasd setup` said that it needs a restart"
+                            : "does not use its current files: run `barnabasd setup` with "
+                              "them, or reload it and read its log";
+    }
+}
+
+static void on_password(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct alter_user_scram_credentials_response *response = result->response;
+    enum kafka_error error = response != NULL && response->results.count == 1
+                                 ? response->results.items->error_code
+                                 : KAFKA_UNKNOWN_SERVER_ERROR;
+    if (error != KAFKA_NONE) {
+        SET_PROBLEM(r, "cannot set the password of " LAYOUT_ADMIN_USER " (%s): repeat the command",
+                    response == NULL ? result->error_message : kafka_error_name(error));
+    }
+}
+
+/* Returns false, with r->problem, if the request has failed. */
+static bool call(struct rotation *r, struct cluster_target to, int16_t api, void *body,
+                 void (*done)(void *ctx, const struct client_result *result))
+{
+    r->problem = NULL;
+    session_call(&r->session, to, client_request_of(api, body, REQUEST_TIMEOUT_MS, done, r));
+    return r->problem == NULL;
+}
+
+static bool check_nodes(struct rotation *r)
+{
+    const struct cluster_layout *layout = &r->dir->before;
+    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
+    int64_t deadline_ms = clock_ms() + RELOAD_WAIT_MS;
+    int late_count = 0;
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        while (!call(r, cluster_node(node->id), WIRE_DESCRIBE_STATISTICS, &body, on_statistics) &&
+               clock_ms() < deadline_ms) {
+            uv_sleep(RETRY_MS);
+        }
+        if (r->problem != NULL) {
+            PRINT_ERROR("%s (node %d) %s", node->host, node->id, TEXT_SAFE(r->problem));
+            late_count++;
+        }
+    }
+    SET_PROBLEM(r, "%d of %zu nodes %s not finished stage %d of the rotation", late_count,
+                layout->node_count, late_count == 1 ? "has" : "have",
+                (int)layout->credentials.stage);
+    return late_count == 0;
+}
+
+static bool set_password(struct rotation *r, enum sasl_mechanism mechanism)
+{
+    const char *random = random_text_password(&r->dir->arena);
+    struct slice salt = {.data = (const uint8_t *)random, .size = strlen(random)};
+    uint8_t salted[SCRAM_KEY_BYTES];
+    scram_salt_password(mechanism, r->dir->after.credentials.passwords[PASSWORD_ADMIN].current,
+                        salt, SCRAM_MIN_ITERATIONS, salted);
+    struct alter_user_scram_credentials_request_upsertion user = {
+        .name = wire_str(LAYOUT_ADMIN_USER),
+        .mechanism = (int8_t)mechanism,
+        .iterations = SCRAM_MIN_ITERATIONS,
+        .salt = {salt.data, (int32_t)salt.size},
+        .salted_password = {salted, (int32_t)scram_key_size(mechanism)}};
+    struct alter_user_scram_credentials_request body = {.upsertions = {&user, 1}};
+    return call(r, cluster_any(), WIRE_ALTER_USER_SCRAM_CREDENTIALS, &body, on_password);
+}
+
+static bool is_super_user(struct wire_str name)
+{
+    return wire_str_is(name, LAYOUT_ADMIN_USER) || wire_str_is(name, LAYOUT_NODE_USER);
+}
+
+static void on_tokens(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_delegation_token_response *response = result->response;
+    if (response == NULL) {
+        SET_PROBLEM(r, "cannot list the delegation tokens (%s): repeat the command",
+                    result->error_message);
+    } else if (ARRAY_ANY(token, response->tokens.items, MAX(response->tokens.count, 0),
+                         is_super_user(token->principal_name) ||
+                             is_super_user(token->token_requester_principal_name))) {
+        bytes_printf(&r->dir->warnings, "a super user owns or has created delegation tokens, which "
+                                        "a rotation does not end: review `barnabas token list`\n");
+    }
+}
+
+static void on_configs(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_configs_response *response = result->response;
+    if (response == NULL || response->results.count != 1 ||
+        response->results.items->error_code != KAFKA_NONE) {
+        r->problem = "cannot read the settings of a broker: run `barnabas cluster check`, and "
+                     "repeat the command";
+        return;
+    }
+    struct wire_str broker = response->results.items->resource_name;
+    FOR_EACH_ITEM(config, response->results.items->configs) {
+        const char *name =
+            arena_printf(&r->dir->arena, "%.*s", config->name.size, config->name.data);
+        if (config->config_source == SOURCE_DYNAMIC_BROKER && ends_with(name, "sasl.jaas.config")) {
+            bytes_printf(&r->dir->warnings,
+                         "broker %.*s has the dynamic setting %s, whose passwords a rotation does "
+                         "not replace: delete it unless it is yours\n",
+                         broker.size, broker.data, TEXT_SAFE(name));
+        }
+    }
+}
+
+/* The holder of an old credential can have stored a super user's login that `user list` omits. */
+static bool warn_of_stored_logins(struct rotation *r)
+{
+    FOR_EACH(node, r->dir->before.nodes, r->dir->before.node_count) {
+        struct describe_configs_request_resource resource = {
+            .resource_type = CONFIG_RESOURCE_BROKER,
+            .resource_name = wire_str(arena_printf(&r->dir->arena, "%d", node->id)),
+            .configuration_keys.count = -1};
+        struct describe_configs_request body = {.resources = {&resource, 1}};
+        if (node->is_broker &&
+            !call(r, cluster_node(node->id), WIRE_DESCRIBE_CONFIGS, &body, on_configs)) {
+            return false;
+        }
+    }
+    struct describe_delegation_token_request body = {.owners.count = -1};
+    return call(r, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, &body, on_tokens);
+}
+
+static bool leave_stage(struct rotation *r)
+{
+    const struct credentials *before = &r->dir->before.credentials;
+    const struct credentials *after = &r->dir->after.credentials;
+    WIRE_MESSAGE(describe_cluster_request, body);
+    if (!call(r, cluster_any(), WIRE_DESCRIBE_CLUSTER, &body, on_cluster) || !check_nodes(r)) {
+        return false;
+    }
+    if (after->stage == ROTATION_NONE && before->kinds != ROTATE_METRICS &&
+        !warn_of_stored_logins(r)) {
+        return false;
+    }
+    /* The later stages set both credentials, which the holder of an old one may have changed. */
+    return !(before->kinds & ROTATE_ADMIN) ||
+           (set_password(r, after->admin_mechanism) &&
+            (after->stage == ROTATION_USE_NEW ||
+             set_password(r, credentials_other_mechanism(after))));
+}
+
+/* Connects with a client file of the directory, through the context's proxy and address map. */
+static enum err leave_stage_as(struct rotation *r, const struct file_context *named,
+                               const char *file, struct err_text *text)
+{
+    struct arena *arena = &r->dir->arena;
+    bool is_admin = strcmp(file, CLUSTER_DIR_ADMIN_FILE) == 0;
+    struct target target = {
+        .context = named->exists ? named->name : NULL,
+        .bootstrap = named->exists
+                         ? NULL
+                         : cluster_layout_addresses(
+                               &r->dir->before, is_admin ? LAYOUT_CLIENTS : LAYOUT_BROKERS, arena),
+        .set = {{"command-config", "command.config",
+                 arena_printf(arena, "%s/%s", r->dir->path, file)}},
+        .set_count = 1};
+    struct context context;
+    session_open(&r->session, NULL, NULL);
+    enum err e = context_apply(&target, &context, text);
+    e = e == ERR_NONE ? connection_options_new(context.settings, &target.connection, text) : e;
+    e = e == ERR_NONE ? session_connect(&r->session, &target, text) : e;
+    if (e == ERR_NONE && target.read_only) {
+        admin_client_set_read_only(r->session.client);
+    }
+    if (e == ERR_NONE && !leave_stage(r)) {
+        e = ERR_FAIL(text, ERR_BUSY, "%s", r->problem);
+    }
+    session_close(&r->session);
+    connection_options_free(target.connection);
+    context_free(&context);
+    return e;
+}
+
+/* Nobody but the operator knows whether every client has the new CA. */
+static bool awaits_clients(const struct cluster_layout *layout)
+{
+    return layout->has_own_ca && (layout->credentials.kinds & ROTATE_CA) &&
+           layout->credentials.stage == ROTATION_ACCEPT_BOTH;
+}
+
+enum err cluster_rotation_admit(const struct options *o, struct cluster_dir *dir,
+                                const struct file_context *context, struct err_text *text)
+{
+    if (o->init.layout.rotated == NULL || dir->before.credentials.stage == ROTATION_NONE) {
+        return ERR_NONE;
+    }
+    if (awaits_clients(&dir->before) && !str_equal(o->confirm[0], "clients")) {
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "from stage 2, a client cannot connect unless it trusts both CAs of "
+            "%.200s/ca.pem: set up every host, update the clients, and add --confirm clients",
+            dir->path);
+    }
+    struct rotation r = {.dir = dir};
+    enum err e = leave_stage_as(&r, context, CLUSTER_DIR_ADMIN_FILE, text);
+    if (!r.has_logged_in) {
+        PRINT_ERROR("warning: %s; trying " CLUSTER_DIR_RECOVERY_FILE, TEXT_SAFE(text->text));
+        e = leave_stage_as(&r, context, CLUSTER_DIR_RECOVERY_FILE, text);
+    }
+    return e;
+}
+
+void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir,
+                            const char *context)
+{
+    static const char *const effects[] = {[ROTATION_ACCEPT_BOTH] =
+                                              "accept both the old and the new credentials",
+                                          [ROTATION_USE_NEW] = "use the new credentials",
+                                          [ROTATION_DROP_OLD] = "refuse the old credentials"};
+    const struct credentials *c = &dir->after.credentials;
+    if (c->stage == ROTATION_NONE) {
+        if (dir->before.credentials.stage != ROTATION_NONE) {
+            puts("\nThe rotation is complete: no node accepts the old credentials. Back up the "
+                 "directory.");
+        }
+        return;
+    }
+    printf("\nRotation, stage %d of 3: %s. When every host is set up:\n", (int)c->stage,
+           effects[c->stage]);
+    if (!dir->before.credentials.requires_certificates &&
+        (c->stage != ROTATION_USE_NEW || !dir->after.has_own_ca)) {
+        printf("  barnabas -c %s cluster restart --exec 'ssh {host} sudo systemctl restart "
+               "barnabasd'\n",
+               context);
+    }
+    if (dir->after.has_own_ca && (c->kinds & ROTATE_CA) && c->stage != ROTATION_USE_NEW) {
+        puts("  # Give ca.pem to every client and to Prometheus. `user provision NAME` updates a "
+             "user's files.");
+    }
+    if (c->stage == ROTATION_USE_NEW && (c->kinds & (ROTATE_ADMIN | ROTATE_METRICS))) {
+        puts("  # Replace any copies of the administrator's files and of those for Prometheus.");
+    }
+    LOCAL_ARENA(arena);
+    LOCAL_BYTES(path);
+    advice_quote(&path, o->out_dir);
+    printf("  barnabas cluster init --rotate %s%s --out %.*s\n", credentials_name_kinds(c, &arena),
+           awaits_clients(&dir->after) ? " --confirm clients" : "", (int)path.size,
+           (const char *)path.data);
+}

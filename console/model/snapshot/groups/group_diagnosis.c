@@ -1,0 +1,522 @@
+#include "console/model/snapshot/groups/group_diagnosis.h"
+
+#include "common/wire/kafka_error.h"
+#include "console/base/advice.h"
+#include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/groups/group_obstacle.h"
+#include "console/model/snapshot/groups/group_type.h"
+#include "console/model/snapshot/totals.h"
+
+enum { IMMINENT_DELETION_MS = 3600000, NOTABLE_DELETION_MS = 3 * 86400000, MIB = 1 << 20 };
+
+/* A diagnosis with the objects that it names, each of which may be NULL. */
+struct subject {
+    const struct model_group *group;
+    const struct group_diagnosis *diagnosis;
+    const struct model_offset *offset;
+    const struct model_member *member;
+    const struct rebalance_trigger *trigger;
+};
+
+static const struct group_diagnosis no_diagnosis = {
+    .offset = -1, .member = -1, .trigger = -1, .deletion_in_ms = MODEL_NONE};
+
+const struct group_diagnosis *group_diagnosis_of(const struct model_group *g)
+{
+    return g->diagnosis != NULL ? g->diagnosis : &no_diagnosis;
+}
+
+struct group_diagnosis group_diagnosis_new(enum group_cause cause)
+{
+    struct group_diagnosis d = no_diagnosis;
+    d.cause = cause;
+    return d;
+}
+
+bool group_diagnosis_is_problem(const struct model_group *g)
+{
+    return group_diagnosis_of(g)->cause > GROUP_CAUSE_CATCHING_UP;
+}
+
+static struct subject subject_of(const struct model_group *g)
+{
+    const struct group_diagnosis *d = group_diagnosis_of(g);
+    const struct group_activity *a = group_activity_of(g);
+    ASSERT(d->offset < g->offset_count && d->member < g->member_count);
+    ASSERT(d->trigger < a->trigger_count);
+    return (struct subject){g, d, d->offset < 0 ? NULL : &g->offsets[d->offset],
+                            d->member < 0 ? NULL : &g->members[d->member],
+                            d->trigger < 0 ? NULL : &a->triggers[d->trigger]};
+}
+
+const struct model_offset *group_diagnosis_offset(const struct model_group *g)
+{
+    return subject_of(g).offset;
+}
+
+const char *group_diagnosis_client_id(const struct model_group *g)
+{
+    struct subject s = subject_of(g);
+    return s.member != NULL ? s.member->client_id : s.trigger != NULL ? s.trigger->client_id : NULL;
+}
+
+int64_t group_diagnosis_urgency(const struct model_group *g)
+{
+    const int64_t class_size = INT64_C(1) << 48;
+    const struct group_diagnosis *d = group_diagnosis_of(g);
+    if (g->muted || d->cause == GROUP_CAUSE_IDLE) {
+        /* The group that was active last is the likeliest to be missed. */
+        bool has_time = !g->muted && d->duration_ms > 0;
+        int64_t active_ms = MAX(g->offsets_read_ms, g->members_read_ms) - d->duration_ms;
+        return -2 * class_size +
+               (has_time ? MIN(MAX(active_ms, 0), class_size) / 60000 : -g->muted);
+    }
+    if (d->cause < GROUP_CAUSE_CATCHING_UP) {
+        return 0;
+    }
+    bool loses_records = d->cause >= GROUP_CAUSE_RECORDS_DELETED ||
+                         (g->member_count > 0 && model_known(d->deletion_in_ms) &&
+                          d->deletion_in_ms < IMMINENT_DELETION_MS);
+    int64_t class = (int64_t)d->cause + (loses_records ? GROUP_CAUSE_COUNT : 0);
+    if (g->member_count == 0 && d->cause >= GROUP_CAUSE_RECORDS_DELETED) {
+        class = GROUP_CAUSE_MEMBERS_LEFT; /* Retired groups must not hide a running one. */
+    }
+    /* Only the magnitude of the time behind counts, so that rows do not swap at each commit. */
+    return class * class_size + 64 - __builtin_clzll((uint64_t)MAX(g->lag_ms, 1));
+}
+
+/* Parts of sentences. */
+
+static void add_client(const char *client_id, const char *host, char out[TEXT_MAX])
+{
+    text_add(out, "%.100s@%.60s", client_id, client_host_text(host));
+}
+
+static void add_member(const struct subject *s, const char *before, char out[TEXT_MAX])
+{
+    if (s->member != NULL) {
+        text_add(out, "%s", before);
+        add_client(s->member->client_id, s->member->host, out);
+    }
+}
+
+static void add_reason(const struct rebalance_trigger *t, char out[TEXT_MAX])
+{
+    if (t->reason[0] != '\0') {
+        text_add(out, " (\"%.100s\")", t->reason);
+    } else if (t->kind == TRIGGER_SESSION_EXPIRED) {
+        text_add(out, " (its session expired)");
+    }
+}
+
+void group_diagnosis_add_transaction(const struct model_offset *o, char out[TEXT_MAX])
+{
+    /* If no coordinator lists the transaction, only its producer id is known. */
+    const struct model_backlog *b = model_backlog_of(o);
+    if (b->transactional_id != NULL) {
+        text_add(out, " %s", b->transactional_id);
+    } else if (model_known(b->producer_id)) {
+        text_add(out, " of producer %lld", (long long)b->producer_id);
+    }
+}
+
+static void add_reset(const struct subject *s, const char *purpose, const char *to,
+                      char out[TEXT_MAX])
+{
+    const char *topic = ADVICE_NAME_AFTER(s->group->group, s->offset->topic);
+    advice_add(out, "; %s, %srun: barnabas group reset %s %s %s:%d", purpose,
+               s->group->member_count > 0 ? "stop the consumers and " : "",
+               ADVICE_NAME(s->group->group), to, topic, (int)s->offset->partition);
+}
+
+static void add_rates(const struct group_diagnosis *d, char out[TEXT_MAX])
+{
+    text_add(out, " %s records/s while %s arrive", TEXT_RATE(d->read_milli),
+             TEXT_RATE(d->write_milli));
+}
+
+static void add_group_lag(const struct subject *s, char out[TEXT_MAX])
+{
+    if (model_group_lag(s->group) > 0) {
+        text_add(out, ", lag %s", TEXT_COUNT(model_group_lag(s->group)));
+    }
+}
+
+/* The explanation of each cause. */
+
+static void explain_position(const struct subject *s, struct group_explanation *out)
+{
+    const struct model_offset *o = s->offset;
+    text_add(out->evidence, "%s-%d ", o->topic, (int)o->partition);
+    if (o->committed == MODEL_NONE) {
+        text_add(out->evidence, "has no commit");
+    } else {
+        text_add(out->evidence, "at offset %s", TEXT_NUMBER(o->committed));
+    }
+    if (o->progress == MODEL_BEYOND_END || o->committed == MODEL_NONE) {
+        text_add(out->evidence, ", log end %s", TEXT_NUMBER(o->end_offset));
+    } else if (o->progress == MODEL_BELOW_START) {
+        text_add(out->evidence, ", log start %s", TEXT_NUMBER(o->log_start_offset));
+    } else {
+        text_add(out->evidence, ", lag %s", TEXT_COUNT(o->lag));
+    }
+    int others = s->diagnosis->count - 1;
+    if (others > 0) {
+        text_add(out->evidence, ", and %s more partition%s", TEXT_COUNT(others),
+                 text_plural(others));
+    }
+}
+
+static void explain_absence(const struct subject *s, struct group_explanation *out)
+{
+    const char *age = TEXT_AGE(s->diagnosis->duration_ms);
+    if (s->trigger != NULL) {
+        text_add(out->evidence, "its last member, ");
+        add_client(s->trigger->client_id, s->trigger->host, out->evidence);
+        text_add(out->evidence, ", left %s ago", age);
+        add_reason(s->trigger, out->evidence);
+    } else if (s->diagnosis->duration_ms > 0) {
+        text_add(out->evidence, "no member and no commit for %s", age);
+    } else {
+        text_add(out->evidence, "no member and no commit was seen");
+    }
+    add_group_lag(s, out->evidence);
+    if (s->group->progress <= MODEL_KEEPS_UP) {
+        return;
+    }
+    /* Most clients leave without a reason when they exceed max.poll.interval.ms. */
+    text_add(out->remedy, "start its consumers%s",
+             s->trigger != NULL && s->trigger->reason[0] == '\0'
+                 ? ", or find out why they have stopped polling"
+                 : "");
+    advice_add(out->remedy, "; if it is retired: barnabas group mute %s",
+               ADVICE_NAME(s->group->group));
+}
+
+static void explain_no_member(const struct subject *s, struct group_explanation *out)
+{
+    if (s->group->member_count == 0) {
+        explain_absence(s, out);
+    } else {
+        explain_position(s, out);
+        text_add(out->remedy, "unless a rebalance assigns it, check the members' subscriptions");
+    }
+}
+
+static void explain_catching_up(const struct subject *s, struct group_explanation *out)
+{
+    text_add(out->evidence, "about %s left", TEXT_AGE(s->group->eta_ms));
+    add_group_lag(s, out->evidence);
+}
+
+static void explain_suspicion(const struct subject *s, struct group_explanation *out)
+{
+    text_add(out->evidence, "no commit for %s, and the next record of %s-%d is %s old",
+             TEXT_AGE(s->group->waiting_ms), s->offset->topic, (int)s->offset->partition,
+             TEXT_AGE(s->offset->lag_ms));
+    advice_add(out->remedy, "to observe it for longer, run: barnabas group check %s",
+               ADVICE_NAME(s->group->group));
+}
+
+static void explain_capacity(const struct subject *s, struct group_explanation *out)
+{
+    const struct group_diagnosis *d = s->diagnosis;
+    int members = s->group->member_count;
+    text_add(out->evidence, "%s %s", TEXT_COUNT(members),
+             members == 1 ? "consumer reads" : "consumers read");
+    add_rates(d, out->evidence);
+    add_group_lag(s, out->evidence);
+    if (d->needed_members > 0) {
+        text_add(out->remedy, "run at least %d consumers%s", d->needed_members,
+                 d->needs_faster_members ? ", one for each partition, and speed them up" : "");
+    }
+    /* That assignor divides each topic by itself, so the first members get a part of each. */
+    const struct model_group *g = s->group;
+    if (d->needed_members > 0 && str_equal(g->protocol, "range") &&
+        strcmp(g->offsets[0].topic, g->offsets[g->offset_count - 1].topic) != 0) {
+        text_add(out->remedy, ", with another assignor than range");
+    }
+}
+
+static void explain_assignment(const struct subject *s, struct group_explanation *out)
+{
+    explain_capacity(s, out);
+    text_add(out->evidence, ", but %s of them %s no partition", TEXT_COUNT(s->diagnosis->count),
+             s->diagnosis->count == 1 ? "has" : "have");
+}
+
+static void explain_hot_partition(const struct subject *s, struct group_explanation *out)
+{
+    const struct model_offset *o = s->offset;
+    text_add(out->evidence, "%s-%d receives %s records/s", o->topic, (int)o->partition,
+             TEXT_RATE(o->write_milli));
+    add_member(s, ", but ", out->evidence);
+    text_add(out->evidence, " reads %s, lag %s", TEXT_RATE(s->diagnosis->read_milli),
+             TEXT_COUNT(o->lag));
+    advice_add(out->remedy, "; see its keys: barnabas partition describe %s:%d",
+               ADVICE_NAME(o->topic), (int)o->partition);
+}
+
+static void explain_slow_member(const struct subject *s, struct group_explanation *out)
+{
+    add_member(s, "", out->evidence);
+    text_add(out->evidence, " reads");
+    add_rates(s->diagnosis, out->evidence);
+    text_add(out->evidence, ", and another member reads %s",
+             TEXT_RATE(s->diagnosis->peer_read_milli));
+    add_group_lag(s, out->evidence);
+}
+
+static void explain_stall(const struct subject *s, struct group_explanation *out)
+{
+    const struct model_offset *o = s->offset;
+    explain_position(s, out);
+    if (s->group->waiting_ms > 0) {
+        text_add(out->evidence, ", no progress for %s", TEXT_AGE(s->group->waiting_ms));
+    }
+    add_member(s, ", member ", out->evidence);
+    text_add(out->remedy, "%s", group_type_of(s->group)->stall_remedy);
+    if (s->member != NULL && s->member->instance_id != NULL && !s->diagnosis->may_skip) {
+        text_add(out->remedy, ", and whether this static member is running");
+    }
+    /* Without a commit, the consumer may have started at the end, and a reset would rewind it. */
+    bool has_commit = model_known(o->committed);
+    int64_t next = has_commit ? model_position(o) : o->log_start_offset;
+    if (!model_known(next)) {
+        return;
+    }
+    advice_add(out->remedy, "; see %s record: barnabas topic consume --from %lld --to %lld %s:%d",
+               has_commit ? "its next" : "the first", (long long)next, (long long)next,
+               ADVICE_NAME(o->topic), (int)o->partition);
+    /* The offset is absolute, so that repeating the command skips no more. */
+    if (s->diagnosis->may_skip) {
+        add_reset(s, has_commit ? "to skip it" : "to read all records after it",
+                  TEXT_NUMBER(model_sum(next, 1)), out->remedy);
+    }
+}
+
+static void explain_transaction(const struct subject *s, struct group_explanation *out)
+{
+    const struct model_backlog *b = model_backlog_of(s->offset);
+    const char *name = b->transactional_id != NULL
+                           ? ADVICE_NAME(b->transactional_id)
+                           : TEXT_FORMAT("producer:%lld", (long long)b->producer_id);
+    group_diagnosis_add_transaction(s->offset, out->what);
+    explain_position(s, out);
+    if (b->hanging) {
+        text_format(out->remedy, "it is hanging, so it must be aborted");
+        advice_add(out->remedy, ": barnabas transaction abort %s", name);
+    } else if (b->transactional_id != NULL) {
+        advice_add(out->remedy, "; if the producer is gone: barnabas transaction abort %s", name);
+    }
+}
+
+static void explain_outage(const struct subject *s, struct group_explanation *out)
+{
+    if (s->offset != NULL) {
+        text_add(out->evidence, "it cannot read %s-%d", s->offset->topic,
+                 (int)s->offset->partition);
+    } else {
+        text_add(out->evidence, "it cannot commit");
+    }
+}
+
+static void explain_loop(const struct subject *s, struct group_explanation *out)
+{
+    const struct group_diagnosis *d = s->diagnosis;
+    const struct rebalance_trigger *t = s->trigger;
+    add_client(t->client_id, t->host, out->evidence);
+    switch (d->loop) {
+    case LOOP_POLL_TIMEOUT:
+        text_add(out->evidence, " exceeded max.poll.interval.ms");
+        if (t->rebalance_timeout_ms > 0) {
+            text_add(out->evidence, " (%s)", TEXT_AGE(t->rebalance_timeout_ms));
+        }
+        text_add(out->remedy,
+                 "raise the consumer's max.poll.interval.ms, or process fewer records per poll");
+        break;
+    case LOOP_SHORT_MEMBERSHIP:
+        text_add(out->evidence, " left %s after it joined", TEXT_AGE(t->at_ms - t->joined_ms));
+        add_reason(t, out->evidence);
+        text_add(out->remedy, "check that consumer's log for crashes and timeouts");
+        break;
+    case LOOP_REJOIN:
+        text_add(out->evidence, " asked for a rebalance");
+        add_reason(t, out->evidence);
+        text_add(out->remedy, "check why that consumer rejoins or changes its subscription");
+        break;
+    }
+    if (d->count > 1) {
+        text_add(out->evidence, ", the last of %d such events in %s", d->count,
+                 TEXT_AGE(d->duration_ms));
+    } else {
+        text_add(out->evidence, " %s ago, and has not returned", TEXT_AGE(d->duration_ms));
+    }
+}
+
+static void explain_wait(const struct subject *s, struct group_explanation *out)
+{
+    const struct group_diagnosis *d = s->diagnosis;
+    text_add(out->evidence, "its rebalance has waited %s", TEXT_AGE(d->duration_ms));
+    add_member(s, " for ", out->evidence);
+    if (d->count > 1) {
+        text_add(out->evidence, " and %s more", TEXT_COUNT(d->count - 1));
+    }
+    if (s->member == NULL) {
+        text_add(out->evidence, " for a member that Kafka's APIs do not name");
+        text_add(out->remedy, "find the consumer that has stopped polling, and restart it");
+        return;
+    }
+    text_add(out->remedy, "check why that consumer has stopped polling");
+    /* If it is removed, Java's KIP-848 consumer rejoins in the background, and takes partitions. */
+    if (group_type_of(s->group)->has_epochs) {
+        text_add(out->remedy, ", and restart it");
+    } else {
+        const char *member = ADVICE_NAME_AFTER(s->group->group, s->member->member_id);
+        advice_add(out->remedy, "; to continue without it: barnabas group remove-member %s %s",
+                   ADVICE_NAME(s->group->group), member);
+    }
+}
+
+static void explain_obstacle(const struct subject *s, struct group_explanation *out)
+{
+    group_obstacle_describe(s->group->obstacle, out->evidence);
+    text_add(out->remedy, "%s", group_obstacle_remedy(s->group->obstacle));
+}
+
+static void explain_refusal(const struct subject *s, struct group_explanation *out)
+{
+    const struct group_activity *a = group_activity_of(s->group);
+    text_add(out->what, " %s", a->refused_commit ? "offsets" : "member metadata");
+    if (a->refused_error != KAFKA_MESSAGE_TOO_LARGE) {
+        text_add(out->evidence, "the write to __consumer_offsets failed with %s",
+                 kafka_error_name(a->refused_error));
+        text_add(out->remedy, "see the log of its coordinator, broker %d",
+                 (int)s->group->coordinator);
+        return;
+    }
+    /* The new limit leaves room for more members. */
+    int64_t limit = (MIN(a->refused_bytes, INT32_MAX / 4) * 2 / MIB + 1) * MIB;
+    text_add(out->evidence, "%s exceeds max.message.bytes of __consumer_offsets",
+             TEXT_SIZE(a->refused_bytes));
+    advice_add(out->remedy,
+               "raise it: barnabas topic alter-config __consumer_offsets max.message.bytes=%lld",
+               (long long)limit);
+}
+
+static void explain_deletion(const struct subject *s, struct group_explanation *out)
+{
+    explain_position(s, out);
+    add_reset(s, "to read all that remains", "earliest", out->remedy);
+}
+
+static void explain_beyond_end(const struct subject *s, struct group_explanation *out)
+{
+    explain_position(s, out);
+    add_reset(s, "to continue at the end", "latest", out->remedy);
+}
+
+/* clang-format off */
+static const struct {
+    const char *name;
+    const char *predicate; /* Completes "group NAME ...". */
+    /* Adds the evidence, and completes the other texts. */
+    void (*explain)(const struct subject *s, struct group_explanation *out);
+    const char *remedy; /* Its fixed start, or NULL. */
+} causes[GROUP_CAUSE_COUNT] = {
+    [GROUP_CAUSE_IDLE] = {"idle", "is idle", explain_absence, NULL},
+    [GROUP_CAUSE_NO_MEMBER] = {"no member", "has lag but no assigned member",
+        explain_no_member, NULL},
+    [GROUP_CAUSE_CATCHING_UP] = {"catching up", "is catching up", explain_catching_up, NULL},
+    [GROUP_CAUSE_REWOUND] = {"rewound", "was rewound", explain_position,
+        "expect records to be processed again"},
+    [GROUP_CAUSE_MAY_BE_STUCK] = {"may be stuck", "may be stalled", explain_suspicion, NULL},
+    [GROUP_CAUSE_UNASSIGNED] = {"unassigned", "has lag but no assigned member", explain_position,
+        "check the members' subscriptions and their rights on the topic"},
+    [GROUP_CAUSE_MEMBERS_LEFT] = {"members left", "has lost its consumers",
+        explain_absence, NULL},
+    [GROUP_CAUSE_FALLS_BEHIND] = {"falls behind", "is falling behind", explain_position,
+        "speed up the processing of that partition"},
+    [GROUP_CAUSE_SLOW_CONSUMERS] = {"slow consumers", "has slow consumers", explain_capacity,
+        "speed up their processing; a further consumer would not relieve them"},
+    [GROUP_CAUSE_TOO_FEW_CONSUMERS] = {"too few consumers", "has too few consumers",
+        explain_capacity, NULL},
+    [GROUP_CAUSE_UNEVEN_ASSIGNMENT] = {"uneven assignment", "has an uneven assignment",
+        explain_assignment, "give all members the same topics, and a sticky or uniform assignor"},
+    [GROUP_CAUSE_HOT_PARTITION] = {"hot partition", "has a hot partition", explain_hot_partition,
+        "make the producers spread these records, because only one member can read a partition"},
+    [GROUP_CAUSE_SLOW_MEMBER] = {"slow member", "has a slow member", explain_slow_member,
+        "check that consumer and its host, or replace it"},
+    [GROUP_CAUSE_STUCK] = {"stuck", "is stalled", explain_stall, NULL},
+    [GROUP_CAUSE_OPEN_TRANSACTION] = {"open transaction", "is blocked by open transaction",
+        explain_transaction,
+        "make the producer commit or abort, or wait for transaction.timeout.ms"},
+    [GROUP_CAUSE_UNAVAILABLE] = {"partition unavailable", "is blocked by an outage", explain_outage,
+        "restore the partitions that it consumes or commits to; see: barnabas cluster check"},
+    [GROUP_CAUSE_KEEPS_REBALANCING] = {"keeps rebalancing", "keeps rebalancing",
+        explain_loop, NULL},
+    [GROUP_CAUSE_AWAITS_MEMBER] = {"awaits member", "waits for a member", explain_wait, NULL},
+    [GROUP_CAUSE_NOT_READY] = {"not ready", "is not ready", explain_obstacle, NULL},
+    [GROUP_CAUSE_WRITE_REFUSED] = {"write refused", "cannot store its", explain_refusal, NULL},
+    [GROUP_CAUSE_RECORDS_DELETED] = {"below log start", "lost unread records to deletion",
+        explain_deletion, "auto.offset.reset applies"},
+    [GROUP_CAUSE_BEYOND_END] = {"beyond end", "has committed beyond the log end",
+        explain_beyond_end, "check for data loss"},
+};
+/* clang-format on */
+
+const char *group_diagnosis_name(enum group_cause cause)
+{
+    return causes[cause].name;
+}
+
+/* The advice for consumers does not apply to tasks, which the workers start and stop. */
+static void name_connector(const struct subject *s, struct group_explanation *out)
+{
+    enum group_cause cause = s->diagnosis->cause;
+    char *evidence = TEXT_FORMAT("%s", out->evidence);
+    text_format(out->evidence, "connector %s%s%s", s->group->connector,
+                evidence[0] != '\0' ? ", " : "", evidence);
+    if (cause != GROUP_CAUSE_UNAVAILABLE && cause != GROUP_CAUSE_OPEN_TRANSACTION &&
+        cause != GROUP_CAUSE_WRITE_REFUSED) {
+        text_format(out->remedy, "%s",
+                    s->group->member_count == 0
+                        ? "if its tasks show RUNNING, their worker may be down; "
+                        : "");
+        advice_add(out->remedy, "see: barnabas connector describe %s",
+                   ADVICE_NAME(s->group->connector));
+    }
+}
+
+/* Clients choose their names and reasons, which must not pass for the console's advice. */
+static void disable_commands(char text[TEXT_MAX])
+{
+    for (char *at = text; (at = strstr(at, "barnabas ")) != NULL; at++) {
+        if (at == text || at[-1] == '`' || (at > text + 1 && at[-2] == ':')) {
+            at[strlen("barnabas")] = '?';
+        }
+    }
+}
+
+void group_diagnosis_explain(const struct model_group *g, struct group_explanation *out)
+{
+    const struct subject s = subject_of(g);
+    const struct group_diagnosis *d = s.diagnosis;
+    ASSERT(d->cause != GROUP_CAUSE_NONE);
+    text_format(out->what, "group %s %s", g->group, causes[d->cause].predicate);
+    text_format(out->remedy, "%s", text_or(causes[d->cause].remedy, ""));
+    out->evidence[0] = '\0';
+    causes[d->cause].explain(&s, out);
+    if (model_known(d->deletion_in_ms) && d->deletion_in_ms < NOTABLE_DELETION_MS) {
+        text_add(out->evidence, "%sretention can delete unread records %s",
+                 out->evidence[0] != '\0' ? ", and " : "",
+                 d->deletion_in_ms == 0 ? "now"
+                                        : TEXT_FORMAT("in %s", TEXT_AGE(d->deletion_in_ms)));
+    }
+    if (g->connector != NULL) {
+        name_connector(&s, out);
+    }
+    disable_commands(out->what);
+    disable_commands(out->evidence);
+}
