@@ -1,4 +1,4 @@
-"""Checks that the relative links and repository paths in Markdown files exist."""
+"""Checks that the relative links and repository paths in Markdown files exist, and that the README stays short."""
 
 import glob
 import os
@@ -10,6 +10,8 @@ LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 CODE_SPAN = re.compile(r"`([^`]+)`")
 REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|findings|tests)/[\w./*@-]*")
 CREATED_BY_THE_READER = {"tests/integration/test_example.py"}
+CODE_BLOCK = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
+README_MAX_WORDS = 850  # About five minutes of reading.
 
 
 def anchor_of(heading):
@@ -60,4 +62,10 @@ def check_contents(tree):
                 listed.update(anchor for link, anchor in LINK.findall(line) if not link)
 
 
-CHECKS = [check_links, check_paths, check_contents]
+def check_readme_length(tree):
+    if "README.md" in tree.files and (words := len(CODE_BLOCK.sub("", tree.text("README.md")).split())) > README_MAX_WORDS:
+        yield Finding("readme-length", "README.md", 1, f"the README has {words} words outside its code blocks",
+                      f"move details to a guide, so that at most {README_MAX_WORDS} remain")
+
+
+CHECKS = [check_links, check_paths, check_contents, check_readme_length]

@@ -344,6 +344,12 @@ class LintTest(unittest.TestCase):
                                 "`broker/missing.c`\n```sh\nconf/missing.sh --help\n```\n")
         self.expect(("path", "README.md", 2), ("path", "README.md", 4))
 
+    def test_readme_length(self):
+        self.write("README.md", "word\n" * 850 + "```sh\nnot counted\n```\n")
+        self.expect()
+        self.write("README.md", "word\n" * 851)
+        self.expect(("readme-length", "README.md", 1))
+
     def test_top_level(self):
         self.write("notes.txt", "x\n")
         self.expect(("top-level", "notes.txt", 1))

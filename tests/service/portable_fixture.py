@@ -35,9 +35,9 @@ def debian_archive(suite):
     return subprocess.check_output(['bash', '-c', script, '-', suite, *packages, 'libnss-myhostname'], cwd=ROOT, text=True).splitlines()[-1]
 
 
-def readme_commands(heading):
+def documented_commands(page, heading):
     """Returns the commands of the first `console` block of a section."""
-    block = (ROOT / 'README.md').read_text().split('\n## %s\n' % heading)[1].split('```console\n')[1].split('```')[0]
+    block = (ROOT / page).read_text().split('\n## %s\n' % heading)[1].split('```console\n')[1].split('```')[0]
     return [command.strip() for command in re.split(r'(?m)^\$ ', block.replace('\n> ', '\n'))[1:]]
 
 

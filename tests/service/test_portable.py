@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.service.portable_fixture import TREE, Root, find_package, readme_commands, unpack
+from tests.service.portable_fixture import TREE, Root, documented_commands, find_package, unpack
 from tests.support.certificates import Authority, openssl
 from tests.support.cluster import free_port_range, read, wait_for
 from tests.support.s3_server import ACCESS_KEY, BUCKET, REGION, SECRET_KEY, S3Server
@@ -121,8 +121,8 @@ def test_the_readme_links_to_the_guides_in_the_tarball(tmp_path):
     assert links and not [link for link in links if not (tmp_path / link).exists()]
 
 
-def test_the_readme_shows_a_record_after_four_commands():
-    root, commands = Root('bullseye'), readme_commands('Try it')
+def test_the_guide_shows_a_record_after_four_commands():
+    root, commands = Root('bullseye'), documented_commands('broker/docs/installing.md', 'The tarball')
     assert len(commands) <= 4
     shutil.rmtree(root.path / 'links')
     shutil.copy(find_package(), root.path / 'home')

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from tests.service import debian_hosts
-from tests.service.portable_fixture import debian_archive, find_package, readme_commands, unpack
+from tests.service.portable_fixture import debian_archive, documented_commands, find_package, unpack
 from tests.support.programs import ROOT
 
 pytestmark = [pytest.mark.long, pytest.mark.portable, pytest.mark.root]
@@ -27,7 +27,7 @@ def make_newer_tree(host):
 
 def test_the_readmes_cluster_from_the_tarball():
     site = Site(debian_archive('bullseye'), 3)
-    site.shell('\n'.join([readme_commands('Try it')[0], *readme_commands('Run a real cluster'), 'barnabas topic produce orders paid']))
+    site.shell('\n'.join([*documented_commands('README.md', 'Run a real cluster'), 'barnabas topic produce orders paid']))
     host, set_up = site.hosts[1], 'barnabas-*/bin/barnabasd setup host1'
     pid = host.unit_property('MainPID')
     site.shell('scp -rp barnabas-*.tar.gz prod/host1 host1:')
