@@ -217,7 +217,7 @@ static bool parse_key(enum stored_key_kind kind, const char *key, struct stored_
     return is_valid && *at == '\0';
 }
 
-static bool is_unversioned(const char *text)
+bool stored_text_is_unversioned(const char *text)
 {
     return text != NULL && !starts_with(text, VERSION_PREFIX);
 }
@@ -227,7 +227,7 @@ static enum stored_status decode_value(const struct stored_row *row, struct aren
 {
     const struct stored_table_def *def = &stored_table_defs[row->table];
     bool is_decoded = false;
-    if (is_unversioned(row->text)) {
+    if (stored_text_is_unversioned(row->text)) {
         is_decoded =
             unversioned_row_decode(row->table, def->schema, row->key, row->text, arena, value);
     } else {
@@ -285,7 +285,8 @@ const char *stored_row_encode(enum stored_table table, const void *value, struct
 
 const char *stored_resource_of(enum stored_table table, const char *text)
 {
-    return stored_table_defs[is_unversioned(text) ? unversioned_row_host_of(table) : table]
+    return stored_table_defs[stored_text_is_unversioned(text) ? unversioned_row_host_of(table)
+                                                              : table]
         .resource;
 }
 
@@ -296,6 +297,6 @@ enum stored_table stored_table_of(struct wire_str resource, const char *key, con
     if (at < 0) {
         return STORED_TABLE_COUNT;
     }
-    return is_unversioned(text) ? unversioned_row_table_of((enum stored_table)at, key)
-                                : (enum stored_table)at;
+    return stored_text_is_unversioned(text) ? unversioned_row_table_of((enum stored_table)at, key)
+                                            : (enum stored_table)at;
 }

@@ -113,6 +113,8 @@ struct stored_row {
     int64_t number;
 };
 
+/* Returns true if an encoded value lacks the version prefix. It is then malformed. */
+bool stored_text_is_unversioned(const char *text);
 /* Checks a key and an encoded value, which may be any text. The result borrows both. */
 struct stored_row stored_row_parse(enum stored_table table, const char *key, const char *text);
 /* Decodes a row into `value`, a struct of the table's schema, which then points only into `arena`.

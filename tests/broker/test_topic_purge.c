@@ -103,7 +103,6 @@ static const char *status(void)
     struct list_deleted_topics_request request = {.name = WIRE_STR_NULL, .includes_purges = true};
     const struct list_deleted_topics_response *list =
         call_at(1, WIRE_LIST_DELETED_TOPICS, 0, &request);
-    assert_true(list->confirms_purges);
     return list->topics.count > 0 ? list->topics.items->purge_status.data : "finished";
 }
 

@@ -92,8 +92,8 @@ static const struct sample {
     {" acls.host ", .texts = {"*"}},
     {" values.key quotas.key ", .texts = {"producer_byte_rate"}},
     {" log_dir ", .texts = {"/d0", "/d1"}},
-    {" mechanism is_backed_up is_owner knows_points topic_count group_count acl_count quota_count "
-     "replication_factor ",
+    {" mechanism is_backed_up is_owner topic_count group_count acl_count quota_count "
+     "replication_factor default_access ",
      .numbers = {1, 1}},
     {" partition_count ", .numbers = {2, 2}},
     {" resource_type ", .numbers = {2, 4}},

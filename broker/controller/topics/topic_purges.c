@@ -392,8 +392,6 @@ void topic_purges_list(struct controller *controller, struct api_call *call)
     const struct image *image = controller->image;
     const struct list_deleted_topics_request *request = call->request;
     struct list_deleted_topics_response *response = call->response;
-    ASSERT(!response->confirms_purges); /* The response has space for each purge only once. */
-    response->confirms_purges = true;
     FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
         topic->source = describe_source(image, &topic->topic_id, call->arena);
         topic->borrows = borrows_segments(image, &topic->topic_id);

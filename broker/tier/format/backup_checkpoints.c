@@ -232,11 +232,8 @@ enum err backup_find_checkpoint(const struct remote_call *call,
                                 struct checkpoint_search *search, struct arena *arena,
                                 struct err_text *text)
 {
-    bool has_ranges = newest->checkpoint_id > 0;
-    if (newest->time_ms > 0 &&
-        is_candidate(search, newest->checkpoint_id,
-                     has_ranges ? newest->changed_ms : newest->time_ms) &&
-        (!has_ranges || check_cuts(search, newest))) {
+    if (newest->time_ms > 0 && is_candidate(search, newest->checkpoint_id, newest->changed_ms) &&
+        check_cuts(search, newest)) {
         search->found = *newest;
         return ERR_NONE;
     }

@@ -3,8 +3,8 @@
  * Happy path: a description has the inherited values that are not built in, so every other setting
  * had its built-in default.
  *
- * Failure modes: release 0.10.0 saved no inherited settings. Its topics get the restoring cluster's
- * defaults, and the count of expired records protects them. */
+ * Failure modes: if no intact description has the inherited settings, a topic gets the restoring
+ * cluster's defaults, and the count of expired records protects it. */
 #include "broker/tier/format/backup_settings.h"
 
 #include "broker/config/broker_config.h"
@@ -22,7 +22,7 @@ struct backup_settings backup_settings_copy(const struct broker_settings *bs, st
     return copy;
 }
 
-/* One setting is always saved, because an empty list would look like one of release 0.10.0. */
+/* One setting is always saved, because an empty list means that the settings are unknown. */
 static bool is_saved(const struct topic_default *setting)
 {
     return !str_equal(setting->value, setting->built_in) ||

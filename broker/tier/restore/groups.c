@@ -74,7 +74,7 @@ static void plan_groups(struct restored_groups *out, const restored_topic *topic
         next->offset =
             MAX(next->offset, range != NULL && !next->is_outdated ? range->start_offset : 0);
         int64_t *from = &out->from_offsets[next->partition];
-        if (checkpoint->checkpoint_id != 0 && (*from < 0 || next->offset < *from)) {
+        if (*from < 0 || next->offset < *from) {
             *from = next->offset;
         }
         out->items[count++] = *next;

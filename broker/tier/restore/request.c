@@ -157,6 +157,8 @@ enum err restore_read_cluster(const struct remote_call *call, const restored_top
     enum err e = backup_read(call, &source, cluster, &problems, arena, text);
     if (e != ERR_NONE) {
         *cluster = (struct backup_cluster){0};
+    } else if (backup_check_format(cluster, text) != ERR_NONE) {
+        return ERR_INVALID;
     } else if (problems.count > 0) {
         e = ERR_FAIL(text, ERR_CORRUPT, "%s", problems.items[0].message.data);
     }
@@ -216,8 +218,7 @@ static enum err plan_offsets(struct restore_request *r, const struct remote_call
         return ERR_NONE;
     }
     r->topic.checkpoint_id = r->body.checkpoint_id;
-    bool is_old_backup = newest->time_ms > 0 && newest->checkpoint_id == 0;
-    if (r->topic.checkpoint_id == 0 && (!is_old_backup || r->topic.at_ms > 0)) {
+    if (r->topic.checkpoint_id == 0) {
         RETURN_IF_ERROR(choose_checkpoint(r, call, newest, text));
     }
     return restore_plan_groups(call, &r->topic, newest, NULL, &r->groups, &r->arena, text);

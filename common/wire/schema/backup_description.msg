@@ -11,7 +11,7 @@ data backup_header versions 0 flexible 0- key 20000
   sequence int64 0-
   writer_id int64 0- tag 10600 0-  # See struct backup_cursor.
 
-# The untagged fields are the newest restore point, which is all that a backup of release 0.10.0 has.
+# The untagged fields are the newest restore point.
 data backup_partition versions 0 flexible 0- key 20001
   time_ms int64 0-
   topic string 0-  # As in the keys of the segments.
@@ -89,15 +89,15 @@ data backup_partition versions 0 flexible 0- key 20001
   unread_since_ms int64 0- tag 10007 0-  # When that was, as long as their segments are kept. Otherwise 0.
   unread_records int8 0- tag 10008 0-  # enum backup_unread_records
   file_history_ms int64 0- tag 10009 0-  # The static remote.backup.history.ms of the last leader that had one.
-  # The epoch of the record at metadata_offset, or 0 in 0.11.0, and its quorum_epoch_checksum().
+  # The epoch of the record at metadata_offset, and its quorum_epoch_checksum().
   metadata_epoch int32 0- tag 10490 0-
   epoch_checksum int64 0- tag 10491 0-
   timeline int32 0- tag 10492 0-  # See backup_timeline_epoch(). Readers take it from the names of the versions.
-  # See struct history_setting. They are 0 in 0.11.0.
+  # See struct history_setting.
   history_ms int64 0- tag 10600 0-
   former_history_ms int64 0- tag 10601 0-
   former_until_ms int64 0- tag 10602 0-
-  # See struct retention_limits. They are 0 in 0.11.0.
+  # See struct retention_limits.
   retention_ms int64 0- tag 10603 0-
   retention_bytes int64 0- tag 10604 0-
   is_uncompacted bool 0- tag 10605 0-
@@ -143,7 +143,7 @@ data backup_cluster versions 0 flexible 0- key 20002
       entity_name string 0- null 0-
     key string 0-
     value float64 0-
-  rows []row 0- tag 10000 0-  # Of the stored tables that are backed up, in either format.
+  rows []row 0- tag 10000 0-  # Of the stored tables that are backed up.
     table string 0-
     key string 0-
     text string 0-
@@ -159,7 +159,7 @@ data backup_cluster versions 0 flexible 0- key 20002
     topic_id uuid 0-
     partition_count int32 0-
     deleted_ms int64 0-
-  # See broker/tier/format/backup_checkpoints.h. The id rises when the content changes. It is 0 in 0.10.0.
+  # See broker/tier/format/backup_checkpoints.h. The id is positive, and rises when the content changes.
   checkpoint_id int64 0- tag 10050 0-
   changed_ms int64 0- tag 10051 0-  # The time of the first description with this id.
   ranges []range 0- tag 10052 0-  # Of the backed-up partitions, by topic id and partition.

@@ -42,7 +42,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     message string 0-  # Complete: it names the object.
 
   clusters []cluster 0-  # All that have written under the prefix, possibly including this one.
-    cluster_id string 0-  # With a random suffix, unless Apache Kafka or 0.9.0 created the cluster.
+    cluster_id string 0-  # With a random suffix, unless Apache Kafka created the cluster.
     time_ms int64 0-  # Of its description, or -1 if none is intact. The counts are then 0.
     is_owner bool 0-
     is_own bool 0-  # It is the cluster that answers.
@@ -133,10 +133,10 @@ response describe_backup_response versions 0 flexible 0- key 20005
     value string 0-
     default_value string 0- null 0-  # In the cluster that answers.
   transfer int8 0- tag 10004 0-  # BACKUP_PARTITIONS: enum backup_transfer
-  knows_points bool 0- tag 10010 0-  # Always true. The console of release 0.11.0 requires it.
+  # Tag 10010 is retired.
   # One entry: the newest group offsets with which no application skips a record of the cuts.
   checkpoints []checkpoint 0- tag 10050 0-
-    checkpoint_id int64 0-  # For RestoreTopic. BACKUP_NO_CHECKPOINT, or 0 for the offsets of 0.10.0.
+    checkpoint_id int64 0-  # For RestoreTopic. It can be BACKUP_NO_CHECKPOINT.
     time_ms int64 0-  # When they were saved, or -1.
     group_count int32 0-
     limiting_cut int32 0-  # The index of the cut that rules out newer offsets, or -1.

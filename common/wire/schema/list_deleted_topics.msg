@@ -40,5 +40,5 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     # With includes_backups: the partitions whose final upload was not confirmed before the deletion.
     incomplete_partition_count int32 0- tag 10240 0-
   backup_history_ms int64 0- tag 10000 0-  # How long the restore points of the live topic `name` would be kept.
-  confirms_purges bool 0- tag 10220 0-  # includes_purges was understood, so a purge that is not listed has finished. The console of 0.11.0 requires it.
+  # Tag 10220 is retired.
   renamed_tiered_count int32 0- tag 10230 0-  # The live tiered topics whose remote segments have another name.

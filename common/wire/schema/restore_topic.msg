@@ -12,7 +12,7 @@
 #   THROTTLING_QUOTA_EXCEEDED  the broker is busy with other such requests; try again
 #   UNSUPPORTED_VERSION        the cluster has a node of Apache Kafka or of an older release
 #   TOPIC_ALREADY_EXISTS, and the other errors of CreateTopics
-# Version 1 equals version 0. The console of release 0.11.0 requires it.
+# Version 1 equals version 0.
 request restore_topic_request versions 0-1 flexible 0- key 20006
   key_prefix string 0- null 0- default null  # Null selects this cluster's.
   cluster_id string 0-

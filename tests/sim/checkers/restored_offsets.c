@@ -136,7 +136,7 @@ void restored_offsets_plan(struct simulation *run, const struct remote_call *cal
     }
     add_offsets(plan, &search.found, &search.found);
     add_offsets(plan, &newest, &search.found);
-    FOR_EACH(resumed, plan->offsets, search.found.checkpoint_id != 0 ? plan->offset_count : 0) {
+    FOR_EACH(resumed, plan->offsets, plan->offset_count) {
         int64_t *from = &from_offsets[resumed->partition];
         *from = *from < 0 ? resumed->offset : MIN(*from, resumed->offset);
     }

@@ -84,8 +84,6 @@ static void the_newest_reached_checkpoint_is_chosen(void **state)
     memory_store_match("*03-*")->content.data[20] ^= 1;
     assert_int_equal(choose(point_at(29), 0), 2);
     assert_non_null(strstr(search.problem.text, memory_store_match("*03-*")->key));
-    newest.checkpoint_id = 0; /* As release 0.10.0 writes it. */
-    assert_int_equal(choose(point_at(9), 0), 0);
 }
 
 static void an_unknown_outcome_lowers_the_cut(void **state)

@@ -298,7 +298,8 @@ static void topics_are_found_without_the_cluster_description(void **state)
     struct backup_cluster_topic other = {
         .name = wire_str("other"), .topic_id = uuid_from_number(8), .partition_count = 1};
     for (int64_t time_ms = 0; time_ms <= 100000; time_ms += 100000) {
-        write_cluster((struct backup_cluster){.time_ms = time_ms, .topics = {&other, 1}});
+        write_cluster(
+            (struct backup_cluster){.checkpoint_id = 1, .time_ms = time_ms, .topics = {&other, 1}});
         describe(BACKUP_TOPICS, KAFKA_NONE, 0);
         assert_int_equal(response.topics.count, 2);
         assert_true(wire_str_is(response.topics.items[1].name, "orders"));
@@ -356,7 +357,8 @@ static void pages_are_bounded_and_complete(void **state)
     }
     struct backup_cluster_topic topic = {
         .name = partition.topic, .topic_id = orders.topic_id, .partition_count = PARTITIONS};
-    write_cluster((struct backup_cluster){.topics = {&topic, 1}, .groups = {groups, GROUPS}});
+    write_cluster((struct backup_cluster){
+        .checkpoint_id = 1, .topics = {&topic, 1}, .groups = {groups, GROUPS}});
     int seen = 0;
     for (; request.cursor >= 0; request.cursor = response.next_cursor) {
         describe(BACKUP_GROUPS, KAFKA_NONE, 0);
@@ -375,6 +377,25 @@ static void pages_are_bounded_and_complete(void **state)
     assert_int_equal(seen, PARTITIONS);
 }
 
+/* Source: the descriptions of commits 2d7334c5 (0.10.0) and aa0217ae (0.11.0). */
+static void an_obsolete_format_is_refused(UNUSED void **state)
+{
+    struct backup_cluster_row row = {wire_str("policies"), wire_str("a partitions"),
+                                     wire_str("1..4")};
+    const struct backup_cluster obsolete[] = {{.checkpoint_id = 0},
+                                              {.checkpoint_id = 1, .rows = {&row, 1}}};
+    FOR_EACH(cluster, obsolete, ARRAY_LENGTH(obsolete)) {
+        write_cluster(*cluster);
+        describe(BACKUP_TOPICS, KAFKA_INVALID_REQUEST, 0);
+        assert_non_null(strstr(response.error_message.data, "into a cluster of release 0.12.0"));
+        describe(BACKUP_CLUSTERS, KAFKA_NONE, 0);
+        assert_int_equal(response.clusters.count, 1);
+    }
+    row.text = wire_str("@v0:05312e2e3400");
+    write_cluster(obsolete[1]);
+    describe(BACKUP_ROWS, KAFKA_NONE, 0);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -387,6 +408,7 @@ TEST_MAIN()
         TEST(the_preview_names_bad_objects),
         TEST(gaps_are_reported),
         TEST(topics_are_found_without_the_cluster_description),
+        TEST(an_obsolete_format_is_refused),
         TEST(a_damaged_backup_is_not_an_empty_topic),
         TEST(offsets_that_a_log_cannot_have_are_invalid),
         TEST(pages_are_bounded_and_complete),

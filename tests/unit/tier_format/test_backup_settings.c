@@ -103,7 +103,7 @@ static void inherited_settings_that_differ_become_overrides(UNUSED void **state)
     }
 }
 
-static void retention_is_counted_for_a_backup_of_0_10(UNUSED void **state)
+static void retention_is_counted_without_saved_settings(UNUSED void **state)
 {
     static const struct {
         struct scenario scenario;
@@ -137,7 +137,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(inherited_settings_that_differ_become_overrides),
-        cmocka_unit_test(retention_is_counted_for_a_backup_of_0_10),
+        cmocka_unit_test(retention_is_counted_without_saved_settings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
