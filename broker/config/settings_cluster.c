@@ -154,9 +154,6 @@ const struct setting_def table_cluster[] = {
     NUMBER("metadata.slice.max.items", INT, "500", 1, INT32_MAX, "", IMPLEMENTED, OURS | UNLISTED,
            "The number of records, partitions or elements of a request that the node handles for "
            "one metadata change before it serves other clients again."),
-    NUMBER("metadata.upgrade.delay.ms", LONG, "60000", 0, INT64_MAX / 2, "ms", IGNORED,
-           SETTING_DYNAMIC_CLUSTER | OURS | UNLISTED,
-           "Only release 0.11.0 uses this setting, to keep the way back to 0.10.0 open."),
     NUMBER("node.id", INT, "1", 0, INT32_MAX, "", IMPLEMENTED, 0,
            "The id of this node, which must be unique among all brokers and controllers of the "
            "cluster."),

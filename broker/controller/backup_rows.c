@@ -95,7 +95,7 @@ static void keep_topic_history(const struct controller *controller, const struct
         struct stored_purge row = read_purge_row(image, &topic->id, &arena);
         row.kept_until_ms = MAX(row.kept_until_ms, env_retention_start_ms(controller->env) +
                                                        configured_history_ms(controller, topic));
-        stored_table_put(records, image, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+        stored_table_put(records, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
     }
 }
 
@@ -236,8 +236,7 @@ void backup_rows_keep_deleted(const struct controller *controller, const struct 
                                         .deleted_by = deleted_by,
                                         .incomplete_partition_count = incomplete_count,
                                         .partition_count = topic->partition_count};
-    stored_table_put(records, controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id),
-                     &row);
+    stored_table_put(records, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id), &row);
 }
 
 void backup_rows_on_heartbeat(struct controller *controller,
@@ -255,7 +254,7 @@ void backup_rows_on_heartbeat(struct controller *controller,
         }
         room--;
         stored_table_put(
-            records, image, STORED_DELETED_BACKUPS, UUID_TEXT(id),
+            records, STORED_DELETED_BACKUPS, UUID_TEXT(id),
             &(struct stored_deleted_backup){.expires_ms = BACKUP_LOST_EXPIRY_MS,
                                             .deleted_ms = env_retention_start_ms(controller->env),
                                             .name = topic->name,
@@ -333,7 +332,7 @@ static enum kafka_error check_purge(const struct controller *controller,
 {
     const struct image *image = controller->image;
     int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
-                                            BARNABAS_LEVEL_0_11);
+                                            BARNABAS_LEVEL_0_12);
     if (older >= 0) {
         return ERR_FAIL(
             text, KAFKA_UNSUPPORTED_VERSION,
@@ -391,7 +390,7 @@ void purge_backup_handle(struct controller *controller, struct api_call *call,
     response->borrowers = wire_str(backup_rows_name_borrowers(
         &controller->restore_sources, image, &topic->id, topic->partition_count, call->arena));
     if (!request->validate_only) {
-        stored_table_put(records, image, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+        stored_table_put(records, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
         audit_about_topic(&controller->audit, topic->name);
         controller_audit(
             controller, call, "purged the earlier restore points of topic %s%s", topic->name,

@@ -1,7 +1,8 @@
 /* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868).
- * A cluster that other software created gets only the row STORED_KEY_VERSIONED. */
+ * A cluster that other software created gets only the row STORED_KEY_OLDEST_RELEASE. */
 #include "broker/config/broker_config.h"
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/release_level.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/adoption.h"
@@ -22,11 +23,12 @@ static void abort_open_transaction(const struct controller *controller, struct r
              "controller: aborting a metadata transaction left open by the previous controller");
 }
 
-static void require_versioned_rows(const struct controller *controller, struct record_list *records)
+static void store_oldest_release(const struct controller *controller, struct record_list *records)
 {
-    if (!stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED)) {
-        stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED,
-                                env_timestamp_ms(controller->env));
+    if (stored_table_number(controller->image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE) <
+        BARNABAS_LEVEL_OLDEST) {
+        stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE,
+                                BARNABAS_LEVEL_OLDEST);
     }
 }
 
@@ -51,7 +53,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         abort_open_transaction(controller, records);
     }
     if (image_feature_level(image, "metadata.version") > 0) {
-        require_versioned_rows(controller, records);
+        store_oldest_release(controller, records);
         return;
     }
     WIRE_MESSAGE(begin_transaction_record, begin);
@@ -77,14 +79,13 @@ void bootstrap_records(struct controller *controller, struct record_list *record
             record_list_add_framed(records, entry->record);
         }
     }
-    require_versioned_rows(controller, records);
-    stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY,
-                            0);
-    stored_table_put(records, controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
+    store_oldest_release(controller, records);
+    stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY, 0);
+    stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
                      &(struct stored_fact){.id = controller->config.incarnation_id});
     if (bootstrap != NULL &&
         stored_table_has(bootstrap, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION)) {
-        stored_table_put_number(records, image, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION, 0);
+        stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION, 0);
         /* Clients may get producer ids before the adoption reveals which ones are in use. The time
          * keeps the ids above those of a cluster that was itself created in this way. */
         producer_ids_raise(image,

@@ -57,7 +57,7 @@ void group_config_limit_store(struct group_config_limit *self, const struct imag
             }
         }
     } else if (self->use.own != self->stored_bytes && self->use.own > 0) {
-        stored_table_put_number(records, image, STORED_GROUP_CONFIG_RESERVE, self->principal,
+        stored_table_put_number(records, STORED_GROUP_CONFIG_RESERVE, self->principal,
                                 self->use.own);
     } else if (self->use.own != self->stored_bytes) {
         stored_table_delete(records, STORED_GROUP_CONFIG_RESERVE, self->principal);

@@ -47,7 +47,6 @@ void producer_ids_raise(const struct image *image, int64_t next_id, struct recor
         record_list_add(records, RECORD_PRODUCER_IDS, 0, &record);
     }
     if (next_id > restores_min_producer_id(image)) {
-        stored_table_put_number(records, image, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID,
-                                next_id);
+        stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID, next_id);
     }
 }

@@ -40,7 +40,7 @@ static bool may_mark_replicated(const struct image *image, const restored_topic 
 static void put_restore(struct record_list *records, const struct image *image, restored_topic *row)
 {
     row->is_replicated |= may_mark_replicated(image, row);
-    stored_table_put(records, image, STORED_RESTORES, UUID_TEXT(&row->topic_id), row);
+    stored_table_put(records, STORED_RESTORES, UUID_TEXT(&row->topic_id), row);
 }
 
 void restores_mark_replicated(const struct image *image, struct record_list *records)
@@ -90,7 +90,7 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
     struct controller *controller = update->controller;
     int32_t count = row->partition_count;
     int32_t other = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_0_11);
+                                            controller->config.node_id, BARNABAS_LEVEL_0_12);
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
@@ -120,7 +120,7 @@ static void put_new_partitions(const struct restore_update *update, const restor
         restored_partition part = {.partition = i, .is_done = row->state != RESTORE_RECORDS};
         part.total_bytes =
             i < request->partition_bytes.count ? MAX(request->partition_bytes.items[i], 0) : 0;
-        stored_table_put(update->records, update->controller->image, STORED_RESTORED_PARTITIONS,
+        stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
                          stored_key_of_partition(&row->topic_id, i).text, &part);
     }
 }
@@ -219,7 +219,7 @@ static enum kafka_error record_progress(struct restore_update *update,
     if (partition->leader_epoch != request->leader_epoch) {
         return KAFKA_FENCED_LEADER_EPOCH;
     }
-    stored_table_put(update->records, image, STORED_RESTORED_PARTITIONS, key.text, part);
+    stored_table_put(update->records, STORED_RESTORED_PARTITIONS, key.text, part);
     bool has_records = row->state != RESTORE_DONE && part->is_done;
     for (int32_t i = 1; has_records && i < row->partition_count; i++) {
         int32_t next = (request->partition + i) % row->partition_count;

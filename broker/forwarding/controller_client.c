@@ -402,7 +402,7 @@ static void dispatch_call(struct pending_call *pending)
         bool is_unsupported =
             pending->outer->api_key >= WIRE_FIRST_PRIVATE_KEY &&
             mixed_cluster_is_older_controller(controller_image(client->controller), leader,
-                                              BARNABAS_LEVEL_0_11);
+                                              BARNABAS_LEVEL_0_12);
         if (is_unsupported || is_too_large_to_forward(client, pending->outer->client)) {
             pending->remote = NULL;
             /* A call never completes during submission. */

@@ -162,7 +162,7 @@ void relay_handle(struct request *request)
         return;
     }
     /* Kafka would log an error for each request. */
-    if (mixed_cluster_is_older_controller(request->api->image, voter->id, BARNABAS_LEVEL_0_11)) {
+    if (mixed_cluster_is_older_controller(request->api->image, voter->id, BARNABAS_LEVEL_0_12)) {
         reject_unsupported(request);
         return;
     }

@@ -37,8 +37,7 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
     const struct config_record *record = msg;
     enum stored_table table;
     if (stored_table_of_resource(record->resource_type, record->resource_name, &table)) {
-        stored_table_apply(ctx->image, record->resource_name,
-                           wire_str_dup(ctx->arena, record->name),
+        stored_table_apply(ctx->image, table, wire_str_dup(ctx->arena, record->name),
                            wire_str_dup(ctx->arena, record->value));
         if (ctx->delta != NULL) {
             ctx->delta->released_topics |=

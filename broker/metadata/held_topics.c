@@ -100,9 +100,8 @@ bool held_topic_get_state(const struct image *image, const struct held_topic *to
     return wire_decode(&wire_held_topic_state, 0, &in, state, arena) == ERR_NONE;
 }
 
-bool held_topic_put(struct record_list *records, const struct image *image,
-                    struct held_topic *topic, const struct held_topic_state *state,
-                    int64_t parts_max)
+bool held_topic_put(struct record_list *records, struct held_topic *topic,
+                    const struct held_topic_state *state, int64_t parts_max)
 {
     LOCAL_WIRE_OUT(out);
     bool is_encoded = wire_encode(&wire_held_topic_state, 0, state, &out) == ERR_NONE;
@@ -111,10 +110,10 @@ bool held_topic_put(struct record_list *records, const struct image *image,
     if (!is_encoded || topic->part_count > MIN(parts_max, STORED_PARTS_MAX)) {
         return false;
     }
-    stored_table_put(records, image, STORED_HELD_TOPICS, UUID_TEXT(&topic->topic_id), topic);
+    stored_table_put(records, STORED_HELD_TOPICS, UUID_TEXT(&topic->topic_id), topic);
     for (size_t at = 0; at < size; at += PART_BYTES) {
         struct stored_part part = {{out.bytes.data + at, (int32_t)MIN(size - at, PART_BYTES)}};
-        stored_table_put(records, image, STORED_HELD_PARTS,
+        stored_table_put(records, STORED_HELD_PARTS,
                          stored_key_of_part(&topic->topic_id, (int32_t)(at / PART_BYTES)).text,
                          &part);
     }

@@ -32,9 +32,8 @@ bool held_topic_get_state(const struct image *image, const struct held_topic *to
 
 /* Adds the records that store the topic, and sets topic->part_count.
  * Returns false and adds nothing if that would exceed `parts_max`. */
-bool held_topic_put(struct record_list *records, const struct image *image,
-                    struct held_topic *topic, const struct held_topic_state *state,
-                    int64_t parts_max);
+bool held_topic_put(struct record_list *records, struct held_topic *topic,
+                    const struct held_topic_state *state, int64_t parts_max);
 void held_topic_remove(struct record_list *records, const struct held_topic *topic);
 
 /* Returns true if a live topic was deleted and then undeleted. `image` may be NULL. */

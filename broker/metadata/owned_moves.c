@@ -2,14 +2,13 @@
 
 #include "common/wire/messages/stored_values.h"
 
-void owned_move_put(struct record_list *records, const struct image *image,
-                    const struct owned_move *move)
+void owned_move_put(struct record_list *records, const struct owned_move *move)
 {
     ASSERT(move->target_count > 0 && move->target_count <= STORED_MOVE_REPLICAS_MAX);
     struct owned_move copy = *move;
     struct stored_move value = {(int8_t)move->trigger, move->broker_id, move->bytes_per_second,
                                 move->started_ms, .target = {copy.target, copy.target_count}};
-    stored_table_put(records, image, STORED_MOVES,
+    stored_table_put(records, STORED_MOVES,
                      stored_key_of_partition(&move->topic_id, move->partition).text, &value);
 }
 

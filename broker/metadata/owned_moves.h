@@ -17,8 +17,7 @@ struct owned_move {
 };
 
 /* Adds a record that stores the move. */
-void owned_move_put(struct record_list *records, const struct image *image,
-                    const struct owned_move *move);
+void owned_move_put(struct record_list *records, const struct owned_move *move);
 /* Returns false if `row` is NULL or unreadable. */
 bool owned_move_parse(const struct stored_row *row, struct owned_move *out);
 /* Returns false if the partition has no row, or an unreadable one. */

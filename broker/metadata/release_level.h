@@ -5,17 +5,17 @@
 
 #define BARNABAS_FEATURE "barnabas.version"
 enum {
-    BARNABAS_LEVEL_0_10 = 1,
-    BARNABAS_LEVEL_0_11 = 2,
     BARNABAS_LEVEL_0_12 = 3,
+    BARNABAS_LEVEL_OLDEST = BARNABAS_LEVEL_0_12, /* that can share a cluster with this release */
     BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_12
 };
 
-#define RELEASE_UPGRADE_REMEDY "upgrade it to release 0.11.0 first, by one release at a time"
+#define RELEASE_OLDEST         "0.12.0"
+#define RELEASE_OBSOLETE       "a release before " RELEASE_OLDEST
+#define RELEASE_UPGRADE_REMEDY "upgrade it to " RELEASE_OLDEST " first, by one release at a time"
 
 /* Returns the level in a registration's features, or 0 for Apache Kafka. */
 int release_level_of(const struct image_feature_range *features, int32_t count);
-/* Returns the node's release, as a static text, if it is too old to share a cluster with this one
- * or to hand over a directory. Otherwise, and for Apache Kafka, returns NULL. */
-const char *release_level_name_if_obsolete(const struct image_feature_range *features,
-                                           int32_t count);
+/* Returns true if the node's release is too old to share a cluster with this one or to hand over a
+ * directory. Returns false for Apache Kafka. */
+bool release_level_is_obsolete(const struct image_feature_range *features, int32_t count);

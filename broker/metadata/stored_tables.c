@@ -39,7 +39,7 @@ bool stored_table_holds(const struct image *image, enum stored_table table, cons
         return row == NULL && value == NULL;
     }
     LOCAL_ARENA(arena);
-    /* The row may be unversioned, so its own text cannot be compared. */
+    /* The row's own text may have tagged fields that this release does not know. */
     void *held = arena_alloc(&arena, wire_message_size(stored_table_defs[table].schema));
     return stored_row_read(row, &arena, held) &&
            strcmp(stored_row_encode(table, held, &arena),
@@ -69,58 +69,44 @@ struct image_iterator stored_table_iterate(const struct image *image, enum store
     return ITERATOR_OF(rows, KEY_TEXT(from, strlen(from)), row_node);
 }
 
-static void add_record(struct record_list *records, const char *resource, const char *key,
-                       const char *text)
+void stored_table_put_text(struct record_list *records, enum stored_table table, const char *key,
+                           const char *text)
 {
     WIRE_MESSAGE(config_record, record);
     record.resource_type = IMAGE_RESOURCE_BROKER;
-    record.resource_name = wire_str(resource);
+    record.resource_name = wire_str(stored_table_defs[table].resource);
     record.name = wire_str(key);
     record.value = wire_str(text);
     record_list_add(records, RECORD_CONFIG, 0, &record);
 }
 
-void stored_table_put_text(struct record_list *records, enum stored_table table, const char *key,
-                           const char *text)
-{
-    add_record(records, stored_resource_of(table, text), key, text);
-}
-
 void stored_table_delete(struct record_list *records, enum stored_table table, const char *key)
 {
-    add_record(records, stored_resource_of(table, NULL), key, NULL);
+    stored_table_put_text(records, table, key, NULL);
 }
 
-void stored_table_put(struct record_list *records, const struct image *image,
-                      enum stored_table table, const char *key, const void *value)
+void stored_table_put(struct record_list *records, enum stored_table table, const char *key,
+                      const void *value)
 {
     ASSERT(value != NULL);
     LOCAL_ARENA(arena);
-    const char *text = stored_row_encode(table, value, &arena);
-    stored_table_put_text(records, table, key, text);
-    /* Apache Kafka would keep the row under both resources, and its snapshot could revive the old
-     * value. */
-    const struct stored_row *old = stored_table_find(image, table, key);
-    const char *old_resource = stored_resource_of(table, old != NULL ? old->text : text);
-    if (strcmp(old_resource, stored_resource_of(table, text)) != 0) {
-        add_record(records, old_resource, key, NULL);
-    }
+    stored_table_put_text(records, table, key, stored_row_encode(table, value, &arena));
 }
 
-void stored_table_put_number(struct record_list *records, const struct image *image,
-                             enum stored_table table, const char *key, int64_t number)
+void stored_table_put_number(struct record_list *records, enum stored_table table, const char *key,
+                             int64_t number)
 {
     if (table == STORED_CLUSTER) {
-        stored_table_put(records, image, table, key, &(struct stored_fact){.number = number});
+        stored_table_put(records, table, key, &(struct stored_fact){.number = number});
     } else {
         ASSERT(stored_table_defs[table].schema == &wire_stored_number);
-        stored_table_put(records, image, table, key, &(struct stored_number){number});
+        stored_table_put(records, table, key, &(struct stored_number){number});
     }
 }
 
 bool stored_table_of_resource(int type, struct wire_str name, enum stored_table *table)
 {
-    *table = type == IMAGE_RESOURCE_BROKER ? stored_table_of(name, "", NULL) : STORED_TABLE_COUNT;
+    *table = type == IMAGE_RESOURCE_BROKER ? stored_table_of(name) : STORED_TABLE_COUNT;
     return *table != STORED_TABLE_COUNT;
 }
 
@@ -134,10 +120,9 @@ int64_t stored_table_blocks_offset(const struct image *image)
     return stored_table_number(image, STORED_CLUSTER, STORED_KEY_BLOCKS_OFFSET);
 }
 
-void stored_table_apply(struct image *image, struct wire_str resource, const char *key,
+void stored_table_apply(struct image *image, enum stored_table table, const char *key,
                         const char *text)
 {
-    enum stored_table table = stored_table_of(resource, key, text);
     size_t key_size = strlen(key);
     const struct stored_row *old = stored_table_find(image, table, key);
     if (old != NULL) {

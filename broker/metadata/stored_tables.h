@@ -45,15 +45,15 @@ struct image_iterator stored_table_iterate(const struct image *image, enum store
     for (int item##_pass = 0; item##_pass < 2; item##_pass++)                                      \
     IMAGE_LOOP(stored_row, item, stored_table_iterate(image, table, item##_pass == 0, ""))
 
-/* Adds the records that set a row to `value`, a struct of the table's schema. They are one record,
- * or two when an unversioned row of STORED_UNCLEAN_RESTARTS is replaced. */
-void stored_table_put(struct record_list *records, const struct image *image,
-                      enum stored_table table, const char *key, const void *value);
+/* Adds the record that sets a row to `value`, a struct of the table's schema. */
+void stored_table_put(struct record_list *records, enum stored_table table, const char *key,
+                      const void *value);
 /* Like stored_table_put, for a table of stored_number, or for the number of a stored_fact. */
-void stored_table_put_number(struct record_list *records, const struct image *image,
-                             enum stored_table table, const char *key, int64_t number);
+void stored_table_put_number(struct record_list *records, enum stored_table table, const char *key,
+                             int64_t number);
 void stored_table_delete(struct record_list *records, enum stored_table table, const char *key);
-/* Adds a record with an encoded value. The key and `text` must be shorter than 32 KiB. */
+/* Adds a record with an encoded value, or a deletion if `text` is NULL. The key and `text` must be
+ * shorter than 32 KiB. */
 void stored_table_put_text(struct record_list *records, enum stored_table table, const char *key,
                            const char *text);
 
@@ -64,5 +64,5 @@ bool stored_table_has_drain(const struct image *image, int32_t broker_id);
 /* Returns the number of STORED_KEY_BLOCKS_OFFSET, or -1. */
 int64_t stored_table_blocks_offset(const struct image *image);
 /* Applies a row's ConfigRecord to the image. A NULL `text` deletes the row. */
-void stored_table_apply(struct image *image, struct wire_str resource, const char *key,
+void stored_table_apply(struct image *image, enum stored_table table, const char *key,
                         const char *text);

@@ -223,8 +223,8 @@ static bool plan_adoption(struct broker *broker)
     if (!plan_records(broker)) {
         return false;
     }
-    stored_table_put_number(&broker->format->records, broker->image, STORED_CLUSTER,
-                            STORED_KEY_AWAITS_ADOPTION, 0);
+    stored_table_put_number(&broker->format->records, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION,
+                            0);
     broker->format->needs_empty_log = true;
     return true;
 }

@@ -71,80 +71,96 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
     return false;
 }
 
-struct obsolete_node {
-    int32_t id;
-    const char *release; /* NULL if there is no such node */
-};
-
-static struct obsolete_node check_broker(const struct image *image, int32_t id)
+static bool is_obsolete_broker(const struct image_broker *node)
 {
-    const struct image_broker *node = image_broker(image, id);
-    return (struct obsolete_node){
-        id,
-        node != NULL ? release_level_name_if_obsolete(node->features, node->feature_count) : NULL};
+    return node != NULL && release_level_is_obsolete(node->features, node->feature_count);
 }
 
-static struct obsolete_node check_controller(const struct image *image, int32_t id)
+static bool is_obsolete_controller(const struct image_controller *node)
 {
-    const struct image_controller *node = image_controller(image, id);
-    return (struct obsolete_node){
-        id,
-        node != NULL ? release_level_name_if_obsolete(node->features, node->feature_count) : NULL};
+    return node != NULL && release_level_is_obsolete(node->features, node->feature_count);
 }
 
-/* Only voters count among the controllers, because a removed one keeps its registration. */
-static struct obsolete_node find_obsolete_node(const struct image *image,
-                                               const struct quorum *quorum)
+/* Returns a node id, or -1. Only voters count among the controllers, because a removed one keeps
+ * its registration. */
+static int32_t find_obsolete_node(const struct image *image, const struct quorum *quorum)
 {
-    struct obsolete_node found = {-1, NULL};
-    const struct quorum_voter_set *set = quorum_voters(quorum);
     FOR_EACH_BROKER(node, image) {
-        found = found.release != NULL ? found : check_broker(image, node->id);
+        if (is_obsolete_broker(node)) {
+            return node->id;
+        }
     }
-    for (int32_t i = 0; found.release == NULL && i < set->count; i++) {
-        found = check_controller(image, set->voters[i].id);
+    const struct quorum_voter_set *set = quorum_voters(quorum);
+    int at = FIND_INDEX(i, set->count,
+                        is_obsolete_controller(image_controller(image, set->voters[i].id)));
+    return at >= 0 ? set->voters[at].id : -1;
+}
+
+static bool is_upgraded(const struct image *image)
+{
+    return stored_table_number(image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE) >=
+           BARNABAS_LEVEL_OLDEST;
+}
+
+/* Release 0.12.0 keeps the unversioned rows that it finds, so it is not the remedy here. */
+static bool require_versioned_rows(struct broker *broker, const struct image *image,
+                                   const char *source)
+{
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        FOR_EACH_UNREADABLE_ROW(row, image, table) {
+            if (stored_text_is_unversioned(row->text)) {
+                server_fail(broker, BROKER_EXIT_REFUSED,
+                            "%s has rows of the stored table %s in the format of " RELEASE_OBSOLETE
+                            ". Run 0.11.0 on all Barnabas nodes for two minutes, which converts "
+                            "them, and then upgrade by one release at a time",
+                            source, stored_table_defs[table].name);
+                return false;
+            }
+        }
     }
-    return found;
+    return true;
 }
 
 bool metadata_require_upgraded_directory(struct broker *broker, const struct image *registrations,
-                                         const char *source)
+                                         const struct image *rows, const char *source)
 {
-    struct obsolete_node own = (broker->settings->roles & BROKER_ROLE_BROKER)
-                                   ? check_broker(registrations, broker->node_id)
-                                   : check_controller(registrations, broker->node_id);
-    if (own.release != NULL) {
+    if ((broker->settings->roles & BROKER_ROLE_BROKER)
+            ? is_obsolete_broker(image_broker(registrations, broker->node_id))
+            : is_obsolete_controller(image_controller(registrations, broker->node_id))) {
         server_fail(broker, BROKER_EXIT_REFUSED,
-                    "%s shows that this node last ran Barnabas %s. Nothing was "
+                    "%s shows that this node last ran " RELEASE_OBSOLETE ". Nothing was "
                     "changed; " RELEASE_UPGRADE_REMEDY,
-                    source, own.release);
+                    source);
+        return false;
     }
-    return own.release == NULL;
+    return is_upgraded(rows) || require_versioned_rows(broker, rows, source);
 }
 
 bool metadata_require_upgraded_cluster(struct broker *broker)
 {
-    struct obsolete_node node = find_obsolete_node(broker->image, broker->quorum);
-    if (node.release == NULL ||
-        stored_table_has(broker->image, STORED_CLUSTER, STORED_KEY_VERSIONED)) {
+    if (is_upgraded(broker->image)) {
         return true;
     }
-    server_fail(broker, BROKER_EXIT_REFUSED,
-                "node %d is registered with Barnabas %s, which cannot share a cluster with this "
-                "release; " RELEASE_UPGRADE_REMEDY
-                ", or unregister it. Until then, run no later release than 0.11.0 on this node",
-                node.id, node.release);
-    return false;
+    int32_t id = find_obsolete_node(broker->image, broker->quorum);
+    if (id >= 0) {
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "node %d is registered with " RELEASE_OBSOLETE ", which cannot share a cluster "
+                    "with this release; " RELEASE_UPGRADE_REMEDY ", or unregister it. Until then, "
+                    "run no later release than " RELEASE_OLDEST " on this node",
+                    id);
+        return false;
+    }
+    return require_versioned_rows(broker, broker->image, "the cluster");
 }
 
 void metadata_report_obsolete_node(struct broker *broker, const struct image *before)
 {
-    struct obsolete_node node = find_obsolete_node(broker->image, broker->quorum);
-    if (node.release != NULL && find_obsolete_node(before, broker->quorum).release == NULL) {
+    int32_t id = find_obsolete_node(broker->image, broker->quorum);
+    if (id >= 0 && find_obsolete_node(before, broker->quorum) < 0) {
         env_error(broker->env,
-                  "node %d has joined with Barnabas %s, which misreads the metadata of this "
-                  "cluster. Stop that node, and " RELEASE_UPGRADE_REMEDY,
-                  node.id, node.release);
+                  "node %d has joined with " RELEASE_OBSOLETE ", which misreads the metadata of "
+                  "this cluster. Stop that node, and " RELEASE_UPGRADE_REMEDY,
+                  id);
     }
 }
 

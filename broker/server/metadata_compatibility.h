@@ -17,15 +17,15 @@ bool metadata_supports_features(const struct image *image, struct err_text *list
 /* Returns true if the features of `image` are supported, and stops the node otherwise. */
 bool metadata_require_features(struct broker *broker, const struct image *image,
                                const char *source);
-/* These concern the releases before 0.11.0, which would misread the stored tables. Each returns
- * true, or stops the node and returns false.
+/* These refuse the nodes and the stored rows of releases before RELEASE_OLDEST. Each returns true,
+ * or stops the node and returns false.
  *
- * The first takes the registrations in the local metadata log. Only the node's own counts, because
- * the others may have been upgraded since it stopped. */
+ * The first takes the registrations and the rows in the local metadata log. Only the node's own
+ * registration counts, because the others may have been upgraded since it stopped. */
 bool metadata_require_upgraded_directory(struct broker *broker, const struct image *registrations,
-                                         const char *source);
-/* The node must have caught up. A cluster that has STORED_KEY_VERSIONED always passes, so that an
- * old node which joins it cannot stop the others. */
+                                         const struct image *rows, const char *source);
+/* The node must have caught up. A cluster that has passed once (STORED_KEY_OLDEST_RELEASE) always
+ * passes, so that an old node which joins it cannot stop the others. */
 bool metadata_require_upgraded_cluster(struct broker *broker);
 /* Logs an error if such a node has registered since the image `before`. */
 void metadata_report_obsolete_node(struct broker *broker, const struct image *before);

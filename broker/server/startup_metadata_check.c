@@ -50,7 +50,7 @@ struct node_preflight {
 static bool is_inspected(const struct record_type *type, struct wire_in body)
 {
     if (type->key == RECORD_CONFIG) {
-        return wire_get_i8(&body) == IMAGE_RESOURCE_BROKER; /* for the blocked principals */
+        return wire_get_i8(&body) == IMAGE_RESOURCE_BROKER; /* for the stored tables */
     }
     return type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
            type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
@@ -109,8 +109,8 @@ static bool evaluate(struct node_preflight *check)
                     check->text.text);
         return false;
     }
-    if (!check->is_incomplete &&
-        !metadata_require_upgraded_directory(broker, check->registrations, source.text)) {
+    if (!check->is_incomplete && !metadata_require_upgraded_directory(broker, check->registrations,
+                                                                      check->image, source.text)) {
         return false;
     }
     if (!check->features_superseded &&

@@ -247,7 +247,7 @@ static void note_releases(struct tier *tier)
     tier->has_older_broker = false;
     FOR_EACH_BROKER(broker, tier->config.image) {
         tier->has_older_broker |=
-            release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_11;
+            release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_12;
     }
 }
 

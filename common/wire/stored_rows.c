@@ -5,7 +5,6 @@
 #include "common/wire/self_healing.h"
 #include "common/wire/stored_rows.h"
 #include "common/wire/codec_table.h"
-#include "common/wire/unversioned_rows.h"
 #include "common/wire/stored_text.h"
 
 #define VERSION_PREFIX "@v"
@@ -219,29 +218,25 @@ static bool parse_key(enum stored_key_kind kind, const char *key, struct stored_
 
 bool stored_text_is_unversioned(const char *text)
 {
-    return text != NULL && !starts_with(text, VERSION_PREFIX);
+    return !starts_with(text, VERSION_PREFIX);
 }
 
 static enum stored_status decode_value(const struct stored_row *row, struct arena *arena,
                                        void *value)
 {
     const struct stored_table_def *def = &stored_table_defs[row->table];
-    bool is_decoded = false;
     if (stored_text_is_unversioned(row->text)) {
-        is_decoded =
-            unversioned_row_decode(row->table, def->schema, row->key, row->text, arena, value);
-    } else {
-        const char *at = row->text + strlen(VERSION_PREFIX);
-        int64_t version = 0;
-        if (!stored_get_number(&at, def->schema->min, INT16_MAX, &version) || *at++ != ':') {
-            return STORED_MALFORMED_VALUE;
-        }
-        if (version > def->schema->max) {
-            return STORED_LATER_VERSION;
-        }
-        is_decoded =
-            stored_get_message(at, STORED_HEX, def->schema, (int16_t)version, arena, value);
+        return STORED_MALFORMED_VALUE;
     }
+    const char *at = row->text + strlen(VERSION_PREFIX);
+    int64_t version = 0;
+    if (!stored_get_number(&at, def->schema->min, INT16_MAX, &version) || *at++ != ':') {
+        return STORED_MALFORMED_VALUE;
+    }
+    if (version > def->schema->max) {
+        return STORED_LATER_VERSION;
+    }
+    bool is_decoded = stored_get_message(at, def->schema, (int16_t)version, arena, value);
     return is_decoded && (def->is_valid == NULL || def->is_valid(value)) ? STORED_READABLE
                                                                          : STORED_MALFORMED_VALUE;
 }
@@ -283,20 +278,9 @@ const char *stored_row_encode(enum stored_table table, const void *value, struct
     return arena_dup(arena, text.data, text.size);
 }
 
-const char *stored_resource_of(enum stored_table table, const char *text)
-{
-    return stored_table_defs[stored_text_is_unversioned(text) ? unversioned_row_host_of(table)
-                                                              : table]
-        .resource;
-}
-
-enum stored_table stored_table_of(struct wire_str resource, const char *key, const char *text)
+enum stored_table stored_table_of(struct wire_str resource)
 {
     int at =
         FIND_INDEX(i, STORED_TABLE_COUNT, wire_str_is(resource, stored_table_defs[i].resource));
-    if (at < 0) {
-        return STORED_TABLE_COUNT;
-    }
-    return stored_text_is_unversioned(text) ? unversioned_row_table_of((enum stored_table)at, key)
-                                            : (enum stored_table)at;
+    return at >= 0 ? (enum stored_table)at : STORED_TABLE_COUNT;
 }

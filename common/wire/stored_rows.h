@@ -35,10 +35,10 @@ enum stored_table {
 /* A key of STORED_NAME_EPOCHS is a name's CRC-32C modulo this number, or the number itself. */
 enum { STORED_NAME_HASHES = 16384 };
 
-/* The keys of STORED_CLUSTER. The row of the first one exists if release 0.10.0 or a later one
- * created the cluster. Its id is random, and tells apart clusters with the same cluster id. */
+/* The keys of STORED_CLUSTER. The row of the first one exists if Barnabas created the cluster.
+ * Its id is random, and tells apart clusters with the same cluster id. */
 #define STORED_KEY_NEW_CLUSTER "created.with.self.healing"
-/* Exists if a later release than 0.10.0 created the cluster, whose backups then have a history. */
+/* Exists if Barnabas created the cluster, whose backups then have a history. */
 #define STORED_KEY_BACKUP_HISTORY "created.with.backup.history"
 /* The metadata offset of the last change to STORED_BLOCKED_PRINCIPALS. */
 #define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"
@@ -51,9 +51,9 @@ enum { STORED_NAME_HASHES = 16384 };
 #define STORED_KEY_OFFSETS_ADOPTED "offsets.adopted"
 /* The time since which self-healing has been paused. */
 #define STORED_KEY_PAUSED "self.healing.paused"
-/* The time since which the cluster has needed release 0.11.0 or later. Without this row, a node of
- * 0.11.0 writes unversioned rows, and lets brokers of 0.10.0 register. */
-#define STORED_KEY_VERSIONED "rows.versioned"
+/* A release level. A controller has found no node and no row of an earlier release. */
+#define STORED_KEY_OLDEST_RELEASE "oldest.release"
+/* The key "rows.versioned" is retired. Release 0.12.0 stores it whenever it is absent. */
 
 enum stored_key_kind {
     STORED_BY_NAME,      /* any text */
@@ -124,7 +124,5 @@ bool stored_row_read(const struct stored_row *row, struct arena *arena, void *va
  * for the schema, the text is malformed. */
 const char *stored_row_encode(enum stored_table table, const void *value, struct arena *arena);
 
-/* These return the resource name of a row's ConfigRecord, and the table of a ConfigRecord or
- * STORED_TABLE_COUNT. `text` is NULL for a deletion. */
-const char *stored_resource_of(enum stored_table table, const char *text);
-enum stored_table stored_table_of(struct wire_str resource, const char *key, const char *text);
+/* Returns the table with this resource name, or STORED_TABLE_COUNT. */
+enum stored_table stored_table_of(struct wire_str resource);

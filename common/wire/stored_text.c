@@ -1,7 +1,10 @@
 #include "common/wire/self_healing.h"
 #include "common/wire/stored_text.h"
 
-struct wire_bytes stored_get_digits(const char *text, const char *digits, struct arena *arena)
+static const char digits[] = "0123456789abcdef";
+
+/* Returns a size of -1 unless all of `text` consists of pairs of digits. */
+static struct wire_bytes decode_hex(const char *text, struct arena *arena)
 {
     size_t length = strspn(text, digits);
     if (text[length] != '\0' || length % 2 != 0) {
@@ -19,15 +22,15 @@ void stored_put_message(struct bytes *out, const struct wire_message *schema, co
     LOCAL_WIRE_OUT(encoded);
     if (wire_encode(schema, wire_message_max(schema), message, &encoded) == ERR_NONE) {
         FOR_EACH(byte, encoded.bytes.data, encoded.bytes.size) {
-            bytes_append(out, (char[]){STORED_HEX[*byte >> 4], STORED_HEX[*byte & 15]}, 2);
+            bytes_append(out, (char[]){digits[*byte >> 4], digits[*byte & 15]}, 2);
         }
     }
 }
 
-bool stored_get_message(const char *text, const char *digits, const struct wire_message *schema,
-                        int16_t version, struct arena *arena, void *message)
+bool stored_get_message(const char *text, const struct wire_message *schema, int16_t version,
+                        struct arena *arena, void *message)
 {
-    struct wire_bytes bytes = stored_get_digits(text, digits, arena);
+    struct wire_bytes bytes = decode_hex(text, arena);
     if (bytes.size < 0) {
         return false;
     }

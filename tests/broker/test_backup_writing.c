@@ -773,7 +773,7 @@ static void one_principal_cannot_block_the_deletions_of_another(void **state UNU
     const struct stored_table_def *table = &stored_table_defs[STORED_DELETED_BACKUPS];
     for (size_t i = 0; i < table->rows_max / 2; i++) {
         struct uuid other = uuid_from_number(1000 + i);
-        stored_table_apply(copy.image, wire_str(table->resource), UUID_TEXT(&other), row->text);
+        stored_table_apply(copy.image, row->table, UUID_TEXT(&other), row->text);
     }
     for (int is_same = 0; is_same < 2; is_same++) {
         struct api_call deletion = {.client_principal = is_same ? "User:ANONYMOUS" : "User:bob"};
@@ -1048,9 +1048,9 @@ static void acls_quotas_and_the_offsets_that_acls_hide_are_saved(void **state)
     raw_conn_call(c, WIRE_ALTER_CLIENT_QUOTAS, 1, quotas, &arena);
     raw_conn_free(c);
     struct record_list rows = {0};
-    stored_table_put_text(&rows, STORED_POLICIES, "a partitions", "1..4");
+    stored_table_put_text(&rows, STORED_POLICIES, "a partitions", "@v0:05312e2e3400");
     stored_table_put_text(&rows, STORED_BLOCKED_PRINCIPALS, "User:eve", "@v9:00");
-    stored_table_put_text(&rows, STORED_MAINTENANCE, "1", "5");
+    stored_table_put_number(&rows, STORED_MAINTENANCE, "1", 5);
     assert_int_equal(
         controller_append(brokers_get(t, brokers_active_controller(t))->broker->controller, &rows,
                           true),
@@ -1063,7 +1063,7 @@ static void acls_quotas_and_the_offsets_that_acls_hide_are_saved(void **state)
     assert_true(cluster->acls.count == 6 && wire_str_is(cluster->acls.items->principal, "User:*"));
     assert_int_equal(cluster->rows.count, 2);
     assert_true(wire_str_is(cluster->rows.items[0].table, "policies") &&
-                wire_str_is(cluster->rows.items[0].text, "1..4"));
+                wire_str_is(cluster->rows.items[0].text, "@v0:05312e2e3400"));
     assert_true(wire_str_is(cluster->rows.items[1].key, "User:eve"));
     assert_true(cluster->quotas.count == 1 && cluster->quotas.items->entity.count == 1);
     assert_true(wire_str_is(cluster->quotas.items->entity.items->entity_name, "c"));

@@ -18,6 +18,7 @@
 #include "common/wire/messages/renew_delegation_token.h"
 #include "common/wire/messages/sasl_authenticate.h"
 #include "common/wire/messages/sasl_handshake.h"
+#include "common/wire/messages/stored_values.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
@@ -461,8 +462,8 @@ static void former_nodes_make_room_for_the_principals_of_new_ones(void **state)
         struct record_list records = {0};
         size_t room = stored_table_room(controller->image, STORED_NODE_PRINCIPALS);
         while (records.count < MIN(room, 1000)) {
-            stored_table_put_text(&records, STORED_NODE_PRINCIPALS,
-                                  arena_printf(&arena, "%d 9", id++), "User:node");
+            stored_table_put(&records, STORED_NODE_PRINCIPALS, arena_printf(&arena, "%d 9", id++),
+                             &(struct stored_text){wire_str("User:node")});
         }
         assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
         record_list_free(&records);

@@ -335,7 +335,8 @@ static void test_invalid_rules(void **state)
     }
     assert_int_equal(describe()->rules.count, 0);
     struct record_list records = {0};
-    stored_table_put_text(&records, STORED_POLICIES, "a total.topics", "many");
+    stored_table_put_text(&records, STORED_POLICIES, "a total.topics",
+                          "@v0:056d616e7900"); /* many */
     stored_table_put_text(&records, STORED_POLICIES, "b partitions", "@v9:00");
     assert_int_equal(controller_append(active(), &records, true), ERR_NONE);
     record_list_free(&records);

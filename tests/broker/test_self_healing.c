@@ -20,6 +20,7 @@
 #include "common/wire/messages/describe_self_healing.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/stored_values.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/support/test_main.h"
@@ -1047,8 +1048,8 @@ static void test_is_off_beside_an_older_node(void **state)
     stored_table_put_text(&records, STORED_CANCELLED_MOVES, "x", "y");
     stored_table_put_text(&records, STORED_INTENTS, "fill:3", "status=99 rate=-1");
     stored_table_put_text(&records, STORED_INTENTS, "rack:3", "");
-    stored_table_put_text(&records, STORED_DRAINS, "2",
-                          "status=3 cause=0 since=1 updated=2 rate=0 absent=0 moves=0 bytes=0");
+    stored_table_put(&records, STORED_DRAINS, "2",
+                     &(struct stored_goal){.status = GOAL_DONE, .since_ms = 1, .updated_ms = 2});
     stored_table_put_text(&records, STORED_DRAINS, "1", "@v9:00");
     assert_int_equal(controller_append(node(0)->broker->controller, &records, true), ERR_NONE);
     record_list_free(&records);

@@ -147,7 +147,7 @@ static void put_move(int32_t index, int32_t to, int64_t rate)
                               .bytes_per_second = rate,
                               .target = {topic()->partitions[index]->leader, to},
                               .target_count = 2};
-    owned_move_put(&records, image(), &move);
+    owned_move_put(&records, &move);
 }
 
 static void put_reassignment(int32_t index, int32_t to)
@@ -192,7 +192,7 @@ static void assert_duration(int64_t start_ms, int64_t expected_ms)
 
 static int32_t find_old_node(int32_t own_id)
 {
-    return mixed_cluster_find_node(image(), &controller()->writer, own_id, BARNABAS_LEVEL_0_11);
+    return mixed_cluster_find_node(image(), &controller()->writer, own_id, BARNABAS_LEVEL_OLDEST);
 }
 
 static int set_up(void **state)
@@ -319,37 +319,14 @@ static int16_t register_with_level(int32_t id, int16_t level, bool is_kafka)
     return response->error_code;
 }
 
-static void test_releases_before_0_11_cannot_register(void **state)
+static void test_obsolete_releases_cannot_register(void **state)
 {
     (void)state;
     assert_int_equal(register_with_level(10, 0, false), KAFKA_UNSUPPORTED_VERSION);
-    assert_int_equal(register_with_level(11, BARNABAS_LEVEL_0_10, false),
+    assert_int_equal(register_with_level(11, BARNABAS_LEVEL_OLDEST - 1, false),
                      KAFKA_UNSUPPORTED_VERSION);
-    assert_int_equal(register_with_level(12, BARNABAS_LEVEL_0_11, false), KAFKA_NONE);
+    assert_int_equal(register_with_level(12, BARNABAS_LEVEL_OLDEST, false), KAFKA_NONE);
     assert_int_equal(register_with_level(13, 0, true), KAFKA_NONE);
-}
-
-/* Release 0.11.0 leaves such metadata in a cluster that has a node of Apache Kafka. */
-static void test_a_controller_takes_over_unversioned_rows(void **state)
-{
-    (void)state;
-    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_VERSIONED);
-    stored_table_put_text(&records, STORED_UNCLEAN_RESTARTS, "7", "100");
-    commit();
-    nodes_kill(&nodes->items[CONTROLLER - 1]);
-    nodes_start(&nodes->items[CONTROLLER - 1]);
-    sim_run_for(nodes->sim, 5000);
-    assert_true(stored_table_has(image(), STORED_CLUSTER, STORED_KEY_VERSIONED));
-    assert_true(
-        stored_table_holds(image(), STORED_UNCLEAN_RESTARTS, "7", &(struct stored_number){100}));
-    assert_false(
-        stored_table_holds(image(), STORED_UNCLEAN_RESTARTS, "7", &(struct stored_number){101}));
-
-    stored_table_put_number(&records, image(), STORED_UNCLEAN_RESTARTS, "7", 101);
-    assert_int_equal(records.count, 2); /* The second deletes the row under its former resource. */
-    commit();
-    assert_int_equal(stored_table_number(image(), STORED_UNCLEAN_RESTARTS, "7"), 101);
-    assert_int_equal(stored_table_count(image(), STORED_UNDELETED), 0);
 }
 
 static void test_settings(void **state)
@@ -564,8 +541,7 @@ TEST_MAIN()
         TEST(test_mixed_cluster),
         TEST(test_private_feature_is_not_advertised),
         TEST(test_rows_are_not_configs),
-        TEST(test_releases_before_0_11_cannot_register),
-        TEST(test_a_controller_takes_over_unversioned_rows),
+        TEST(test_obsolete_releases_cannot_register),
         TEST(test_settings),
         TEST(test_sizes_are_collected_in_slices),
         TEST(test_heartbeats_report_space_and_progress),

@@ -323,7 +323,7 @@ static void a_full_table_gives_up_only_finished_purges(UNUSED void **state)
     for (size_t i = stored_table_room(image, STORED_TOPIC_PURGES); i > 0; i--) {
         struct uuid other = env_random_uuid(brokers_get(t, 1)->broker->env);
         row.finished_offset = i == 1;
-        stored_table_put(&records, image, STORED_TOPIC_PURGES, UUID_TEXT(&other), &row);
+        stored_table_put(&records, STORED_TOPIC_PURGES, UUID_TEXT(&other), &row);
     }
     append(&records);
     delete_and_purge();

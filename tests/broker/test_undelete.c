@@ -529,10 +529,10 @@ static void test_upgraded_and_mixed_clusters_hold_nothing(void **state)
     brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", RETENTION, "60000");
     delete_topic();
     assert_true(held_topic_exists(image(), &id));
-    struct register_broker_record older;
-    wire_defaults(&wire_register_broker_record, &older);
-    older.broker_id = 9;
-    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()), &older);
+    struct register_broker_record kafka;
+    wire_defaults(&wire_register_broker_record, &kafka);
+    kafka.broker_id = 9;
+    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()), &kafka);
     assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
     record_list_free(&records);
     assert_int_equal(list(NULL)->retention_ms, 0);
@@ -581,23 +581,20 @@ static void test_leader_epochs_continue_without_a_hold(void **state UNUSED)
     assert_int_equal(brokers_partition(t, 1, "other")->leader_epoch, 0);
 }
 
-static void test_leader_epochs_start_at_0_beside_release_0_11(void **state)
+static void test_leader_epochs_start_at_0_beside_kafka(void **state)
 {
     (void)state;
     start(ONE_BROKER);
+    delete_topic();
     struct record_list records = {0};
-    WIRE_MESSAGE(register_broker_record, older);
-    older.broker_id = 9;
-    older.fenced = true;
-    ITEMS_NEW(&f->arena, older.features, 1)->name = wire_str(BARNABAS_FEATURE);
-    older.features.items->max_supported_version = BARNABAS_LEVEL_0_11;
-    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()), &older);
+    WIRE_MESSAGE(register_broker_record, kafka);
+    kafka.broker_id = 9;
+    kafka.fenced = true;
+    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()), &kafka);
     assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
                      ERR_NONE);
     record_list_free(&records);
-    delete_topic();
     brokers_create_topic(t, "t");
-    assert_true(held_topic_exists(image(), &id));
     assert_int_equal(leader_epoch(0), 0);
 }
 
@@ -973,7 +970,7 @@ static void test_one_principal_cannot_displace_another(void **state)
         held.topic_id = uuid_from_number(1000 + i);
         held.deleted_by = wire_str("User:careless");
         held.deleted_offset++;
-        assert_true(held_topic_put(&records, image(), &held, &(struct held_topic_state){0}, 1));
+        assert_true(held_topic_put(&records, &held, &(struct held_topic_state){0}, 1));
     }
     assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
                      ERR_NONE);
@@ -1135,7 +1132,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_losses_follow_the_registered_brokers, stop),
         SLOW_TEST(cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop)),
         cmocka_unit_test_teardown(test_a_name_continues_its_leader_epochs, stop),
-        cmocka_unit_test_teardown(test_leader_epochs_start_at_0_beside_release_0_11, stop),
+        cmocka_unit_test_teardown(test_leader_epochs_start_at_0_beside_kafka, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),
         cmocka_unit_test_teardown(test_directory_fails_during_an_undelete, stop),

@@ -269,11 +269,11 @@ static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
     three_brokers_free(t);
 }
 
-/* What the releases register. Sources: commits 0c806e0e, 2d7334c5 and aa0217ae, and Kafka 4.4.0. */
+/* What the releases register. Sources: commits 0c806e0e, aa0217ae and c1f40e62, and Kafka 4.4.0. */
 static const struct release {
     int16_t min_metadata_version;
     int16_t level;
-} release_0_9 = {17, 0}, release_0_10 = {17, 1}, release_0_11 = {17, 2}, kafka = {7, 0};
+} release_0_9 = {17, 0}, release_0_11 = {17, 2}, release_0_12 = {17, 3}, kafka = {7, 0};
 
 static void put_registration(struct record_list *records, int32_t id, struct release release)
 {
@@ -287,9 +287,9 @@ static void put_registration(struct record_list *records, int32_t id, struct rel
     record_list_add(records, RECORD_REGISTER_BROKER, 0, &record);
 }
 
-static void put_voter_of_0_10(struct record_list *records, int32_t id)
+static void put_voter_of_0_11(struct record_list *records, int32_t id)
 {
-    struct register_controller_record_feature feature = {wire_str(BARNABAS_FEATURE), 0, 1};
+    struct register_controller_record_feature feature = {wire_str(BARNABAS_FEATURE), 0, 2};
     WIRE_MESSAGE(register_controller_record, record);
     record.controller_id = id;
     record.features.items = &feature;
@@ -312,19 +312,19 @@ static void append_registration(struct one_broker *b, int32_t id, struct release
     append_all(b, &records);
 }
 
-static void a_directory_needs_release_0_11_or_kafka(void **state)
+static void a_directory_needs_release_0_12_or_kafka(void **state)
 {
     (void)state;
-    const struct release successors[] = {release_0_11, kafka};
+    const struct release successors[] = {release_0_12, kafka};
     FOR_EACH(successor, successors, ARRAY_LENGTH(successors)) {
         struct three_brokers *t = killed_node();
         struct one_broker *b = brokers_get(t, 1);
         append_registration(b, 1, release_0_9);
-        assert_start_rejected(t, 1, "last ran Barnabas 0.9.0 or earlier");
-        append_registration(b, 1, release_0_10);
+        assert_start_rejected(t, 1, "last ran a release before 0.12.0");
+        append_registration(b, 1, release_0_11);
         assert_start_rejected(
             t, 1,
-            "last ran Barnabas 0.10.0. Nothing was changed; upgrade it to release 0.11.0 first");
+            "last ran a release before 0.12.0. Nothing was changed; upgrade it to 0.12.0 first");
         append_registration(b, 1, *successor);
         brokers_start(t, 1);
         assert_true(b->ready);
@@ -338,19 +338,43 @@ static void an_unfinished_upgrade_stops_the_start(void **state)
     struct three_brokers *t = killed_node();
     struct one_broker *b = brokers_get(t, 1);
     struct record_list records = {0};
-    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_VERSIONED);
-    put_voter_of_0_10(&records, 8); /* A controller that has left the quorum does not count. */
-    put_registration(&records, 9, release_0_10);
+    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE);
+    put_voter_of_0_11(&records, 8); /* A controller that has left the quorum does not count. */
+    put_registration(&records, 9, release_0_11);
     append_all(b, &records);
     for (int start = 0; start < 2; start++) {
         brokers_start(t, 1);
-        assert_rejected(b, "node 9 is registered with Barnabas 0.10.0");
-        assert_false(stored_table_has(b->broker->image, STORED_CLUSTER, STORED_KEY_VERSIONED));
+        assert_rejected(b, "node 9 is registered with a release before 0.12.0");
+        assert_false(stored_table_has(b->broker->image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE));
         brokers_kill(t, 1);
     }
-    append_registration(b, 9, release_0_11);
+    append_registration(b, 9, release_0_12);
     brokers_start(t, 1);
     assert_true(b->ready);
+    three_brokers_free(t);
+}
+
+/* Source: commit aa0217ae, which kept an unclean restart in another table until its conversion. */
+static void unversioned_rows_stop_the_start_until_they_are_converted(UNUSED void **state)
+{
+    struct three_brokers *t = killed_node();
+    struct one_broker *b = brokers_get(t, 1);
+    struct record_list old = {0};
+    stored_table_delete(&old, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE);
+    stored_table_put_text(&old, STORED_UNDELETED, "7", "100");
+    append_all(b, &old);
+    assert_start_rejected(t, 1, "Run 0.11.0 on all Barnabas nodes");
+
+    struct record_list converted = {0};
+    stored_table_put_number(&converted, STORED_UNCLEAN_RESTARTS, "7", 100);
+    stored_table_delete(&converted, STORED_UNDELETED, "7");
+    append_all(b, &converted);
+    brokers_start(t, 1);
+    assert_true(b->ready);
+    assert_int_equal(stored_table_count_unreadable(b->broker->image), 0);
+    assert_int_equal(
+        stored_table_number(b->broker->image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE),
+        BARNABAS_LEVEL_OLDEST);
     three_brokers_free(t);
 }
 
@@ -358,7 +382,7 @@ static void an_old_node_that_joins_stops_no_other(void **state)
 {
     (void)state;
     struct three_brokers *t = killed_node();
-    append_registration(brokers_get(t, 1), 9, release_0_10);
+    append_registration(brokers_get(t, 1), 9, release_0_11);
     brokers_start(t, 1);
     assert_true(brokers_get(t, 1)->ready);
     three_brokers_free(t);
@@ -374,8 +398,9 @@ TEST_MAIN()
         cmocka_unit_test(a_snapshot_supersedes_earlier_records),
         cmocka_unit_test(a_new_cluster_takes_its_levels_from_the_zero_snapshot),
         cmocka_unit_test(running_followers_stop),
-        cmocka_unit_test(a_directory_needs_release_0_11_or_kafka),
+        cmocka_unit_test(a_directory_needs_release_0_12_or_kafka),
         cmocka_unit_test(an_unfinished_upgrade_stops_the_start),
+        cmocka_unit_test(unversioned_rows_stop_the_start_until_they_are_converted),
         cmocka_unit_test(an_old_node_that_joins_stops_no_other),
         cmocka_unit_test(a_node_rejoins_after_the_cluster_disabled_the_feature),
     };

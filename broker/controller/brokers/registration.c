@@ -112,11 +112,10 @@ static enum kafka_error check_release(const struct broker_registration_request *
         features[count++] = (struct image_feature_range){
             wire_str_dup(&arena, in->name), in->min_supported_version, in->max_supported_version};
     }
-    const char *release = release_level_name_if_obsolete(features, count);
-    return release == NULL
-               ? KAFKA_NONE
-               : ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
-                          "the broker runs Barnabas %s; " RELEASE_UPGRADE_REMEDY, release);
+    return release_level_is_obsolete(features, count)
+               ? ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
+                          "the broker runs " RELEASE_OBSOLETE "; " RELEASE_UPGRADE_REMEDY)
+               : KAFKA_NONE;
 }
 
 static enum kafka_error check_registration(struct controller *controller,

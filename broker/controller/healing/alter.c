@@ -175,7 +175,7 @@ static bool set_mark(struct alteration *self, enum stored_table table, const cha
         REFUSE(self, INVALID_REQUEST, "the cluster cannot store more marks; remove some first");
     }
     if (is_set) {
-        stored_table_put_number(self->records, self->image, table, key,
+        stored_table_put_number(self->records, table, key,
                                 env_timestamp_ms(self->healing->controller->env));
     } else {
         stored_table_delete(self->records, table, key);

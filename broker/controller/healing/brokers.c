@@ -83,7 +83,7 @@ static void decide_state(struct healing *healing, int32_t failed_count)
 {
     const struct controller *controller = healing->controller;
     int32_t other_id = mixed_cluster_find_node(controller->image, &controller->writer,
-                                               controller->config.node_id, BARNABAS_LEVEL_0_11);
+                                               controller->config.node_id, BARNABAS_LEVEL_0_12);
     healing->state = HEALING_ACTIVE;
     if (other_id >= 0) {
         healing->state = HEALING_UNSUPPORTED;

@@ -317,8 +317,8 @@ static void account_for_end(struct healing *healing, const struct move *move,
                              (struct partition_id){topic->id, move->row.partition}, move->goal,
                              &healing->records);
     } else {
-        stored_table_put_number(&healing->records, healing->controller->image, STORED_CLUSTER,
-                                STORED_KEY_PAUSED, env_timestamp_ms(healing->controller->env));
+        stored_table_put_number(&healing->records, STORED_CLUSTER, STORED_KEY_PAUSED,
+                                env_timestamp_ms(healing->controller->env));
         explain_decision(healing, "paused itself, because it cannot remember more cancelled moves");
     }
 }
@@ -342,7 +342,7 @@ static bool review_running(struct healing *healing, struct move *move,
     int64_t rate = goal_of(healing, move->goal)->row.bytes_per_second;
     if (reason == NULL && move->row.bytes_per_second != rate) {
         move->row.bytes_per_second = rate;
-        owned_move_put(&healing->records, healing->controller->image, &move->row);
+        owned_move_put(&healing->records, &move->row);
     }
     return false;
 }
@@ -452,7 +452,7 @@ static bool start_move(struct healing *healing, struct goal *goal,
                              .target_count = planned->target.count};
 
     memcpy(row.target, planned->target.ids, (size_t)row.target_count * sizeof *row.target);
-    owned_move_put(&healing->records, healing->controller->image, &row);
+    owned_move_put(&healing->records, &row);
     struct move *move = add_move(healing, &row, goal->id);
     move->size_bytes = planned->size_bytes;
     occupy_brokers(healing, move, partition->leader, planned->destination);

@@ -53,7 +53,7 @@ void row_write_goal(const struct image *image, struct goal_id id, const struct g
                                 row->updated_ms,     row->bytes_per_second, row->absent_ms,
                                 row->moves_done,     row->bytes_done};
     if (!stored_table_holds(image, table_of(id), key_of(id).text, &value)) {
-        stored_table_put(records, image, table_of(id), key_of(id).text, &value);
+        stored_table_put(records, table_of(id), key_of(id).text, &value);
     }
 }
 
@@ -90,8 +90,8 @@ static void read_cancellations(const struct stored_row *row, struct cancellation
     }
 }
 
-static void write_cancellations(const struct image *image, const char *key,
-                                const struct cancellations *list, struct record_list *records)
+static void write_cancellations(const char *key, const struct cancellations *list,
+                                struct record_list *records)
 {
     if (list->count == 0) {
         stored_table_delete(records, STORED_CANCELLED_MOVES, key);
@@ -104,7 +104,7 @@ static void write_cancellations(const struct image *image, const char *key,
     }
     struct stored_cancelled_move value = {
         goals[0].trigger, goals[0].broker_id, {goals + 1, list->count - 1}};
-    stored_table_put(records, image, STORED_CANCELLED_MOVES, key, &value);
+    stored_table_put(records, STORED_CANCELLED_MOVES, key, &value);
 }
 
 void row_add_cancellation(const struct image *image, struct partition_id partition,
@@ -113,7 +113,7 @@ void row_add_cancellation(const struct image *image, struct partition_id partiti
     struct stored_key key = stored_key_of_partition(&partition.topic_id, partition.index);
     struct cancellations list = {{id}, 1};
     read_cancellations(stored_table_find(image, STORED_CANCELLED_MOVES, key.text), &list);
-    write_cancellations(image, key.text, &list, records);
+    write_cancellations(key.text, &list, records);
 }
 
 /* A cancellation yields if it could block the requested goal, even if the move was that of a
@@ -172,7 +172,7 @@ void rows_forget_cancellations(const struct image *image, enum healing_trigger t
             }
         }
         if (kept.count < list.count) {
-            write_cancellations(image, row->key, &kept, records);
+            write_cancellations(row->key, &kept, records);
         }
     }
 }
@@ -197,7 +197,7 @@ static void sweep_cancellations(struct healing *healing, const struct stored_row
         }
     }
     if (kept.count < list.count) {
-        write_cancellations(image, row->key, &kept, &healing->records);
+        write_cancellations(row->key, &kept, &healing->records);
         healing->plan.is_outdated = true;
     }
 }

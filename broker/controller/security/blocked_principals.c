@@ -57,7 +57,7 @@ static void store_node_principal(const struct controller *controller, int32_t id
         (stored_table_has(controller->image, STORED_NODE_PRINCIPALS, key.text)
              ? !stored_table_holds(controller->image, STORED_NODE_PRINCIPALS, key.text, &value)
              : has_room && !is_implied)) {
-        stored_table_put(records, controller->image, STORED_NODE_PRINCIPALS, key.text, &value);
+        stored_table_put(records, STORED_NODE_PRINCIPALS, key.text, &value);
     }
 }
 
@@ -131,7 +131,7 @@ static enum kafka_error check_block(const struct controller *controller, const c
                         PRINCIPAL_MAX_BYTES);
     }
     int32_t id = mixed_cluster_find_node(controller->image, &controller->writer,
-                                         controller->config.node_id, BARNABAS_LEVEL_0_11);
+                                         controller->config.node_id, BARNABAS_LEVEL_0_12);
     if (id >= 0) {
         return ERR_FAIL(why, KAFKA_UNSUPPORTED_VERSION,
                         "node %d runs Apache Kafka or an older release, and would ignore a block; "
@@ -172,11 +172,9 @@ void block_principal_handle(struct controller *controller, struct api_call *call
         if (is_blocked) {
             stored_table_delete(records, STORED_BLOCKED_PRINCIPALS, principal);
         } else {
-            stored_table_put(records, controller->image, STORED_BLOCKED_PRINCIPALS, principal,
-                             &block);
+            stored_table_put(records, STORED_BLOCKED_PRINCIPALS, principal, &block);
         }
-        stored_table_put_number(records, controller->image, STORED_CLUSTER,
-                                STORED_KEY_BLOCKS_OFFSET, offset);
+        stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_BLOCKS_OFFSET, offset);
         controller_audit(controller, call, "%sblocked %s", is_blocked ? "un" : "", principal);
     }
 }

@@ -26,7 +26,7 @@ void describe_policies_handle(struct controller *controller, struct api_call *ca
     const struct policies *all = controller->policies;
     struct arena *arena = call->arena;
     int32_t older = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_0_11);
+                                            controller->config.node_id, BARNABAS_LEVEL_0_12);
     if (older >= 0) {
         response->warning = wire_str(arena_printf(
             arena,
@@ -104,7 +104,7 @@ static bool check_agreement(const struct policy_alteration *self,
     for (int32_t i = 0; i < request->rules.count; i++) {
         struct stored_text value = {request->rules.items[i].value};
         stored_table_apply(
-            changed, wire_str(stored_table_defs[STORED_POLICIES].resource), self->keys[i],
+            changed, STORED_POLICIES, self->keys[i],
             value.text.size < 0 ? NULL : stored_row_encode(STORED_POLICIES, &value, call->arena));
     }
     bool agrees = ARRAY_ALL(rule, request->rules.items, request->rules.count,
@@ -135,7 +135,7 @@ static void write_rules(const struct policy_alteration *self, struct controller 
         if (!stored_table_holds(controller->image, STORED_POLICIES, self->keys[i],
                                 value != NULL ? &text : NULL)) {
             if (value != NULL) {
-                stored_table_put(records, controller->image, STORED_POLICIES, self->keys[i], &text);
+                stored_table_put(records, STORED_POLICIES, self->keys[i], &text);
             } else {
                 stored_table_delete(records, STORED_POLICIES, self->keys[i]);
             }

@@ -58,7 +58,7 @@ static enum kafka_error check_adoption(struct adoption *self)
     struct controller *controller = self->controller;
     const struct image *image = controller->image;
     int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
-                                            BARNABAS_LEVEL_0_11);
+                                            BARNABAS_LEVEL_0_12);
     if (older >= 0) {
         return ERR_FAIL(&self->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
@@ -176,7 +176,7 @@ static void add_rows(const struct adoption *self, int32_t first_epoch)
 {
     const struct adopt_topic_request *request = self->request;
     const struct image *image = self->controller->image;
-    stored_table_put_number(self->records, image, STORED_UNDELETED, UUID_TEXT(&request->topic_id),
+    stored_table_put_number(self->records, STORED_UNDELETED, UUID_TEXT(&request->topic_id),
                             first_epoch);
     if (backups_keep_deleted(image, &request->topic_id)) { /* It is no longer lost. */
         stored_table_delete(self->records, STORED_DELETED_BACKUPS, UUID_TEXT(&request->topic_id));
@@ -185,11 +185,11 @@ static void add_rows(const struct adoption *self, int32_t first_epoch)
         const struct adopt_topic_request_transaction *open = &request->transactions.items[i];
         struct stored_adopted_transaction row = {open->partition, open->producer_id,
                                                  open->first_offset, open->commits};
-        stored_table_put(self->records, image, STORED_ADOPTED_TRANSACTIONS,
+        stored_table_put(self->records, STORED_ADOPTED_TRANSACTIONS,
                          stored_key_of_part(&request->topic_id, i).text, &row);
     }
     if (strcmp(self->name, internal_topics[COORDINATOR_GROUP].name) == 0) {
-        stored_table_put_number(self->records, image, STORED_CLUSTER, STORED_KEY_OFFSETS_ADOPTED,
+        stored_table_put_number(self->records, STORED_CLUSTER, STORED_KEY_OFFSETS_ADOPTED,
                                 env_timestamp_ms(self->controller->env));
     }
     producer_ids_raise(image, request->next_producer_id, self->records);

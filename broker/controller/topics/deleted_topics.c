@@ -63,7 +63,7 @@ static int32_t find_older_node(const struct controller *controller, bool include
 {
     return mixed_cluster_find_node(
         controller->image, includes_voters ? &controller->writer : &(struct controller_writer){0},
-        controller->config.node_id, BARNABAS_LEVEL_0_11);
+        controller->config.node_id, BARNABAS_LEVEL_0_12);
 }
 
 /* Returns the longest time for which any topic may stay held. A setting that this controller merely
@@ -249,10 +249,9 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
     held.lost_partition_count = count_lost(image, &state);
     int64_t records_left = count_records_left(budget, records);
     int64_t parts_left = (int64_t)(stored_table_room(image, STORED_HELD_PARTS) - budget->parts);
-    bool is_held =
-        budget->topics < stored_table_room(image, STORED_HELD_TOPICS) &&
-        records->out.bytes.size < HOLD_BATCH_BYTES_MAX &&
-        held_topic_put(records, controller->image, &held, &state, MIN(records_left, parts_left));
+    bool is_held = budget->topics < stored_table_room(image, STORED_HELD_TOPICS) &&
+                   records->out.bytes.size < HOLD_BATCH_BYTES_MAX &&
+                   held_topic_put(records, &held, &state, MIN(records_left, parts_left));
     budget->topics += is_held;
     budget->parts += is_held ? (size_t)held.part_count : 0;
     return is_held;
@@ -496,8 +495,7 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
         parts += topic.part_count;
         if (mark_lost(&state, request->broker_id, lost)) {
             topic.lost_partition_count = count_lost(controller->image, &state);
-            (void)held_topic_put(records, controller->image, &topic, &state,
-                                 topic.part_count); /* It fits. */
+            (void)held_topic_put(records, &topic, &state, topic.part_count); /* It fits. */
         }
     }
 }
@@ -644,8 +642,7 @@ void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker
     if (stored_table_count(image, STORED_HELD_TOPICS) > 0 &&
         (stored_table_room(image, STORED_UNCLEAN_RESTARTS) > 0 ||
          stored_table_has(image, STORED_UNCLEAN_RESTARTS, key.text))) {
-        stored_table_put_number(records, image, STORED_UNCLEAN_RESTARTS, key.text,
-                                image_offset(image));
+        stored_table_put_number(records, STORED_UNCLEAN_RESTARTS, key.text, image_offset(image));
     }
 }
 
@@ -720,7 +717,7 @@ static void add_undeleted_topic(const struct image *image, const struct held_top
     for (int32_t i = 0; i < state->partitions.count; i++) {
         add_undeleted_partition(image, topic, state, i, arena, records);
     }
-    stored_table_put_number(records, image, STORED_UNDELETED, UUID_TEXT(&topic->topic_id),
+    stored_table_put_number(records, STORED_UNDELETED, UUID_TEXT(&topic->topic_id),
                             state->next_epoch);
 }
 
@@ -806,13 +803,13 @@ static void add_new_name(const struct image *image, const struct held_topic *top
     for (int32_t i = 1; stored_table_has(image, STORED_FORMER_NAMES, key.text); i++) {
         key = stored_key_of_part(&topic->topic_id, i);
     }
-    stored_table_put(records, image, STORED_FORMER_NAMES, key.text, topic);
+    stored_table_put(records, STORED_FORMER_NAMES, key.text, topic);
     const struct stored_row *row =
         stored_table_find(image, STORED_RESTORES, UUID_TEXT(&topic->topic_id));
     restored_topic restore;
     if (stored_row_read(row, arena, &restore)) {
         restore.name = name;
-        stored_table_put(records, image, STORED_RESTORES, row->key, &restore);
+        stored_table_put(records, STORED_RESTORES, row->key, &restore);
     }
 }
 

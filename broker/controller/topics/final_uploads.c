@@ -94,8 +94,8 @@ static void update_upload_rows(struct controller *controller)
     HASH_FOREACH(upload, controller->final_uploads.by_id) {
         if (upload->request_offset < 0 && records.count < limit) {
             upload->request_offset = image_offset(image) + 1;
-            stored_table_put_number(&records, image, STORED_FINAL_UPLOADS,
-                                    UUID_TEXT(&upload->topic_id), upload->request_offset);
+            stored_table_put_number(&records, STORED_FINAL_UPLOADS, UUID_TEXT(&upload->topic_id),
+                                    upload->request_offset);
         }
     }
     FOR_EACH_ROW(row, image, STORED_FINAL_UPLOADS, "") {
@@ -148,7 +148,7 @@ void final_uploads_add(struct controller *controller, struct final_upload_wait *
     /* An older broker would not report, and an older controller would never delete the row. */
     if (wait->state != FINAL_WAIT_COLLECTING || !needs_final_upload(controller, topic) ||
         mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_0_11) >= 0) {
+                                BARNABAS_LEVEL_0_12) >= 0) {
         return;
     }
     struct final_upload *upload = find_upload(controller, &topic->id);

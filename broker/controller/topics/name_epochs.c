@@ -16,8 +16,8 @@ struct deleted_name {
 DEFINE_ORDER(by_hash_and_highest_epoch, struct deleted_name, COMPARE(a->hash, b->hash),
              COMPARE(b->next_epoch, a->next_epoch))
 
-/* A broker of 0.11.0 recognizes a new partition only by leader epoch 0. */
-static bool has_older_broker(const struct controller *controller)
+/* Apache Kafka starts every partition at leader epoch 0, so its brokers never get another. */
+static bool has_kafka_broker(const struct controller *controller)
 {
     return mixed_cluster_find_node(controller->image, &(struct controller_writer){0},
                                    controller->config.node_id, BARNABAS_LEVEL_0_12) >= 0;
@@ -45,7 +45,7 @@ int32_t name_epochs_after_deleted(const struct controller *controller, const cha
 {
     int32_t epoch = MAX(stored_epoch(controller->image, hash_name(name)),
                         stored_epoch(controller->image, EVERY_NAME));
-    return epoch > 0 && has_older_broker(controller) ? 0 : epoch;
+    return epoch > 0 && has_kafka_broker(controller) ? 0 : epoch;
 }
 
 int32_t name_epochs_first(const struct controller *controller, const char *name)
@@ -69,7 +69,7 @@ void name_epochs_note_deletion(const struct controller *controller, struct delet
 void name_epochs_store(const struct controller *controller, struct deleted_names *names,
                        struct record_list *records, size_t max_count)
 {
-    if (names->count == 0 || has_older_broker(controller)) {
+    if (names->count == 0 || has_kafka_broker(controller)) {
         return;
     }
     if (records->count + names->count > max_count) {
@@ -81,8 +81,8 @@ void name_epochs_store(const struct controller *controller, struct deleted_names
     FOR_EACH(name, names->items, names->count) {
         if ((name == names->items || name[-1].hash != name->hash) &&
             name->next_epoch > stored_epoch(controller->image, name->hash)) {
-            stored_table_put_number(records, controller->image, STORED_NAME_EPOCHS,
-                                    key_of_hash(name->hash).text, name->next_epoch);
+            stored_table_put_number(records, STORED_NAME_EPOCHS, key_of_hash(name->hash).text,
+                                    name->next_epoch);
         }
     }
 }

@@ -85,7 +85,7 @@ bool topic_purges_keep_source(const struct image *image, const struct stored_row
         return false;
     }
     --*room;
-    stored_table_put(records, image, STORED_DELETED_BORROWERS, restore->key, &borrower);
+    stored_table_put(records, STORED_DELETED_BORROWERS, restore->key, &borrower);
     return true;
 }
 
@@ -186,7 +186,7 @@ static void put_purge(struct controller *controller, const struct api_call *call
                       struct record_list *records)
 {
     purge->finished_offset = purge->pending.count == 0 ? image_offset(controller->image) + 1 : 0;
-    stored_table_put(records, controller->image, STORED_TOPIC_PURGES, UUID_TEXT(id), purge);
+    stored_table_put(records, STORED_TOPIC_PURGES, UUID_TEXT(id), purge);
     if (purge->pending.count == 0) {
         audit_about(&controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, purge->name.data,
                     (size_t)purge->name.size);
@@ -299,7 +299,7 @@ static const char *explain_silence(const struct image_broker *broker)
         return "was unregistered, and may keep the records; erase its disks, and repeat the purge "
                "to finish without it";
     }
-    if (release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_11) {
+    if (release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_12) {
         return "runs Apache Kafka, and cannot confirm a purge; upgrade it";
     }
     return broker->fenced ? "is down, and finishes the purge when it returns" : NULL;

@@ -269,8 +269,7 @@ static bool is_barnabasd_config(const char *key)
         "self.healing.fill.mode self.healing.max.bytes.per.second "
         "self.healing.max.failed.brokers self.healing.rack.mode "
         "self.healing.max.moves.per.broker self.healing.rebuild.mode "
-        "self.healing.rebuild.delay.ms clock.confirmed.time.ms clock.trust.delay.ms "
-        "metadata.upgrade.delay.ms",
+        "self.healing.rebuild.delay.ms clock.confirmed.time.ms clock.trust.delay.ms",
         key);
 }
 

@@ -216,7 +216,7 @@ static void set_maintenance(struct cluster *cluster, const char *id, bool is_set
     struct controller *controller = cluster->fixture.controller;
     struct record_list records = {0};
     if (is_set) {
-        stored_table_put_number(&records, controller->image, STORED_MAINTENANCE, id, 1);
+        stored_table_put_number(&records, STORED_MAINTENANCE, id, 1);
     } else {
         stored_table_delete(&records, STORED_MAINTENANCE, id);
     }

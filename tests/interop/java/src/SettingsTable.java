@@ -52,7 +52,6 @@ public class SettingsTable {
         // Kafka applies metadata on threads of its own.
         intend("extra", "metadata.slice.max.items");
         // In Kafka, an operator finalizes every upgrade.
-        intend("extra", "metadata.upgrade.delay.ms");
         // Kafka's leaders do not compare their logs with the other replicas.
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka's leaders do not tell a silent follower from a slow one.
