@@ -11,7 +11,7 @@
 #include "broker/os/file_watch.h"
 #include "broker/os/log_output.h"
 #include "broker/os/os.h"
-#include "broker/quorum/offline.h"
+#include "broker/quorum/format/offline.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/security/jwt.h"
 #include "broker/security/own_login.h"

@@ -1,6 +1,6 @@
 /* Checks the files that only the metadata log has: its snapshots. */
 #include "broker/inspect/verify_internal.h"
-#include "broker/quorum/snapshot.h"
+#include "broker/quorum/format/snapshot.h"
 #include "common/base/guides.h"
 
 const char verify_metadata_remedy[] =

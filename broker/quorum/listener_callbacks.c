@@ -12,34 +12,6 @@ static bool is_running(const struct quorum *quorum)
     return !quorum->closing && !quorum->failed;
 }
 
-void quorum_wake_listener(struct quorum *quorum)
-{
-    if (!quorum->closing) {
-        env_post(quorum->env, &quorum->listener.notify);
-    }
-}
-
-void quorum_pause_delivery(struct quorum *quorum, bool is_paused)
-{
-    quorum->listener.is_paused = is_paused;
-    quorum_wake_listener(quorum);
-}
-
-void quorum_clear_batch_cache(struct quorum *quorum)
-{
-    LIST_DRAIN(cached, &quorum->listener.cache, struct quorum_cached_batch, node) {
-        buf_unref(cached->buf);
-        mem_free(cached);
-    }
-}
-
-const struct quorum_cached_batch *quorum_find_cached_batch(const struct quorum *quorum,
-                                                           int64_t offset)
-{
-    return LIST_FIND(cached, &quorum->listener.cache, const struct quorum_cached_batch, node,
-                     cached->base_offset == offset);
-}
-
 static void complete_read(struct quorum *quorum)
 {
     struct log_read *read = &quorum->listener.read;

@@ -2,31 +2,10 @@
  * alive.
  *
  * The timeouts are never shorter than Kafka's. These rules keep them from expiring for a cause on
- * this node or on a follower's disk, and keep an unresponsive leader from delaying its own
- * replacement. */
-#include "broker/quorum/peer_table.h"
+ * this node or on a follower's disk. */
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/state/peer_table.h"
 #include "common/wire/kafka_error.h"
-
-void quorum_set_min_timeout(struct quorum *quorum, int32_t timeout_ms)
-{
-    bool is_set = quorum->config.is_fetch_timeout_set || quorum->config.is_request_timeout_set;
-    quorum->min_timeout_ms = is_set ? 0 : timeout_ms;
-}
-
-int32_t quorum_fetch_timeout_ms(const struct quorum *quorum)
-{
-    int32_t timeout_ms = quorum->config.fetch_timeout_ms;
-    return timeout_ms > quorum->min_timeout_ms ? timeout_ms : quorum->min_timeout_ms;
-}
-
-bool quorum_is_waiting_for_disk(const struct quorum *quorum)
-{
-    return quorum->role == QUORUM_FOLLOWER && !quorum->config.is_fetch_timeout_set &&
-           !quorum_disk_is_full(quorum) &&
-           (!quorum_state_is_durable(quorum) ||
-            log_durable_end(quorum->log) != log_assigned_end(quorum->log));
-}
 
 enum kafka_error quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
                                 bool is_waiting_for_disk)
@@ -81,29 +60,4 @@ bool quorum_has_live_leader(const struct quorum *quorum)
 {
     return quorum->role == QUORUM_LEADER ||
            (quorum->role == QUORUM_FOLLOWER && quorum->follower.leader_alive);
-}
-
-void quorum_suspect_leader(struct quorum *quorum)
-{
-    quorum->follower.suspect_id = quorum->election.leader_id;
-    quorum->follower.suspect_until_ms =
-        env_now_ms(quorum->env) + quorum->config.election_timeout_ms;
-}
-
-bool quorum_suspects_id(const struct quorum *quorum, int32_t id)
-{
-    return id == quorum->follower.suspect_id &&
-           env_now_ms(quorum->env) < quorum->follower.suspect_until_ms;
-}
-
-bool quorum_suspects(const struct quorum *quorum, const struct quorum_peer *peer)
-{
-    FOR_EACH_PEER(quorum, i) {
-        const struct quorum_voter *known = &quorum->peers[i].voter;
-        if (quorum_suspects_id(quorum, known->id)) {
-            return known == &peer->voter || (peer->bootstrap && known->port == peer->voter.port &&
-                                             strcmp(known->host, peer->voter.host) == 0);
-        }
-    }
-    return false;
 }

@@ -1,17 +1,12 @@
-/* Opens, closes and frees the quorum, and implements its accessors. */
+/* Opens, closes and frees the quorum. Opening loads the log, the snapshots, the voter history and
+ * quorum-state in that order, and then enters the first role. */
 #include "broker/quorum/quorum.h"
 
-#include "broker/quorum/handle_voter_change.h"
-#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
-#include "broker/quorum/voter_history.h"
+#include "broker/quorum/state/peer_table.h"
+#include "broker/quorum/state/voter_history.h"
 #include "common/base/guides.h"
 #include "common/wire/kafka_error.h"
-
-struct uuid quorum_topic_id(void)
-{
-    return uuid_from_number(1);
-}
 
 static void log_written(void *ctx, struct log *log)
 {
@@ -20,7 +15,7 @@ static void log_written(void *ctx, struct log *log)
     if (!quorum->closing) {
         /* A truncation removes whole batches, so the log may end earlier than requested. Forget any
          * voter sets whose VotersRecord is no longer in the log. */
-        quorum_history_truncate(quorum, log_assigned_end(log));
+        quorum_truncate_voters(quorum, log_assigned_end(log));
         quorum_poll_delayed_fetches(quorum);
     }
 }
@@ -47,6 +42,104 @@ static const struct log_events metadata_log_events = {.written = log_written,
                                                       .failed = on_log_failed,
                                                       .damaged = quorum_on_log_damaged};
 
+static void enter_initial_role(struct quorum *quorum)
+{
+    if (!quorum_has_remote_voters(quorum) && !quorum->repair.has_gap) {
+        quorum_become_sole_leader(quorum);
+        return;
+    }
+    int32_t leader_id = quorum->election.leader_id;
+    quorum->election.leader_id = -1;
+    if (leader_id >= 0 && leader_id != quorum->config.node_id &&
+        quorum_find_voter(quorum, leader_id) != NULL) {
+        quorum_become_follower(quorum, quorum->election.epoch, leader_id);
+    } else {
+        quorum_become_unattached(quorum, quorum->election.epoch);
+    }
+    if (!quorum->voting_enabled && !quorum->state_file.unreadable) {
+        env_info(quorum->env,
+                 "quorum: node %" PRId32
+                 " has no quorum-state file, so any earlier votes are unknown. It will not vote "
+                 "until it has replicated all committed records, or all other voters report "
+                 "empty logs (a new cluster)",
+                 quorum->config.node_id);
+        /* This node has an empty disk, so start a pre-vote early. A new cluster can elect a leader
+         * only after the voters have learned, from each other's Vote requests, that all their logs
+         * are empty. */
+        if (quorum_self_is_voter(quorum)) {
+            int64_t now_ms = env_now_ms(quorum->env);
+            quorum->deadline_ms =
+                now_ms + quorum_random_ms(quorum, 1, quorum->config.election_timeout_ms / 4);
+        }
+    }
+    quorum_poll(quorum);
+}
+
+/* A controller that has lost its log has also lost the record that made it a voter. */
+static bool may_be_one_of_several_voters(const struct quorum *quorum)
+{
+    return quorum_self_is_voter(quorum) ? quorum->voter_count > 1 : quorum->config.is_controller;
+}
+
+static void on_state_loaded(struct quorum *quorum)
+{
+    if (!quorum->log_ready || !quorum->state_file.loaded || quorum->failed) {
+        return;
+    }
+    ASSERT(quorum->role == QUORUM_OPENING);
+    quorum_epoch_limit_init(quorum);
+    quorum->history_check.is_leader_unchecked = quorum_committed_end(quorum) > 0;
+    quorum->voting_enabled = quorum->state_file.existed || !may_be_one_of_several_voters(quorum);
+    if (quorum->state_file.existed && quorum_last_epoch(quorum) > 0) {
+        quorum_begin_restart_wait(quorum);
+    }
+    int32_t log_epoch = quorum_last_epoch(quorum);
+    if (quorum->state_file.unreadable) {
+        /* The voter set may be outdated, so every controller assumes that it has voted. A sole
+         * voter may have led one more epoch than its log shows. */
+        bool sole = !quorum_has_remote_voters(quorum);
+        quorum->voting_enabled = !quorum->config.is_controller && !sole;
+        log_epoch += sole && log_epoch < INT32_MAX ? 1 : 0;
+    }
+    if (log_epoch > quorum->election.epoch) {
+        quorum->election =
+            (struct quorum_election){.epoch = log_epoch, .leader_id = -1, .voted_id = -1};
+    }
+    /* A leader never resumes its epoch after a restart. */
+    if (quorum->election.leader_id == quorum->config.node_id || !quorum_has_remote_voters(quorum)) {
+        quorum->election.leader_id = -1;
+    }
+    quorum->role = quorum->election.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED;
+    env_info(quorum->env,
+             "quorum: node %" PRId32 " opened its log: offsets %" PRId64 " to %" PRId64
+             ", epoch %" PRId32,
+             quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
+             quorum->election.epoch);
+    ASSERT(quorum->listener.next_offset == 0);
+    quorum->listener.state = LISTENER_OPEN_DUE;
+    quorum_wake_listener(quorum);
+    quorum_recheck_start(quorum);
+    quorum_damage_on_loaded(quorum);
+    if (!quorum->failed) {
+        enter_initial_role(quorum);
+    }
+}
+
+static void on_state_persisted(struct quorum *quorum)
+{
+    if (quorum->failed) {
+        return;
+    }
+    quorum_send_durable_votes(quorum);
+    quorum_leader_update_watermark(quorum);
+    quorum_poll(quorum);
+}
+
+static void on_snapshots_opened(struct quorum *quorum)
+{
+    quorum_state_file_open(quorum, on_state_loaded, on_state_persisted);
+}
+
 static void log_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct quorum *quorum = ctx;
@@ -68,7 +161,7 @@ static void log_opened(void *ctx, struct log *log, const struct log_open_result 
     quorum->log_ready = true;
     /* Look for snapshots only now, because opening the log creates the directory that holds
      * them. */
-    quorum_snapshots_open(quorum);
+    quorum_snapshots_open(quorum, on_snapshots_opened);
 }
 
 /* The metadata log fsyncs every write. Snapshots replace normal log retention. */
@@ -102,6 +195,7 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     quorum->config = *config;
     quorum->events = events;
     quorum->ctx = ctx;
+    quorum->on_storage_event = quorum_poll;
     quorum->role = QUORUM_OPENING;
     quorum->election = (struct quorum_election){.leader_id = -1, .voted_id = -1};
     quorum->state_file.durable = quorum->election;
@@ -140,44 +234,6 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     quorum->log = log_open(dir, QUORUM_TOPIC, 0, &id, &log_config, ENV_WORKER_META, ENV_WORKER_META,
                            &metadata_log_events, log_opened, quorum);
     return quorum;
-}
-
-static void log_closed(void *ctx, enum err error, const struct err_text *text)
-{
-    struct quorum *quorum = ctx;
-    if (error != ERR_NONE) {
-        env_error(quorum->env, "quorum: cannot close the metadata log: %s", text->text);
-    }
-    quorum->closed(quorum->closed_ctx);
-}
-
-static void close_posted(struct env_post *post)
-{
-    struct quorum *quorum = CONTAINER_OF(post, struct quorum, listener.notify);
-    quorum->closed(quorum->closed_ctx);
-}
-
-void quorum_try_finish_close(struct quorum *quorum)
-{
-    ASSERT(quorum->closing);
-    if (quorum->log_opening || quorum->listener.reading || quorum->scan.reading ||
-        quorum->state_file.io != STATE_FILE_IDLE || quorum_requests_busy(quorum) ||
-        !list_empty(&quorum->tasks) || quorum->close_begun) {
-        return;
-    }
-    quorum->close_begun = true;
-    quorum_state_file_close(quorum);
-    quorum_tasks_close(quorum);
-    if (quorum->log_ready) {
-        log_close(quorum->log, log_closed, quorum);
-    } else {
-        if (quorum->log != NULL) {
-            /* The log failed to open. Free it before the caller closes the log directory. */
-            RELEASE_AND_NULL(log_free, quorum->log);
-        }
-        env_post_init(&quorum->listener.notify, close_posted);
-        env_post(quorum->env, &quorum->listener.notify);
-    }
 }
 
 void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx)
@@ -234,72 +290,4 @@ void quorum_free(struct quorum *quorum)
     }
     quorum_requests_free(quorum);
     mem_free(quorum);
-}
-
-enum quorum_role quorum_role(const struct quorum *quorum)
-{
-    return quorum->role;
-}
-
-int32_t quorum_epoch(const struct quorum *quorum)
-{
-    return quorum->election.epoch;
-}
-
-int32_t quorum_voted_id(const struct quorum *quorum)
-{
-    return quorum->election.voted_id;
-}
-
-int32_t quorum_leader(const struct quorum *quorum)
-{
-    bool is_unchecked = quorum->history_check.is_leader_unchecked && quorum->role != QUORUM_LEADER;
-    return is_unchecked ? -1 : quorum->election.leader_id;
-}
-
-bool quorum_refuses_peers(const struct quorum *quorum)
-{
-    return quorum_leader(quorum) < 0 &&
-           env_now_ms(quorum->env) < quorum->history_check.refused_until_ms;
-}
-
-bool quorum_rejects_requests(const struct quorum *quorum)
-{
-    return env_now_ms(quorum->env) < quorum->history_check.rejected_until_ms;
-}
-
-int64_t quorum_epoch_checksum(const struct quorum *quorum, int32_t epoch)
-{
-    return epoch_table_checksum(&quorum->history.epochs, epoch);
-}
-
-bool quorum_contradicts(const struct quorum *quorum, int64_t offset, int32_t epoch,
-                        int64_t epoch_checksum)
-{
-    int64_t own = quorum_epoch_checksum(quorum, epoch);
-    struct history_mark record = {.epoch = epoch, .offset = offset, .epoch_offset = -1};
-    return (own >= 0 && epoch_checksum >= 0 && own != epoch_checksum) ||
-           epoch_table_contradicts(&quorum->history.epochs, quorum_committed_mark(quorum), record);
-}
-
-int64_t quorum_high_watermark(const struct quorum *quorum)
-{
-    return quorum->high_watermark;
-}
-
-int64_t quorum_delivered_offset(const struct quorum *quorum)
-{
-    return quorum->listener.next_offset;
-}
-
-bool quorum_caught_up(const struct quorum *quorum)
-{
-    bool leads = quorum->role == QUORUM_LEADER;
-    return quorum->listener.next_offset ==
-           (leads ? quorum_leader_watermark(quorum) : quorum->follower.leader_watermark);
-}
-
-struct log *quorum_log(const struct quorum *quorum)
-{
-    return quorum->log_ready ? quorum->log : NULL;
 }

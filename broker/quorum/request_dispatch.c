@@ -1,15 +1,7 @@
 /* Dispatches inbound requests to their handlers, and delivers each response in a deferred
  * callback. */
-#include "broker/quorum/handle_voter_change.h"
-#include "broker/quorum/history_check.h"
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages/vote.h"
-
-bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id)
-{
-    return cluster_id.size < 0 || wire_str_is(cluster_id, quorum->config.cluster_id);
-}
+#include "broker/quorum/state/history_check.h"
 
 static bool is_open(const struct quorum *quorum)
 {
@@ -70,53 +62,6 @@ void quorum_requests_free(struct quorum *quorum)
         }
     }
     env_post_cancel(quorum->env, &quorum->requests.deliver);
-}
-
-bool quorum_requests_busy(const struct quorum *quorum)
-{
-    return !list_empty(&quorum->requests.delayed_fetches) ||
-           !list_empty(&quorum->requests.snapshot_reads) ||
-           !list_empty(&quorum->requests.unsynced_votes) ||
-           !list_empty(&quorum->requests.voter_changes) || !list_empty(&quorum->requests.completed);
-}
-
-void quorum_respond(struct quorum_pending *pending)
-{
-    struct quorum *quorum = pending->quorum;
-    list_remove(&pending->node);
-    list_push(&quorum->requests.completed, &pending->node);
-    env_post(quorum->env, &quorum->requests.deliver);
-}
-
-void quorum_respond_when_durable(struct quorum_pending *pending)
-{
-    struct quorum *quorum = pending->quorum;
-    if (quorum_state_is_durable(quorum)) {
-        quorum_respond(pending);
-        return;
-    }
-    pending->state_sequence = quorum->state_file.latest_sequence;
-    list_remove(&pending->node);
-    list_push(&quorum->requests.unsynced_votes, &pending->node);
-}
-
-void quorum_send_durable_votes(struct quorum *quorum)
-{
-    LIST_FOREACH_ENTRY(pending, &quorum->requests.unsynced_votes, struct quorum_pending, node) {
-        if (pending->state_sequence <= quorum->state_file.durable_sequence) {
-            quorum_respond(pending);
-        }
-    }
-}
-
-void quorum_reject_pending_votes(struct quorum *quorum)
-{
-    LIST_FOREACH_ENTRY(pending, &quorum->requests.unsynced_votes, struct quorum_pending, node) {
-        ASSERT(pending->call->api_key == WIRE_VOTE);
-        struct vote_response *response = pending->call->response;
-        response->topics.items[0].partitions.items[0].vote_granted = false;
-        quorum_respond(pending);
-    }
 }
 
 static void (*const handlers[])(struct quorum *quorum, struct quorum_pending *pending) = {
@@ -187,13 +132,4 @@ void quorum_cancel(struct quorum *quorum, struct api_call *call)
     if (quorum->closing && !quorum_requests_busy(quorum)) {
         env_post(quorum->env, &quorum->requests.deliver);
     }
-}
-
-enum kafka_error quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
-                                        bool is_metadata_partition)
-{
-    if (!quorum_cluster_id_matches(quorum, cluster_id)) {
-        return KAFKA_INCONSISTENT_CLUSTER_ID;
-    }
-    return is_metadata_partition ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }

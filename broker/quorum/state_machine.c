@@ -1,9 +1,7 @@
 /* Drives the state machine. After every request, response, fsync or timeout, quorum_poll() sends
  * the requests that the current role needs and re-arms the timer. */
-#include "broker/quorum/auto_join.h"
-#include "broker/quorum/handle_voter_change.h"
-#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/state/peer_table.h"
 
 static void follower_timed_out(struct quorum *quorum)
 {
@@ -140,6 +138,14 @@ static void store_old_copy_state(struct quorum *quorum)
     quorum->old_copy_store = OLD_COPY_STORE_NOTHING;
 }
 
+static void poll_leader(struct quorum *quorum)
+{
+    quorum_send_begin_epoch(quorum);
+    if (quorum_change_poll(quorum)) {
+        quorum_step_down(quorum, "this node was removed from the voter set");
+    }
+}
+
 static void poll_role(struct quorum *quorum)
 {
     struct quorum_peer *leader;
@@ -170,8 +176,7 @@ static void poll_role(struct quorum *quorum)
         }
         break;
     case QUORUM_LEADER:
-        quorum_send_begin_epoch(quorum);
-        quorum_change_poll(quorum);
+        poll_leader(quorum);
         break;
     case QUORUM_FOLLOWER:
         leader = quorum_find_peer(quorum, quorum->election.leader_id);
@@ -266,4 +271,25 @@ void quorum_poll(struct quorum *quorum)
     }
     quorum->timer.fire = timer_fired;
     env_timer_set(quorum->env, &quorum->timer, due_ms);
+}
+
+void quorum_step_down(struct quorum *quorum, const char *why)
+{
+    quorum_become_resigned(quorum, why);
+    quorum_poll(quorum);
+}
+
+void quorum_resign(struct quorum *quorum, int32_t epoch, const char *why)
+{
+    if (quorum->role == QUORUM_LEADER && quorum->election.epoch == epoch) {
+        quorum_step_down(quorum, why);
+    }
+}
+
+void quorum_set_disk_hung(struct quorum *quorum, bool is_hung)
+{
+    quorum->is_disk_hung = is_hung;
+    if (is_hung && quorum->role == QUORUM_LEADER && quorum->voter_count > 1) {
+        quorum_step_down(quorum, "this node's disk hangs, so it cannot write metadata");
+    }
 }

@@ -11,7 +11,7 @@
  * supported ones. metadata_publisher.c checks again once the node has caught up. Only the records
  * before any damage are checked here. The quorum repairs the damage, or reports that it cannot. */
 #include "broker/metadata/record_serde.h"
-#include "broker/quorum/offline.h"
+#include "broker/quorum/format/offline.h"
 #include "broker/rpc/query_all_voters.h"
 #include "broker/server/bootstrap_checkpoint.h"
 #include "broker/server/metadata_compatibility.h"

@@ -1,5 +1,5 @@
 /* Tests the repair of damaged metadata logs, snapshots and quorum-state files. */
-#include "broker/quorum/snapshot.h"
+#include "broker/quorum/format/snapshot.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/quorum_fixture.h"
 #include "tests/support/test_main.h"

@@ -1,5 +1,5 @@
 /* Tests writing, retaining, downloading, installing and validating metadata snapshots (KIP-630). */
-#include "broker/quorum/snapshot.h"
+#include "broker/quorum/format/snapshot.h"
 #include "common/wire/messages/fetch_snapshot.h"
 #include "tests/broker/quorum_fixture.h"
 #include "tests/support/test_main.h"

@@ -2,7 +2,7 @@
  * kraft.version upgrade. */
 #include "tests/broker/quorum_fixture.h"
 
-#include "broker/quorum/peer_table.h"
+#include "broker/quorum/state/peer_table.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/support/test_main.h"

@@ -1,6 +1,6 @@
 /* Tests voters without a quorum-state file: a wiped voter must not vote too early, and a new
  * cluster must survive the loss of its first leader. */
-#include "broker/quorum/history_check.h"
+#include "broker/quorum/state/history_check.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/vote.h"
 #include "tests/broker/quorum_fixture.h"

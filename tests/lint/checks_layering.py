@@ -13,6 +13,7 @@ NET_USERS = ("broker/os", "console", "tests")
 LAYERS = {
     "broker/log": ("state", "files", "set_aside", "dir", "journal", "producers", "write", "repair", "append", "cleaner", "read",
                    "trim", "load", "scrub", "lifecycle", "move"),
+    "broker/quorum": ("state", "format", "io", "leader", "roles", "storage", "outbound", "handlers"),
     "broker/replica": ("state", "leader", "follower", "partition", "manager"),
 }
 

@@ -4,7 +4,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/coordinator/group/modern/modern_group.h"
 #include "broker/metadata/stored_tables.h"
-#include "broker/quorum/peer_table.h"
+#include "broker/quorum/state/peer_table.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/replica_internal.h"

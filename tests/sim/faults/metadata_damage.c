@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/quorum/snapshot.h"
+#include "broker/quorum/format/snapshot.h"
 #include "broker/server/server_internal.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/checkers/exemptions.h"

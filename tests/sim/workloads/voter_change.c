@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/quorum/peer_table.h"
+#include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
-#include "broker/quorum/voter_history.h"
-#include "broker/quorum/voter_set.h"
+#include "broker/quorum/state/voter_history.h"
+#include "broker/quorum/state/voter_set.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/add_raft_voter.h"
 #include "common/wire/messages/remove_raft_voter.h"

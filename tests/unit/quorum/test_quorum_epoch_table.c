@@ -1,4 +1,5 @@
-/* Compares every pair of short metadata logs by epoch tables (broker/quorum/epoch_table.h). */
+/* Compares every pair of short metadata logs by epoch tables (broker/quorum/state/epoch_table.h).
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/quorum/epoch_table.h"
+#include "broker/quorum/state/epoch_table.h"
 #include "tests/support/test_main.h"
 
 enum { LENGTH = 4, CHOICES = 4, LOGS = CHOICES * CHOICES * CHOICES * CHOICES };
