@@ -6,7 +6,7 @@
  *
  * Failure modes: the Envelope itself fails if the embedded request is malformed or not forwardable.
  * It fails with NOT_CONTROLLER, which makes the broker retry, if this controller is inactive or has
- * another metadata history than the broker. */
+ * metadata that has diverged from the broker's. */
 #include <arpa/inet.h>
 
 #include "broker/api/handlers.h"
@@ -20,7 +20,7 @@ static enum kafka_error open_envelope(struct request *request, struct err_text *
 {
     const struct envelope_request *outer = request->body;
     if (request->api->quorum != NULL &&
-        quorum_is_other_history(request->api->quorum, outer->history)) {
+        quorum_diverges_from(request->api->quorum, outer->commit_mark)) {
         return ERR_FAIL(why, KAFKA_NOT_CONTROLLER, "the broker has another metadata history");
     }
     struct wire_bytes address = outer->client_host_address;

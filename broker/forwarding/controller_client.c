@@ -355,7 +355,8 @@ static struct client_request build_request(struct pending_call *pending, int64_t
     if (pending->envelope == NULL) {
         pending->envelope = envelope_wrap(outer->client, &pending->arena);
         /* The leader's process may have been replaced since it last answered a Fetch. */
-        pending->envelope->history = quorum_history_field(pending->client->quorum, &pending->arena);
+        pending->envelope->commit_mark =
+            quorum_commit_mark_field(pending->client->quorum, &pending->arena);
     }
     /* A timeout closes the connection, which would cancel the other requests that are waiting. */
     if (traffic_of(outer) == TRAFFIC_DELETIONS) {

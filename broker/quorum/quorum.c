@@ -88,7 +88,7 @@ static void on_state_loaded(struct quorum *quorum)
     }
     ASSERT(quorum->role == QUORUM_OPENING);
     quorum_epoch_limit_init(quorum);
-    quorum->history_check.is_leader_unchecked = quorum_committed_end(quorum) > 0;
+    quorum->divergence_check.is_leader_unchecked = quorum_committed_end(quorum) > 0;
     quorum->voting_enabled = quorum->state_file.existed || !may_be_one_of_several_voters(quorum);
     if (quorum->state_file.existed && quorum_last_epoch(quorum) > 0) {
         quorum_begin_restart_wait(quorum);
@@ -280,8 +280,8 @@ void quorum_free(struct quorum *quorum)
     env_tasks_free(&quorum->tasks);
     quorum_load_cancel(quorum);
     mem_free(quorum->snapshots.items);
-    quorum_history_free(&quorum->history);
-    wire_out_free(&quorum->history_check.encoded);
+    voter_history_free(&quorum->voter_history);
+    wire_out_free(&quorum->divergence_check.encoded);
     mem_free(quorum->leader.reported_voters);
     audit_discard(&quorum->leader.change.audit);
     bytes_free(&quorum->state_file.content);

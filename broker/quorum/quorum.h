@@ -31,8 +31,9 @@
  * restart, and until it hears from a leader, a voter therefore also becomes a candidate only with
  * the pre-votes of all voters, for up to restart_wait_ms.
  *
- * Other histories: controllers that all start empty or from old copies are another cluster, even
- * with the same cluster id. A node neither follows them nor counts their votes (history_check.h).
+ * Diverged metadata: controllers that all start empty or from old copies are another cluster, even
+ * with the same cluster id. A node neither follows them nor counts their votes
+ * (divergence_check.h).
  *
  * Epochs: a node ignores a message whose epoch is implausibly far ahead (epoch_limit.c).
  *
@@ -317,26 +318,26 @@ int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_voted_id(const struct quorum *quorum);       /* -1 without a vote in this epoch */
 int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown or unchecked */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
-/* Returns true while this node has no leader because the controllers that answer have another
- * metadata history. */
+/* Returns true while this node has no leader because the controllers that answer have diverged
+ * metadata. */
 bool quorum_refuses_peers(const struct quorum *quorum);
-/* Returns true if this node has recently rejected a request from another metadata history. */
+/* Returns true if this node has recently rejected a request from a node with diverged metadata. */
 bool quorum_rejects_requests(const struct quorum *quorum);
-/* Returns the value for an Envelope's `history` field, allocated from `arena`. */
-struct wire_bytes quorum_history_field(struct quorum *quorum, struct arena *arena);
-/* Returns true if such a field comes from another metadata history. A null field does not. */
-bool quorum_is_other_history(const struct quorum *quorum, struct wire_bytes history);
+/* Returns the value for an Envelope's `commit_mark` field, allocated from `arena`. */
+struct wire_bytes quorum_commit_mark_field(struct quorum *quorum, struct arena *arena);
+/* Returns true if such a field comes from a node with diverged metadata. A null field does not. */
+bool quorum_diverges_from(const struct quorum *quorum, struct wire_bytes field);
 /* Returns true while the node holds partitions but has no metadata record. */
 bool quorum_lacks_metadata(const struct quorum *quorum);
 /* Returns the CRC of the epoch's first batch, which tells two uses of one epoch apart
  * (epoch_table.h), or -1 if it is unknown. */
 int64_t quorum_epoch_checksum(const struct quorum *quorum, int32_t epoch);
 /* Returns true if a committed record, whose epoch has that checksum or -1, cannot belong to this
- * node's metadata history. */
+ * node's metadata log. */
 bool quorum_contradicts(const struct quorum *quorum, int64_t offset, int32_t epoch,
                         int64_t epoch_checksum);
 /* Returns true if a response has INCONSISTENT_CLUSTER_ID for that reason, which the quorum logs. */
-bool quorum_is_history_refusal(int16_t api_key, const void *response);
+bool quorum_is_divergence_refusal(int16_t api_key, const void *response);
 /* Lets the server apply delivered batches over several turns. While it is paused, the quorum
  * reports only failures, leader changes and deactivation. */
 void quorum_pause_delivery(struct quorum *quorum, bool is_paused);

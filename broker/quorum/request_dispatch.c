@@ -1,7 +1,7 @@
 /* Dispatches inbound requests to their handlers, and delivers each response in a deferred
  * callback. */
 #include "broker/quorum/quorum_internal.h"
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 
 static bool is_open(const struct quorum *quorum)
 {
@@ -25,7 +25,7 @@ static void deliver_next_response(struct env_post *post)
         struct api_call *call = pending->call;
         ASSERT(call != NULL);
         if (is_open(quorum)) {
-            history_check_add_mark(quorum, quorum_committed_mark(quorum), call);
+            divergence_check_add_mark(quorum, quorum_committed_mark(quorum), call);
         }
         call->records = pending->records;
         call->waiting = NULL;
@@ -88,7 +88,7 @@ void quorum_submit(struct quorum *quorum, struct api_call *call)
     call->waiting = pending;
     call->records = NULL;
     ASSERT(quorum_handles(call->api_key));
-    if (!is_open(quorum) || history_check_request(quorum, quorum_committed_mark(quorum), call)) {
+    if (!is_open(quorum) || divergence_check_request(quorum, quorum_committed_mark(quorum), call)) {
         handlers[call->api_key](quorum, pending);
     } else {
         quorum_respond(pending);
@@ -96,19 +96,19 @@ void quorum_submit(struct quorum *quorum, struct api_call *call)
     quorum_poll(quorum);
 }
 
-struct wire_bytes quorum_history_field(struct quorum *quorum, struct arena *arena)
+struct wire_bytes quorum_commit_mark_field(struct quorum *quorum, struct arena *arena)
 {
     if (!is_open(quorum)) {
         return (struct wire_bytes){NULL, -1};
     }
-    struct wire_bytes field = history_check_field(quorum, quorum_committed_mark(quorum));
+    struct wire_bytes field = divergence_check_field(quorum, quorum_committed_mark(quorum));
     return (struct wire_bytes){arena_dup(arena, field.data, (size_t)field.size), field.size};
 }
 
-bool quorum_is_other_history(const struct quorum *quorum, struct wire_bytes history)
+bool quorum_diverges_from(const struct quorum *quorum, struct wire_bytes field)
 {
     return is_open(quorum) &&
-           history_check_contradicts(quorum, quorum_committed_mark(quorum), history);
+           divergence_check_contradicts(quorum, quorum_committed_mark(quorum), field);
 }
 
 void quorum_cancel(struct quorum *quorum, struct api_call *call)

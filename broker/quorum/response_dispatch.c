@@ -1,6 +1,6 @@
 /* Passes the response to an outbound request, or its failure, to the code that sent it. */
 #include "broker/quorum/quorum_internal.h"
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 #include "broker/quorum/state/peer_table.h"
 
 static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
@@ -74,7 +74,7 @@ void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, c
     peer->token = 0;
     peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.retry_backoff_ms;
     if (error == ERR_NONE &&
-        !history_check_response(quorum, quorum_committed_mark(quorum), peer, response)) {
+        !divergence_check_response(quorum, quorum_committed_mark(quorum), peer, response)) {
         quorum_refuse_peer(quorum, peer);
         quorum_poll(quorum);
         return;

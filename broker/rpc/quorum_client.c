@@ -130,7 +130,8 @@ static bool is_mismatch(int16_t api_key, const void *response)
     } else if (api_key == WIRE_BEGIN_QUORUM_EPOCH) {
         error = ((const struct begin_quorum_epoch_response *)response)->error_code;
     }
-    return error == KAFKA_INCONSISTENT_CLUSTER_ID && !quorum_is_history_refusal(api_key, response);
+    return error == KAFKA_INCONSISTENT_CLUSTER_ID &&
+           !quorum_is_divergence_refusal(api_key, response);
 }
 
 static void log_failure(struct peer *peer, const struct client_result *reply)

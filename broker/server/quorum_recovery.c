@@ -29,9 +29,9 @@ struct id_list {
     size_t capacity;
 };
 
-struct survivor_history {
+struct survivor_summary {
     const char *dir;
-    struct quorum_log_history log;
+    struct quorum_log_summary log;
 };
 
 struct recovery {
@@ -46,9 +46,9 @@ struct recovery {
     struct log_dir_meta identity;
     struct id_list lost;
     struct id_list survivors;
-    struct survivor_history *histories;
-    size_t history_count;
-    size_t history_capacity;
+    struct survivor_summary *summaries;
+    size_t summary_count;
+    size_t summary_capacity;
     struct image *loading;
     struct image *newest;
     struct quorum_log_position newest_end;
@@ -106,12 +106,12 @@ static void apply_record(void *ctx, const void *record, size_t size_bytes, int64
 /* Builds r->loading from a log. An unfinished metadata transaction (KIP-868) is aborted. */
 static void load_image(struct recovery *r, const char *dir, struct quorum_log_position *end)
 {
-    struct survivor_history *history =
-        MEM_PUSH(r->histories, r->history_count, r->history_capacity);
-    *history = (struct survivor_history){.dir = dir};
+    struct survivor_summary *summary =
+        MEM_PUSH(r->summaries, r->summary_count, r->summary_capacity);
+    *summary = (struct survivor_summary){.dir = dir};
     r->loading = image_new();
-    enum err error = quorum_inspect(r->fs, dir, apply_record, r, &history->log, r->text);
-    *end = history->log.end;
+    enum err error = quorum_inspect(r->fs, dir, apply_record, r, &summary->log, r->text);
+    *end = summary->log.end;
     /* This node has no log if it was formatted to replace the last controller. */
     if (r->error == ERR_NONE && !(error == ERR_NOT_FOUND && dir == r->dir)) {
         r->error = error;
@@ -126,11 +126,11 @@ static void load_image(struct recovery *r, const char *dir, struct quorum_log_po
     }
 }
 
-/* The newest epoch says nothing between two histories, so the operator has to choose. */
-static void compare_histories(struct recovery *r)
+/* The newest epoch says nothing between two diverged logs, so the operator has to choose. */
+static void compare_summaries(struct recovery *r)
 {
-    const struct survivor_history *last = &r->histories[r->history_count - 1];
-    FOR_EACH(other, r->histories, r->history_count - 1) {
+    const struct survivor_summary *last = &r->summaries[r->summary_count - 1];
+    FOR_EACH(other, r->summaries, r->summary_count - 1) {
         if (epoch_table_contradicts(&other->log.epochs, other->log.mark, last->log.mark) ||
             epoch_table_contradicts(&last->log.epochs, last->log.mark, other->log.mark)) {
             REJECT(r,
@@ -170,7 +170,7 @@ static void read_survivor(struct recovery *r, const char *dir)
         *MEM_PUSH(r->survivors.items, r->survivors.count, r->survivors.capacity) = meta.node_id;
         bytes_printf(r->report, "Node %d: epoch %d, end offset %" PRId64 ", %zu topics (%s)\n",
                      meta.node_id, end.epoch, end.end_offset, image_topic_count(r->loading), dir);
-        compare_histories(r);
+        compare_summaries(r);
         if (end.epoch > r->newest_end.epoch ||
             (end.epoch == r->newest_end.epoch && end.end_offset > r->newest_end.end_offset)) {
             image_free(r->newest);
@@ -406,7 +406,7 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
     }
     if (r->error == ERR_NONE) { /* This node's log was read first. */
         r->error = replaced_log_limit_offsets(r->fs, r->dir, QUORUM_TOPIC,
-                                              r->histories[0].log.end.end_offset, r->text);
+                                              r->summaries[0].log.end.end_offset, r->text);
     }
     if (r->error == ERR_NONE) {
         r->error = quorum_create_snapshot(r->fs, r->dir, end, &voters, &source, r->text);
@@ -466,10 +466,10 @@ enum err quorum_recover(struct env_fs *fs, const struct broker_settings *setting
     image_free(r.newest);
     mem_free(r.lost.items);
     mem_free(r.survivors.items);
-    FOR_EACH(history, r.histories, r.history_count) {
-        mem_free(history->log.epochs.items);
+    FOR_EACH(summary, r.summaries, r.summary_count) {
+        mem_free(summary->log.epochs.items);
     }
-    mem_free(r.histories);
+    mem_free(r.summaries);
     arena_free(&r.arena);
     return r.error;
 }

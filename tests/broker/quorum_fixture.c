@@ -234,7 +234,7 @@ static void check_metadata(struct member *member, const struct image *image)
     }
     for (; member->verified_changes < cluster->acknowledged_count; member->verified_changes++) {
         const struct config_change *change = cluster->acknowledged[member->verified_changes];
-        if (change->applied_offset >= member->expected_offset || cluster->has_two_histories) {
+        if (change->applied_offset >= member->expected_offset || cluster->has_diverged) {
             break;
         }
         if (image_configs(image, IMAGE_RESOURCE_GROUP, change->name) == NULL) {
@@ -260,7 +260,7 @@ static int64_t durable_end_of(const struct cluster *cluster, const struct quorum
 static void check_leader(struct member *member, bool has_advanced)
 {
     struct cluster *cluster = member->cluster;
-    const struct quorum_history *history = &member->quorum->history;
+    const struct voter_history *history = &member->quorum->voter_history;
     for (size_t i = 0; i < history->voters_count; i++) {
         const struct quorum_voters_entry *entry = history->voters[i];
         if (entry->offset < member->high_watermark &&
@@ -285,7 +285,7 @@ static void check_leader(struct member *member, bool has_advanced)
     if (cluster->leader_of[epoch] == 0) {
         cluster->leader_of[epoch] = leader;
         cluster->elections++;
-    } else if (cluster->leader_of[epoch] != leader && !cluster->has_two_histories) {
+    } else if (cluster->leader_of[epoch] != leader && !cluster->has_diverged) {
         fail_msg("epoch %d has two leaders: %d and %d", epoch, cluster->leader_of[epoch], leader);
     }
 }

@@ -43,10 +43,10 @@ struct member {
 
 struct cluster {
     /* A test may change these. Nodes read them when they start. */
-    bool may_join;          /* The observers of a static quorum are controllers, not brokers. */
-    const char *settings;   /* NULL, or lines of KEY=VALUE. */
-    bool load;              /* The active controller makes changes at random intervals. */
-    bool has_two_histories; /* The first two invariants are not checked. */
+    bool may_join;        /* The observers of a static quorum are controllers, not brokers. */
+    const char *settings; /* NULL, or lines of KEY=VALUE. */
+    bool load;            /* The active controller makes changes at random intervals. */
+    bool has_diverged;    /* The first two invariants are not checked. */
 
     struct nodes *nodes;
     struct sim *sim;

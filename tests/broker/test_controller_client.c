@@ -227,7 +227,7 @@ static void test_forwarded_request(void **state)
     assert_memory_equal(envelope->request_principal.data, principal, sizeof principal);
     assert_int_equal(envelope->client_host_address.size, sizeof address);
     assert_memory_equal(envelope->client_host_address.data, address, sizeof address);
-    assert_true(envelope->history.size > 0);
+    assert_true(envelope->commit_mark.size > 0);
     respond_to_envelope(
         t, received, encode_create_response(t, CLIENT_CORRELATION, KAFKA_TOPIC_ALREADY_EXISTS), 0);
     fake_voters_run(t, SHORT_MS);

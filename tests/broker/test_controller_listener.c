@@ -97,7 +97,7 @@ static void test_envelope_is_executed(void **state)
 
 /* Seed 68005968: a controller that had started without its disk told a client, through a broker
  * that had not noticed yet, that a topic does not exist. */
-static void test_envelope_from_another_history(void **state)
+static void test_envelope_with_diverged_metadata(void **state)
 {
     (void)state;
     LOCAL_ARENA(arena);
@@ -107,12 +107,12 @@ static void test_envelope_from_another_history(void **state)
     struct envelope envelope;
     build_envelope(&envelope, WIRE_CREATE_TOPICS, 7, new_create_request(&arena, "new"));
 
-    envelope.request.history = quorum_history_field(other->broker->quorum, &arena);
+    envelope.request.commit_mark = quorum_commit_mark_field(other->broker->quorum, &arena);
     struct envelope_response *out = raw_conn_call(c, WIRE_ENVELOPE, 0, &envelope.request, &arena);
     assert_int_equal(out->error_code, KAFKA_NOT_CONTROLLER);
     assert_null(image_topic_by_name(b->broker->image, "new"));
 
-    envelope.request.history = quorum_history_field(b->broker->quorum, &arena);
+    envelope.request.commit_mark = quorum_commit_mark_field(b->broker->quorum, &arena);
     out = raw_conn_call(c, WIRE_ENVELOPE, 0, &envelope.request, &arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
     wire_out_free(&envelope.out);
@@ -327,7 +327,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_envelope_is_executed),
-        cmocka_unit_test(test_envelope_from_another_history),
+        cmocka_unit_test(test_envelope_with_diverged_metadata),
         cmocka_unit_test(test_all_forwarded_apis_are_accepted),
         cmocka_unit_test(test_describe_quorum),
         cmocka_unit_test(test_invalid_envelopes),

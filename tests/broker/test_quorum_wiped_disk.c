@@ -1,6 +1,6 @@
 /* Tests voters without a quorum-state file: a wiped voter must not vote too early, and a new
  * cluster must survive the loss of its first leader. */
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/vote.h"
 #include "tests/broker/quorum_fixture.h"
@@ -194,7 +194,7 @@ static void all_voters_elect_the_newest_copy(void **state)
     cluster_destroy(&cluster);
 }
 
-/* Apache Kafka sends no history mark, and its pre-vote must count while another voter is down. */
+/* Apache Kafka sends no commit mark, and its pre-vote must count while another voter is down. */
 static void a_voter_without_a_mark_is_no_old_copy(void **state UNUSED)
 {
     cluster_init(&cluster, 81, 3, 0);
@@ -205,7 +205,7 @@ static void a_voter_without_a_mark_is_no_old_copy(void **state UNUSED)
     assert_true(quorum->old_copy.replicated_end > 0);
     struct quorum_peer peer = {.api_key = WIRE_VOTE};
     WIRE_MESSAGE(vote_response, response);
-    assert_true(history_check_response(quorum, quorum_committed_mark(quorum), &peer, &response));
+    assert_true(divergence_check_response(quorum, quorum_committed_mark(quorum), &peer, &response));
     assert_false(peer.is_old_copy);
     cluster_destroy(&cluster);
 }

@@ -360,7 +360,7 @@ class Guide(unittest.TestCase):
         self.cluster.until('the empty nodes have formed a quorum', lambda: self.cluster.console('quorum'))
         self.cluster.command('topic', 'create', 'other', '1', '1')
         broker.start(wait=False).wait_log('another metadata history')
-        self.assertEqual(first.stop(), 0)  # Its checkpoints and manifest now describe the other history.
+        self.assertEqual(first.stop(), 0)  # Its checkpoints and manifest now describe the diverged log.
         shutil.rmtree(Path(self.cluster.root, 'survivors'))
         self.lose_nodes([second, third])
         self.configure()
@@ -456,7 +456,7 @@ class Guide(unittest.TestCase):
         self.restart_and_verify({'orders': 4})
 
 
-def test_cluster_check_names_another_metadata_history():
+def test_cluster_check_names_diverged_metadata():
     cluster = Cluster(2, *('%s=%s' % item for item in SHORT_TIMEOUTS.items()), controllers=1).start()
     controller, broker = cluster.brokers
     cluster.command('topic', 'create', 'orders', '2', '1')

@@ -269,8 +269,8 @@ void statistics_begin_broker(struct statistics_call *call)
     out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
                                           sizeof api->statistics.doubted_clocks);
     out->doubted_clocks.count = api->statistics.doubted_clock_count;
-    out->sees_other_history = api->quorum != NULL && (quorum_refuses_peers(api->quorum) ||
-                                                      quorum_rejects_requests(api->quorum));
+    out->sees_diverged_metadata = api->quorum != NULL && (quorum_refuses_peers(api->quorum) ||
+                                                          quorum_rejects_requests(api->quorum));
     const struct quorum_voter_set *set = quorum_voters(api->quorum);
     FOR_EACH(voter, set->voters, set->count) {
         *API_APPEND(request, out->voter_ids) = voter->id;

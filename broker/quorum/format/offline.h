@@ -10,10 +10,10 @@ struct quorum_log_position {
     int32_t epoch;      /* The leader epoch of the last record. */
 };
 
-struct quorum_log_history {
+struct quorum_log_summary {
     struct quorum_log_position end;
     struct epoch_table epochs; /* The caller frees the items, even after an error. */
-    struct history_mark mark;  /* the last record that the files show to be committed */
+    struct commit_mark mark;   /* the last record that the files show to be committed */
 };
 
 /* Receives one serialised metadata record, which is valid only during the call. For a record from a
@@ -21,10 +21,10 @@ struct quorum_log_history {
 typedef void quorum_inspect_fn(void *ctx, const void *record, size_t size_bytes, int64_t offset);
 /* Reads the metadata in log directory `dir` without modifying it. Calls `visit` for each record of
  * the newest snapshot (except the bootstrap snapshot at offset 0), then for each later log record,
- * committed or not. Fills the zeroed `history`, which may be NULL.
+ * committed or not. Fills the zeroed `summary`, which may be NULL.
  *
  * Returns ERR_NOT_FOUND if there is no metadata log, ERR_UNSUPPORTED if its kraft.version is not
  * supported, ERR_CORRUPT if the snapshot is corrupt, ERR_TRUNCATED if an invalid or missing batch
  * ends the log early, or a file system error. */
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
-                        struct quorum_log_history *history, struct err_text *text);
+                        struct quorum_log_summary *summary, struct err_text *text);

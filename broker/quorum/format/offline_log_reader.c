@@ -75,7 +75,7 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
 }
 
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
-                        struct quorum_log_history *history, struct err_text *text)
+                        struct quorum_log_summary *summary, struct err_text *text)
 {
     struct inspection inspection = {.visit = visit, .ctx = ctx};
     snprintf(inspection.dir.path, sizeof inspection.dir.path, "%s/%s-0", dir, QUORUM_TOPIC);
@@ -101,10 +101,10 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
         err_set(text, "%s", inspection.text.text);
         error = inspection.error;
     }
-    if (history != NULL) {
-        history->end = inspection.end;
-        history->epochs = inspection.epochs;
-        history->mark = epoch_table_mark(&inspection.epochs, snapshot.end_offset, snapshot.epoch);
+    if (summary != NULL) {
+        summary->end = inspection.end;
+        summary->epochs = inspection.epochs;
+        summary->mark = epoch_table_mark(&inspection.epochs, snapshot.end_offset, snapshot.epoch);
     } else {
         mem_free(inspection.epochs.items);
     }

@@ -43,7 +43,7 @@ static enum kafka_error check_leader(const struct quorum *quorum, struct wire_st
  * its own epoch. */
 static bool voter_set_is_committed(const struct quorum *quorum)
 {
-    const struct quorum_voters_entry *entry = quorum_history_at(&quorum->history, INT64_MAX);
+    const struct quorum_voters_entry *entry = voter_history_at(&quorum->voter_history, INT64_MAX);
     return entry != NULL && entry->offset < quorum_leader_watermark(quorum);
 }
 

@@ -1,6 +1,6 @@
 /* Sends and abandons requests. At most one is in flight to each peer. */
 #include "broker/quorum/io/io.h"
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 #include "broker/quorum/state/peer_table.h"
 
 bool quorum_may_send(const struct quorum *quorum, const struct quorum_peer *peer)
@@ -44,7 +44,7 @@ void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, 
                                         .partitions = {.items = partition, .count = 1}};
     WIRE_MESSAGE(fetch_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
-    request.history = history_check_field(quorum, quorum_committed_mark(quorum));
+    request.commit_mark = divergence_check_field(quorum, quorum_committed_mark(quorum));
     request.replica_state.replica_id = replica_id;
     /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
      * follower considers it dead. */

@@ -30,7 +30,7 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
     struct batch appended;
     error = batch_parse(buf->data, buf->size, &appended, NULL);
     ASSERT(error == ERR_NONE);
-    quorum_history_add_batch(quorum, &appended, buf->data);
+    voter_history_add_batch(quorum, &appended, buf->data);
     struct quorum_cached_batch *cached =
         MEM_NEW(struct quorum_cached_batch, .buf = buf, .base_offset = result.base_offset,
                 .last_offset = result.last_offset, .appended_us = quorum->env->callback_start_us);
@@ -46,7 +46,7 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
  * node's own voter entry is out of date. The caller frees the set. */
 static struct quorum_voter_set *voters_at_start(const struct quorum *quorum)
 {
-    const struct quorum_voters_entry *entry = quorum_history_at(&quorum->history, INT64_MAX);
+    const struct quorum_voters_entry *entry = voter_history_at(&quorum->voter_history, INT64_MAX);
     if (quorum_kraft_version(quorum) == 0 || entry == NULL) {
         return NULL;
     }
@@ -89,8 +89,8 @@ bool quorum_append_leader_change(struct quorum *quorum)
     quorum->leader.epoch_start_offset = offset;
     if (voters != NULL) {
         quorum->leader.epoch_start_offset = offset - 2;
-        quorum_history_add_version(&quorum->history, offset - 1, version);
-        quorum_history_add(&quorum->history, offset, voters);
+        voter_history_add_version(&quorum->voter_history, offset - 1, version);
+        voter_history_add(&quorum->voter_history, offset, voters);
         mem_free(voters);
         quorum_leader_apply_voters(quorum);
     }
@@ -112,9 +112,9 @@ bool quorum_append_voters(struct quorum *quorum, int16_t version,
         return false;
     }
     if (version > 0) {
-        quorum_history_add_version(&quorum->history, *offset - 1, version);
+        voter_history_add_version(&quorum->voter_history, *offset - 1, version);
     }
-    quorum_history_add(&quorum->history, *offset, set);
+    voter_history_add(&quorum->voter_history, *offset, set);
     quorum_leader_apply_voters(quorum);
     quorum_leader_update_watermark(quorum);
     return true;

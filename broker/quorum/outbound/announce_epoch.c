@@ -1,6 +1,6 @@
 /* Sends BeginQuorumEpoch for a new leader, and EndQuorumEpoch for one that has resigned. */
 #include "broker/quorum/outbound/outbound.h"
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 #include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/state/voter_set.h"
 #include "common/wire/messages/begin_quorum_epoch.h"
@@ -22,7 +22,7 @@ static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
     request.topics.items = &topic;
     request.topics.count = 1;
     QUORUM_PUT_LISTENERS(&quorum->config, request.leader_endpoints, endpoints);
-    request.history = history_check_field(quorum, quorum_committed_mark(quorum));
+    request.commit_mark = divergence_check_field(quorum, quorum_committed_mark(quorum));
     quorum_send(quorum, peer, WIRE_BEGIN_QUORUM_EPOCH, 0, 1, &request);
 }
 

@@ -1,7 +1,7 @@
 /* The prospective and candidate roles: requests and counts pre-votes and votes (KIP-595,
  * KIP-996). */
 #include "broker/quorum/outbound/outbound.h"
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 #include "broker/quorum/state/peer_table.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/vote.h"
@@ -23,7 +23,7 @@ static void send_vote_request(struct quorum *quorum, struct quorum_peer *peer)
     request.voter_id = peer->voter.id;
     request.topics.items = &topic;
     request.topics.count = 1;
-    request.history = history_check_field(quorum, quorum_committed_mark(quorum));
+    request.commit_mark = divergence_check_field(quorum, quorum_committed_mark(quorum));
     peer->pre_vote = pre_vote;
     quorum_send(quorum, peer, WIRE_VOTE, pre_vote ? 2 : 0, 2, &request);
 }

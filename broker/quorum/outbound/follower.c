@@ -5,10 +5,10 @@
  * fsynced end offset.
  *
  * A diverging epoch in the response truncates the log. If that would remove committed records, the
- * leader has another history, and the follower refuses it (history_check.h). */
+ * leader has diverged metadata, and the follower refuses it (divergence_check.h). */
 #include "broker/metrics/counters.h"
 #include "broker/quorum/outbound/outbound.h"
-#include "broker/quorum/state/history_check.h"
+#include "broker/quorum/state/divergence_check.h"
 #include "broker/quorum/state/old_copy.h"
 #include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/state/voter_history.h"
@@ -19,8 +19,8 @@ void quorum_refuse_peer(struct quorum *quorum, struct quorum_peer *peer)
 {
     enum { RETRY_MS = 500 };
     bool is_leader = quorum_follows(quorum, peer->voter.id);
-    /* Another peer's history casts no doubt on the leader that this node follows. */
-    quorum->history_check.is_leader_unchecked |= is_leader || quorum->role != QUORUM_FOLLOWER;
+    /* Another peer's log casts no doubt on the leader that this node follows. */
+    quorum->divergence_check.is_leader_unchecked |= is_leader || quorum->role != QUORUM_FOLLOWER;
     if (is_leader) {
         quorum_become_unattached(quorum, quorum->election.epoch);
     }
@@ -77,7 +77,7 @@ static void truncate_diverged_log(struct quorum *quorum, struct quorum_peer *lea
                 "it lacks committed metadata, because its records for epoch %" PRId32
                 " end at offset %" PRId64 ", and this node's are committed up to offset %" PRId64,
                 epoch, end_offset, quorum_committed_end(quorum));
-        history_check_report(quorum, leader, text.text);
+        divergence_check_report(quorum, leader, text.text);
         quorum_refuse_peer(quorum, leader);
         return;
     }
@@ -121,16 +121,16 @@ static bool apply_voter_records(struct quorum *quorum, const struct wire_records
                                 int64_t next)
 {
     struct err_text text = {{0}};
-    size_t before = quorum->history.voters_count + quorum->history.versions_count;
+    size_t before = quorum->voter_history.voters_count + quorum->voter_history.versions_count;
     enum err error =
-        quorum_history_read(quorum, records->data, size_below(records, next), INT64_MIN, &text);
+        voter_history_read(quorum, records->data, size_below(records, next), INT64_MIN, &text);
     if (error != ERR_NONE) {
         err_wrap(&text, "cannot apply the control records fetched from leader %" PRId32,
                  quorum->election.leader_id);
         quorum_fail(quorum, error, &text);
         return false;
     }
-    if (quorum->history.voters_count + quorum->history.versions_count != before) {
+    if (quorum->voter_history.voters_count + quorum->voter_history.versions_count != before) {
         quorum_apply_voters(quorum);
     }
     return true;
@@ -286,9 +286,9 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
     } else if (!handled && partition->error_code == 0 && quorum_follows(quorum, peer->voter.id)) {
         apply_fetch_response(quorum, peer, partition);
     }
-    if (quorum->history_check.is_leader_unchecked && partition->error_code == 0 &&
+    if (quorum->divergence_check.is_leader_unchecked && partition->error_code == 0 &&
         partition->diverging_epoch.epoch < 0 && quorum_follows(quorum, peer_id)) {
-        quorum->history_check.is_leader_unchecked = false;
+        quorum->divergence_check.is_leader_unchecked = false;
         quorum_wake_listener(quorum);
     }
     quorum_follower_update_watermark(quorum);

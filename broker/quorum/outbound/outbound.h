@@ -21,7 +21,7 @@ void quorum_count_votes(struct quorum *quorum);
 void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 void quorum_check_candidate(const struct quorum *quorum); /* asserts invariants in any role */
 
-/* Stops following a peer that has another history, and delays the next request to it. */
+/* Stops following a peer that has diverged metadata, and delays the next request to it. */
 void quorum_refuse_peer(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer);
 /* Advances the high watermark after an fsync or a Fetch response. */

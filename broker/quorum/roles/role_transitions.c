@@ -89,9 +89,9 @@ void quorum_apply_voters(struct quorum *quorum)
 
 void quorum_truncate_voters(struct quorum *quorum, int64_t end_offset)
 {
-    size_t before = quorum->history.voters_count;
-    quorum_history_truncate(&quorum->history, end_offset);
-    if (quorum->history.voters_count != before) {
+    size_t before = quorum->voter_history.voters_count;
+    voter_history_truncate(&quorum->voter_history, end_offset);
+    if (quorum->voter_history.voters_count != before) {
         env_info(quorum->env,
                  "quorum: node %" PRId32
                  " reverted a voter change because its record was truncated",

@@ -23,7 +23,8 @@ int32_t quorum_voted_id(const struct quorum *quorum)
 
 int32_t quorum_leader(const struct quorum *quorum)
 {
-    bool is_unchecked = quorum->history_check.is_leader_unchecked && quorum->role != QUORUM_LEADER;
+    bool is_unchecked =
+        quorum->divergence_check.is_leader_unchecked && quorum->role != QUORUM_LEADER;
     return is_unchecked ? -1 : quorum->election.leader_id;
 }
 
@@ -35,26 +36,27 @@ bool quorum_follows(const struct quorum *quorum, int32_t id)
 bool quorum_refuses_peers(const struct quorum *quorum)
 {
     return quorum_leader(quorum) < 0 &&
-           env_now_ms(quorum->env) < quorum->history_check.refused_until_ms;
+           env_now_ms(quorum->env) < quorum->divergence_check.refused_until_ms;
 }
 
 bool quorum_rejects_requests(const struct quorum *quorum)
 {
-    return env_now_ms(quorum->env) < quorum->history_check.rejected_until_ms;
+    return env_now_ms(quorum->env) < quorum->divergence_check.rejected_until_ms;
 }
 
 int64_t quorum_epoch_checksum(const struct quorum *quorum, int32_t epoch)
 {
-    return epoch_table_checksum(&quorum->history.epochs, epoch);
+    return epoch_table_checksum(&quorum->voter_history.epochs, epoch);
 }
 
 bool quorum_contradicts(const struct quorum *quorum, int64_t offset, int32_t epoch,
                         int64_t epoch_checksum)
 {
     int64_t own = quorum_epoch_checksum(quorum, epoch);
-    struct history_mark record = {.epoch = epoch, .offset = offset, .epoch_offset = -1};
+    struct commit_mark record = {.epoch = epoch, .offset = offset, .epoch_offset = -1};
     return (own >= 0 && epoch_checksum >= 0 && own != epoch_checksum) ||
-           epoch_table_contradicts(&quorum->history.epochs, quorum_committed_mark(quorum), record);
+           epoch_table_contradicts(&quorum->voter_history.epochs, quorum_committed_mark(quorum),
+                                   record);
 }
 
 int64_t quorum_high_watermark(const struct quorum *quorum)

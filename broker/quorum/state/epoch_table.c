@@ -141,21 +141,21 @@ int64_t epoch_table_checksum(const struct epoch_table *table, int32_t epoch)
     return start != NULL ? (int64_t)start->crc : -1;
 }
 
-struct history_mark epoch_table_mark(const struct epoch_table *table, int64_t committed_end,
-                                     int32_t epoch)
+struct commit_mark epoch_table_mark(const struct epoch_table *table, int64_t committed_end,
+                                    int32_t epoch)
 {
     size_t count = table->count;
     while (count > 0 && table->items[count - 1].offset >= committed_end &&
            !table->items[count - 1].has_records) {
         count--;
     }
-    struct history_mark mark = {.epoch_offset = -1};
+    struct commit_mark mark = {.epoch_offset = -1};
     if (count > 0) {
         const struct epoch_start *last = &table->items[count - 1];
-        mark = (struct history_mark){.epoch = last->epoch,
-                                     .offset = last->offset,
-                                     .epoch_offset = last->offset,
-                                     .epoch_crc = last->crc};
+        mark = (struct commit_mark){.epoch = last->epoch,
+                                    .offset = last->offset,
+                                    .epoch_offset = last->offset,
+                                    .epoch_crc = last->crc};
     }
     if (committed_end > mark.offset && epoch > 0 && epoch >= mark.epoch) {
         mark.epoch_offset = epoch == mark.epoch ? mark.epoch_offset : -1;
@@ -167,15 +167,15 @@ struct history_mark epoch_table_mark(const struct epoch_table *table, int64_t co
 }
 
 /* Epochs never decrease along a log. Returns true if a record at `offset` cannot have `epoch`. */
-static bool is_out_of_order(struct history_mark theirs, int64_t offset, int32_t epoch)
+static bool is_out_of_order(struct commit_mark theirs, int64_t offset, int32_t epoch)
 {
     int64_t first_offset = theirs.epoch_offset >= 0 ? theirs.epoch_offset : theirs.offset;
     return epoch > 0 && ((epoch < theirs.epoch && offset >= first_offset) ||
                          (epoch > theirs.epoch && offset <= theirs.offset));
 }
 
-bool epoch_table_contradicts(const struct epoch_table *table, struct history_mark own,
-                             struct history_mark theirs)
+bool epoch_table_contradicts(const struct epoch_table *table, struct commit_mark own,
+                             struct commit_mark theirs)
 {
     const struct epoch_start *listed = find(table, theirs.unlisted.epoch);
     if (listed != NULL && listed->second_offset == theirs.unlisted.offset &&
@@ -185,7 +185,7 @@ bool epoch_table_contradicts(const struct epoch_table *table, struct history_mar
     if (theirs.epoch <= 0) {
         return false;
     }
-    /* One history has one leader in each epoch, so this entry counts even if it is uncommitted. */
+    /* One quorum has one leader in each epoch, so this entry counts even if it is uncommitted. */
     const struct epoch_start *same = find(table, theirs.epoch);
     if (same != NULL && theirs.epoch_offset >= 0) {
         if (same->offset != theirs.epoch_offset || same->crc != theirs.epoch_crc) {

@@ -1,4 +1,4 @@
-/* Identifies the history of a metadata log by the first batch of each leader epoch.
+/* Identifies a metadata log by the first batch of each leader epoch.
  *
  * Raft takes two records with the same offset and epoch for equal. That fails if controllers start
  * without their disks or from old copies, because they then use epochs again. An epoch's first
@@ -28,7 +28,7 @@ struct epoch_start {
     uint32_t second_crc;   /* of the epoch's batch at that offset, or 0 if unknown */
 };
 
-/* One history has only one batch with a given epoch and offset. */
+/* Logs that have not diverged have only one batch with a given epoch and offset. */
 struct batch_identity {
     int32_t epoch; /* 0 for none */
     int64_t offset;
@@ -45,7 +45,7 @@ struct epoch_table {
 };
 
 /* A committed record. */
-struct history_mark {
+struct commit_mark {
     int32_t epoch; /* 0 if no record is known to be committed */
     int64_t offset;
     int64_t epoch_offset; /* the first offset of its epoch, or -1 if unknown */
@@ -69,10 +69,10 @@ int64_t epoch_table_checksum(const struct epoch_table *table, int32_t epoch);
 
 /* Returns the last record that is known to be committed. The caller knows that the records below
  * `committed_end` are, and that the last of them has `epoch`, which is 0 if it is unknown. */
-struct history_mark epoch_table_mark(const struct epoch_table *table, int64_t committed_end,
-                                     int32_t epoch);
+struct commit_mark epoch_table_mark(const struct epoch_table *table, int64_t committed_end,
+                                    int32_t epoch);
 /* Returns true if no single log can contain both `theirs` and this log's committed records, of
  * which `own` is the last. The node whose mark is further ahead has the better evidence, so both
  * nodes must ask. */
-bool epoch_table_contradicts(const struct epoch_table *table, struct history_mark own,
-                             struct history_mark theirs);
+bool epoch_table_contradicts(const struct epoch_table *table, struct commit_mark own,
+                             struct commit_mark theirs);

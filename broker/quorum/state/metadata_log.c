@@ -79,12 +79,12 @@ int64_t quorum_committed_end(const struct quorum *quorum)
     int64_t end = newest == NULL ? -1 : newest->id.end_offset;
     int64_t checkpointed = log_recovered_high_watermark(quorum->log);
     end = MAX(MAX(end, checkpointed), quorum->high_watermark);
-    struct history_mark mark = epoch_table_mark(&quorum->history.epochs, end, 0);
+    struct commit_mark mark = epoch_table_mark(&quorum->voter_history.epochs, end, 0);
     return mark.epoch > 0 ? MAX(end, mark.offset + 1) : end;
 }
 
 /* The leader epoch cache may lack an epoch that begins in damaged batches. */
-struct history_mark quorum_committed_mark(const struct quorum *quorum)
+struct commit_mark quorum_committed_mark(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
     int64_t end = quorum_committed_end(quorum);
@@ -95,7 +95,7 @@ struct history_mark quorum_committed_mark(const struct quorum *quorum)
                end <= log_assigned_end(quorum->log)) {
         epoch = log_epoch_at(quorum->log, end - 1);
     }
-    return epoch_table_mark(&quorum->history.epochs, end, epoch);
+    return epoch_table_mark(&quorum->voter_history.epochs, end, epoch);
 }
 
 const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t offset)

@@ -27,7 +27,7 @@ static void advance(struct quorum *quorum, int64_t end_offset)
 void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset)
 {
     ASSERT(quorum->role == QUORUM_LEADER && end_offset <= quorum->high_watermark);
-    const struct quorum_history *history = &quorum->history;
+    const struct voter_history *history = &quorum->voter_history;
     /* A removed voter returns if its removal is truncated. */
     bool is_changing = history->voters_count > 0 &&
                        history->voters[history->voters_count - 1]->offset >= quorum->high_watermark;
@@ -36,7 +36,7 @@ void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset)
     }
 }
 
-void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark *mark,
+void old_copy_fill_mark(const struct quorum *quorum, struct quorum_commit_mark *mark,
                         int32_t voter_ids[QUORUM_VOTERS_MAX])
 {
     mark->replicated_end = quorum->old_copy.replicated_end;
@@ -53,7 +53,7 @@ void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark 
 }
 
 /* A node that lags may not know yet that it has been removed. */
-static bool is_voter_for_both(const struct quorum *quorum, const struct quorum_history_mark *mark)
+static bool is_voter_for_both(const struct quorum *quorum, const struct quorum_commit_mark *mark)
 {
     const struct quorum_config *config = &quorum->config;
     return ARRAY_ANY(id, mark->voter_ids.items, mark->voter_ids.count, *id == config->node_id) &&
@@ -64,7 +64,7 @@ static bool is_voter_for_both(const struct quorum *quorum, const struct quorum_h
 }
 
 void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
-                          const struct quorum_history_mark *mark)
+                          const struct quorum_commit_mark *mark)
 {
     int64_t end_offset = mark->replicated_end;
     peer->is_old_copy = mark->is_old_copy ||

@@ -2,7 +2,7 @@
  * that it has acknowledged, and could help to elect a leader that lacks them too.
  *
  * Happy path: the leader knows the offset that the logs of all voters have reached. That offset
- * travels in the history mark (history_check.h), and each voter stores it in quorum-state once a
+ * travels in the commit mark (divergence_check.h), and each voter stores it in quorum-state once a
  * minute. No voter's log ends before it.
  *
  * Failure modes: a voter whose log does end before it stores that fact before it fetches again.
@@ -12,17 +12,17 @@
 #pragma once
 
 #include "broker/quorum/state/state.h"
-#include "common/wire/messages/quorum_history_mark.h"
+#include "common/wire/messages/quorum_commit_mark.h"
 
 /* The leader reports that every voter has fsynced the committed records below `end_offset`. */
 void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset);
 /* Adds this node's facts to a mark, which then points to `voter_ids`. */
-void old_copy_fill_mark(const struct quorum *quorum, struct quorum_history_mark *mark,
+void old_copy_fill_mark(const struct quorum *quorum, struct quorum_commit_mark *mark,
                         int32_t voter_ids[QUORUM_VOTERS_MAX]);
 /* Handles the mark of a response. A request proves nothing, because only the node with the
- * longer log may be able to tell that the two have different histories. */
+ * longer log may be able to tell that the two have diverged. */
 void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
-                          const struct quorum_history_mark *mark);
+                          const struct quorum_commit_mark *mark);
 /* This node has become the leader, or has fsynced all records that its leader has committed. */
 void old_copy_on_caught_up(struct quorum *quorum);
 /* Another voter may have a new disk. Has the next offset stored at once, which shows the former

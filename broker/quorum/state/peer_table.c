@@ -80,7 +80,7 @@ bool quorum_lacks_metadata(const struct quorum *quorum)
 
 bool quorum_can_be_candidate(const struct quorum *quorum)
 {
-    const struct quorum_history *history = &quorum->history;
+    const struct voter_history *history = &quorum->voter_history;
     size_t count = history->voters_count;
     if (quorum->repair.has_gap) {
         return false; /* The node could not serve the records, and they may change the voters. */

@@ -17,8 +17,8 @@ struct quorum_epoch_limit {
     struct logger_limit stranded_error;
 };
 
-/* The state of history_check.c. */
-struct quorum_history_check {
+/* The state of divergence_check.c. */
+struct quorum_divergence_check {
     /* No leader has answered a Fetch since the start or since a refusal. The server is not told of
      * a leader meanwhile, because it would register with that controller. */
     bool is_leader_unchecked;
@@ -83,8 +83,8 @@ struct quorum {
     struct quorum_peer peers[QUORUM_PEERS_MAX];
     int32_t voter_count;
     uint64_t last_token;
-    struct quorum_history history;
-    struct quorum_history_check history_check;
+    struct voter_history voter_history;
+    struct quorum_divergence_check divergence_check;
     struct quorum_voter_set static_voters;
     struct quorum_scan scan;
 
@@ -144,7 +144,7 @@ void quorum_end_of_epoch(const struct quorum *quorum, int32_t epoch, int32_t *fo
  * files of an earlier one. */
 int64_t quorum_committed_end(const struct quorum *quorum);
 /* Returns the last such record whose epoch is certain. */
-struct history_mark quorum_committed_mark(const struct quorum *quorum);
+struct commit_mark quorum_committed_mark(const struct quorum *quorum);
 /* Returns the damaged range of the log that contains `offset`, or NULL. */
 const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t offset);
 /* Returns the size of the leading batches that are intact and have consecutive offsets from

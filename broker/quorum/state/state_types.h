@@ -105,7 +105,7 @@ struct quorum_version_entry {
 
 /* The voter sets and kraft.version levels in the log, committed or not, sorted by offset. If there
  * are none, the static voters and version 0 apply (KRaftControlRecordStateMachine). */
-struct quorum_history {
+struct voter_history {
     struct quorum_voters_entry **voters;
     size_t voters_count;
     size_t voters_capacity;
@@ -115,7 +115,7 @@ struct quorum_history {
     struct epoch_table epochs; /* comes from the same batches and snapshots */
 };
 
-/* The log scan that adds voter records to the history (voter_recovery.c). */
+/* The log scan that adds voter records to the voter history (voter_recovery.c). */
 struct quorum_scan {
     bool reading;
     struct log_read read;

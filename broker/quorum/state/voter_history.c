@@ -4,8 +4,8 @@
  * appended. A snapshot stores the set in effect at its end offset.
  *
  * Failure modes: truncating a record restores the previous set. Installing a snapshot replaces the
- * history. An unsupported record is fatal, because a node with the wrong voter set could count a
- * false majority. */
+ * voter history. An unsupported record is fatal, because a node with the wrong voter set could
+ * count a false majority. */
 #include "broker/quorum/state/voter_history.h"
 
 #include "broker/quorum/state/state.h"
@@ -13,7 +13,7 @@
 #include "common/wire/messages/k_raft_version_record.h"
 #include "common/wire/record_iterator.h"
 
-void quorum_history_clear(struct quorum_history *history)
+void voter_history_clear(struct voter_history *history)
 {
     for (size_t i = 0; i < history->voters_count; i++) {
         mem_free(history->voters[i]);
@@ -23,16 +23,16 @@ void quorum_history_clear(struct quorum_history *history)
     history->epochs.count = 0;
 }
 
-void quorum_history_free(struct quorum_history *history)
+void voter_history_free(struct voter_history *history)
 {
-    quorum_history_clear(history);
+    voter_history_clear(history);
     mem_free(history->voters);
     mem_free(history->versions);
     mem_free(history->epochs.items);
-    *history = (struct quorum_history){0};
+    *history = (struct voter_history){0};
 }
 
-void quorum_history_truncate(struct quorum_history *history, int64_t end_offset)
+void voter_history_truncate(struct voter_history *history, int64_t end_offset)
 {
     while (history->voters_count > 0 &&
            history->voters[history->voters_count - 1]->offset >= end_offset) {
@@ -47,7 +47,7 @@ void quorum_history_truncate(struct quorum_history *history, int64_t end_offset)
 
 /* Drops the voter sets and kraft.version levels that were superseded before the new log start
  * offset. The last entry below `start_offset` is kept, because it is still in effect. */
-void quorum_history_trim(struct quorum_history *history, int64_t start_offset)
+void voter_history_trim(struct voter_history *history, int64_t start_offset)
 {
     while (history->voters_count > 1 && history->voters[1]->offset < start_offset) {
         mem_free(history->voters[0]);
@@ -60,8 +60,8 @@ void quorum_history_trim(struct quorum_history *history, int64_t start_offset)
 
 /* A repaired batch adds its entries out of order. If a malformed snapshot has two entries for one
  * offset, the later one wins. */
-void quorum_history_add(struct quorum_history *history, int64_t offset,
-                        const struct quorum_voter_set *set)
+void voter_history_add(struct voter_history *history, int64_t offset,
+                       const struct quorum_voter_set *set)
 {
     size_t at = history->voters_count;
     while (at > 0 && history->voters[at - 1]->offset >= offset) {
@@ -75,7 +75,7 @@ void quorum_history_add(struct quorum_history *history, int64_t offset,
     history->voters[at]->set = *set;
 }
 
-void quorum_history_add_version(struct quorum_history *history, int64_t offset, int16_t version)
+void voter_history_add_version(struct voter_history *history, int64_t offset, int16_t version)
 {
     size_t at = history->versions_count;
     while (at > 0 && history->versions[at - 1].offset >= offset) {
@@ -88,8 +88,8 @@ void quorum_history_add_version(struct quorum_history *history, int64_t offset, 
     history->versions[at] = (struct quorum_version_entry){offset, version};
 }
 
-const struct quorum_voters_entry *quorum_history_at(const struct quorum_history *history,
-                                                    int64_t offset)
+const struct quorum_voters_entry *voter_history_at(const struct voter_history *history,
+                                                   int64_t offset)
 {
     const struct quorum_voters_entry *found = NULL;
     for (size_t i = 0; i < history->voters_count && history->voters[i]->offset <= offset; i++) {
@@ -98,7 +98,7 @@ const struct quorum_voters_entry *quorum_history_at(const struct quorum_history 
     return found;
 }
 
-int16_t quorum_history_version_at(const struct quorum_history *history, int64_t offset)
+int16_t voter_history_version_at(const struct voter_history *history, int64_t offset)
 {
     int16_t version = 0;
     for (size_t i = 0; i < history->versions_count && history->versions[i].offset <= offset; i++) {
@@ -131,7 +131,7 @@ static enum err read_version(struct quorum *quorum, struct wire_bytes value, int
     int16_t level = 0;
     enum err error = quorum_parse_version(value, &level, text);
     if (error == ERR_NONE) {
-        quorum_history_add_version(&quorum->history, offset, level);
+        voter_history_add_version(&quorum->voter_history, offset, level);
     }
     return error;
 }
@@ -142,7 +142,7 @@ static enum err read_voters(struct quorum *quorum, struct wire_bytes value, int6
     AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     enum err error = quorum_parse_voters(quorum->config.listener, value, set, text);
     if (error == ERR_NONE) {
-        quorum_history_add(&quorum->history, offset, set);
+        voter_history_add(&quorum->voter_history, offset, set);
     }
     return error;
 }
@@ -162,25 +162,25 @@ static enum err read_batch(struct quorum *quorum, const uint8_t *data, const str
         } else if (type == CONTROL_KRAFT_VOTERS) {
             error = read_voters(quorum, record.value, at, text);
         } else if (type == CONTROL_SNAPSHOT_HEADER && offset != INT64_MIN) {
-            epoch_table_read_header(&quorum->history.epochs, record.value);
+            epoch_table_read_header(&quorum->voter_history.epochs, record.value);
         }
     }
     record_iterator_free(&walk);
     return error;
 }
 
-void quorum_history_add_batch(struct quorum *quorum, const struct batch *batch, const uint8_t *data)
+void voter_history_add_batch(struct quorum *quorum, const struct batch *batch, const uint8_t *data)
 {
     /* The leader epoch cache may lack an epoch that begins in damaged batches. */
     bool needs_previous = (batch->attributes & BATCH_CONTROL) != 0 &&
                           log_damage_count(quorum->log) == 0 &&
                           batch->base_offset >= log_start(quorum->log);
-    epoch_table_add_batch(&quorum->history.epochs, batch, data,
+    epoch_table_add_batch(&quorum->voter_history.epochs, batch, data,
                           needs_previous ? quorum_epoch_before(quorum, batch->base_offset) : 0);
 }
 
-enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t size,
-                             int64_t offset, struct err_text *text)
+enum err voter_history_read(struct quorum *quorum, const uint8_t *data, size_t size, int64_t offset,
+                            struct err_text *text)
 {
     size_t at = 0;
     enum err error = ERR_NONE;
@@ -193,7 +193,7 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
             return ERR_NONE;
         }
         if (error == ERR_NONE && offset == INT64_MIN) {
-            quorum_history_add_batch(quorum, &batch, data + at);
+            voter_history_add_batch(quorum, &batch, data + at);
         }
         if (error == ERR_NONE && (batch.attributes & BATCH_CONTROL) != 0) {
             error = read_batch(quorum, data + at, &batch, offset, text);
@@ -205,12 +205,12 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
 
 const struct quorum_voter_set *quorum_voters(const struct quorum *quorum)
 {
-    const struct quorum_history *history = &quorum->history;
+    const struct voter_history *history = &quorum->voter_history;
     return history->voters_count > 0 ? &history->voters[history->voters_count - 1]->set
                                      : &quorum->static_voters;
 }
 
 int16_t quorum_kraft_version(const struct quorum *quorum)
 {
-    return quorum_history_version_at(&quorum->history, INT64_MAX);
+    return voter_history_version_at(&quorum->voter_history, INT64_MAX);
 }

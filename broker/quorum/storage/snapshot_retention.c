@@ -113,7 +113,7 @@ static void start_log_at(struct quorum *quorum, struct quorum_snapshot_id next)
              "; earlier records are covered by a snapshot",
              quorum->config.node_id, next.end_offset);
     log_advance_start(quorum->log, next.end_offset);
-    quorum_history_trim(&quorum->history, next.end_offset);
+    voter_history_trim(&quorum->voter_history, next.end_offset);
     remove_oldest(quorum, (size_t)(quorum_snapshot_find(quorum, next) - quorum->snapshots.items));
 }
 
@@ -212,7 +212,7 @@ static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_i
              "-%" PRId32 " ends",
              quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
     log_truncate_fully(quorum->log, id.end_offset);
-    quorum_history_clear(&quorum->history);
+    voter_history_clear(&quorum->voter_history);
 }
 
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot)
@@ -233,7 +233,7 @@ void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *sn
 static bool load_snapshot_voters(struct quorum *quorum, int64_t end_offset, const struct buf *head)
 {
     struct err_text text = {{0}};
-    enum err error = quorum_history_read(quorum, head->data, head->size, end_offset - 1, &text);
+    enum err error = voter_history_read(quorum, head->data, head->size, end_offset - 1, &text);
     if (error != ERR_NONE) {
         err_wrap(&text, "cannot use the snapshot that ends at offset %" PRId64, end_offset);
         quorum_fail(quorum, error, &text);

@@ -119,8 +119,8 @@ static bool may_write(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
     int64_t last = quorum->listener.next_offset - 1;
-    if (quorum_history_version_at(&quorum->history, last) > 0 &&
-        quorum_history_at(&quorum->history, last) == NULL) {
+    if (voter_history_version_at(&quorum->voter_history, last) > 0 &&
+        voter_history_at(&quorum->voter_history, last) == NULL) {
         return false; /* The leader has not written the VotersRecord that a snapshot needs. */
     }
     /* The voter history is not known below the newest snapshot, even if that is damaged, nor in
@@ -181,13 +181,14 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     job->snapshot.timestamp_ms = source->timestamp_ms;
     ASSERT(job->snapshot.id.epoch >= 0);
     job->content.epoch = job->snapshot.id.epoch;
-    job->content.epochs = epoch_table_copy(&quorum->history.epochs, job->snapshot.id.end_offset);
+    job->content.epochs =
+        epoch_table_copy(&quorum->voter_history.epochs, job->snapshot.id.end_offset);
     job->content.now_ms = env_timestamp_ms(quorum->env);
     job->new_bytes = quorum->generator.new_bytes;
     const struct quorum_voters_entry *voters =
-        quorum_history_at(&quorum->history, quorum->listener.next_offset - 1);
+        voter_history_at(&quorum->voter_history, quorum->listener.next_offset - 1);
     job->content.version =
-        quorum_history_version_at(&quorum->history, quorum->listener.next_offset - 1);
+        voter_history_version_at(&quorum->voter_history, quorum->listener.next_offset - 1);
     ASSERT(job->content.version == 0 || voters != NULL);
     if (job->content.version > 0) {
         job->content.voters = voters->set;

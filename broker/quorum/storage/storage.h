@@ -37,7 +37,7 @@ bool quorum_snapshot_due(const struct quorum *quorum);
 /* Requests a final snapshot if the next startup would otherwise replay many records. */
 void quorum_snapshot_on_close(struct quorum *quorum);
 
-/* Adds the log's voter records in [from_offset, end_offset) to the history and applies it. Then
- * calls `done`, possibly before it returns, unless the quorum has failed or is closing. */
+/* Adds the log's voter records in [from_offset, end_offset) to the voter history and applies it.
+ * Then calls `done`, possibly before it returns, unless the quorum has failed or is closing. */
 void quorum_recover_voters(struct quorum *quorum, int64_t from_offset, int64_t end_offset,
                            quorum_done_fn *done);

@@ -31,7 +31,7 @@ static void process_chunk(struct quorum *quorum)
         error = ERR_CORRUPT;
     }
     if (error == ERR_NONE) {
-        error = quorum_history_read(quorum, buf->data, buf->size, INT64_MIN, &text);
+        error = voter_history_read(quorum, buf->data, buf->size, INT64_MIN, &text);
     }
     buf_unref(buf);
     if (error != ERR_NONE) {

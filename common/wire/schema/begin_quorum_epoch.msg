@@ -12,7 +12,7 @@ request begin_quorum_epoch_request versions 0-1 flexible 1- key 53
     name string 1-
     host string 1-
     port uint16 1-
-  history bytes 1- null 1- tag 10000 1- default null ignorable  # quorum_history_mark.msg
+  commit_mark bytes 1- null 1- tag 10000 1- default null ignorable  # quorum_commit_mark.msg
 response begin_quorum_epoch_response versions 0-1 flexible 1- key 53
   error_code int16 0-
   topics []topic 0-
@@ -26,4 +26,4 @@ response begin_quorum_epoch_response versions 0-1 flexible 1- key 53
     node_id int32 1-
     host string 1-
     port uint16 1-
-  history bytes 1- null 1- tag 10000 1- default null ignorable  # quorum_history_mark.msg
+  commit_mark bytes 1- null 1- tag 10000 1- default null ignorable  # quorum_commit_mark.msg

@@ -105,8 +105,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     reports_pauses bool 0- tag 2 0-  # If false, the list may lack pauses.
     # Up to 8 brokers and controllers whose wall clocks are in doubt, as far as this broker knows.
     doubted_clocks []int32 0- tag 3 0-
-    # The node has recently refused a controller, or a node's request, from another metadata history.
-    sees_other_history bool 0- tag 4 0-
+    # The node has recently refused a controller, or a node's request, because their metadata logs have diverged.
+    sees_diverged_metadata bool 0- tag 4 0-
     conditions []condition 0- tag 10320 0-  # Those of common/wire/node_conditions.h that hold.
       key string 0-
       detail string 0-  # Fit to show.

@@ -33,7 +33,7 @@ request fetch_request versions 4-18 flexible 12- key 1
   rack_id string 11- ignorable
   repair bool 12- tag 10000 12- ignorable  # a replica asks for batches that are damaged in its log
   contact_timeout_ms int32 15- tag 10001 15- ignorable  # positive in a probe; the sender is never silent for this long
-  history bytes 15- null 15- tag 10002 15- default null ignorable  # quorum_history_mark.msg
+  commit_mark bytes 15- null 15- tag 10002 15- default null ignorable  # quorum_commit_mark.msg
   is_pipelined bool 15- tag 10400 15- ignorable  # the follower asks for a pipelined session, or continues one
   partition_max_responses int32 15- tag 10401 15- ignorable  # how many small responses of one partition may be in flight; 0 for no limit
 response fetch_response versions 4-18 flexible 12- key 1
@@ -77,6 +77,6 @@ response fetch_response versions 4-18 flexible 12- key 1
     port int32 16-
     rack string 16- null 16- default null
   accepts_probes bool 15- tag 10000 15- ignorable  # set in the response to a probe
-  history bytes 15- null 15- tag 10001 15- default null ignorable  # quorum_history_mark.msg
+  commit_mark bytes 15- null 15- tag 10001 15- default null ignorable  # quorum_commit_mark.msg
   later_requests int32 15- tag 10400 15- default -1 ignorable  # how many later requests the leader has applied; -1 unless the session is pipelined
   waited_ms int32 15- tag 10401 15- ignorable  # in a pipelined session, the time from the arrival of the request to this response

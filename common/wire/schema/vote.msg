@@ -12,7 +12,7 @@ request vote_request versions 0-2 flexible 0- key 52
       last_offset_epoch int32 0-
       last_offset int64 0-
       pre_vote bool 2-
-  history bytes 0- null 0- tag 10000 0- default null ignorable  # quorum_history_mark.msg
+  commit_mark bytes 0- null 0- tag 10000 0- default null ignorable  # quorum_commit_mark.msg
 response vote_response versions 0-2 flexible 0- key 52
   error_code int16 0-
   topics []topic 0-
@@ -27,4 +27,4 @@ response vote_response versions 0-2 flexible 0- key 52
     node_id int32 1-
     host string 1-
     port uint16 1-
-  history bytes 0- null 0- tag 10000 0- default null ignorable  # quorum_history_mark.msg
+  commit_mark bytes 0- null 0- tag 10000 0- default null ignorable  # quorum_commit_mark.msg

@@ -246,7 +246,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     for (int32_t i = 0; i < s->doubted_clock_count; i++) {
         s->doubted_clocks[i] = r->broker->doubted_clocks.items[i];
     }
-    s->sees_other_history = r->broker->sees_other_history;
+    s->sees_diverged_metadata = r->broker->sees_diverged_metadata;
     read_pauses(draft, b, r, now_ms);
     read_client_failures(draft, b, r->broker, now_ms);
     read_history_status(draft, s, r->broker);

@@ -112,8 +112,8 @@ struct broker_status {
     /* The ids of the nodes whose clocks the broker knows to be in doubt. */
     int32_t doubted_clocks[BROKER_MAX_CLOCKS];
     int32_t doubted_clock_count;
-    bool sees_other_history; /* The broker refuses nodes with another metadata history. */
-    int64_t behind_ms;       /* When one of its in-sync replicas was last seen behind, or 0. */
+    bool sees_diverged_metadata; /* The broker refuses nodes whose metadata has diverged. */
+    int64_t behind_ms;           /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;
     /* How long the broker has recently been unresponsive, or 0 if that is no reason for a warning.

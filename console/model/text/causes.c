@@ -309,10 +309,10 @@ static void add_flood(const struct model *m, const struct model_broker *b, enum 
 
 /* Nodes that refuse each other only look down or unreachable. An unclean election or a drain would
  * act on metadata that may be the wrong one, so this replaces the remedy. */
-static bool explain_other_history(const struct model *m, struct model_cause *c)
+static bool explain_diverged_metadata(const struct model *m, struct model_cause *c)
 {
     if (!ARRAY_ANY(b, m->brokers, m->broker_count,
-                   b->alive && broker_status_of(b)->sees_other_history)) {
+                   b->alive && broker_status_of(b)->sees_diverged_metadata)) {
         return false;
     }
     text_add(c->symptoms, "%snodes have different metadata histories", separator(c->symptoms));
@@ -333,7 +333,7 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
                         struct model_cause *c)
 {
     if (fault == DOWN || fault == SILENT) {
-        if (!explain_other_history(m, c)) {
+        if (!explain_diverged_metadata(m, c)) {
             broker_advice_add_for_down(m, b, c->remedy);
         }
     } else if (fault == LAGGING || fault == SLOW_IN_ISR) {
@@ -342,7 +342,7 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         }
         links_explain_lag(m, b->id, c);
     } else if (fault == FENCED) {
-        (void)explain_other_history(m, c);
+        (void)explain_diverged_metadata(m, c);
     } else if (fault == EVACUATED && model_is_in_maintenance(m, b->id)) {
         text_format(c->remedy, "after maintenance, run: barnabas broker return-leaders %d",
                     (int)b->id);
@@ -434,7 +434,7 @@ static void add_broker_causes(struct diagnosis *d)
         add_partition_symptoms(d, NO_FAULT, c, c->what);
         text_add(c->remedy, ": barnabas partition %s",
                  rest[MODEL_OFFLINE] > 0 ? "elect-unclean" : "list");
-        (void)explain_other_history(d->m, c);
+        (void)explain_diverged_metadata(d->m, c);
     }
 }
 
@@ -462,7 +462,7 @@ static void add_quorum_cause(struct diagnosis *d)
         advice_add(c->remedy,
                    "; a controller with a full disk cannot vote, so first see " RUNBOOK_FULL_DISK);
     }
-    (void)explain_other_history(d->m, c);
+    (void)explain_diverged_metadata(d->m, c);
 }
 
 /* Returns true if the condition is a request that failed for lack of rights. */

@@ -102,7 +102,7 @@ static void check_high_watermark(struct simulation *run, struct quorum *quorum, 
 static void check_sets(struct simulation *run, const struct quorum *quorum)
 {
     struct voters *v = run->voters;
-    const struct quorum_history *history = &quorum->history;
+    const struct voter_history *history = &quorum->voter_history;
     for (size_t i = 1; i < history->voters_count; i++) {
         const struct quorum_voter_set *set = &history->voters[i]->set;
         const struct quorum_voter_set *before = &history->voters[i - 1]->set;
@@ -129,7 +129,7 @@ static void check_sets(struct simulation *run, const struct quorum *quorum)
 
 static void check_one_change_at_a_time(struct simulation *run, const struct quorum *quorum)
 {
-    const struct quorum_history *history = &quorum->history;
+    const struct voter_history *history = &quorum->voter_history;
     size_t count = history->voters_count;
     if (quorum->role == QUORUM_LEADER && count >= 2 &&
         history->voters[count - 1]->offset > quorum->leader.epoch_start_offset &&
@@ -298,7 +298,7 @@ static bool can_wipe(const struct simulation *run, const struct server *server)
     for (int i = 0; i < run->server_count; i++) {
         const struct quorum *quorum = quorum_of(&run->servers[i]);
         const struct quorum_voters_entry *entry =
-            quorum != NULL ? quorum_history_at(&quorum->history, INT64_MAX) : NULL;
+            quorum != NULL ? voter_history_at(&quorum->voter_history, INT64_MAX) : NULL;
         if (entry == NULL || entry->offset < 0 || entry->offset != run->voters->committed ||
             run->voters->durable[i] <= entry->offset ||
             (&run->servers[i] == server && quorum_role(quorum) == QUORUM_LEADER)) {

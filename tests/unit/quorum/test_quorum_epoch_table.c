@@ -12,7 +12,7 @@
 
 enum { LENGTH = 4, CHOICES = 4, LOGS = CHOICES * CHOICES * CHOICES * CHOICES };
 
-struct history {
+struct sample_log {
     int32_t epochs[LENGTH];
     uint32_t ids[LENGTH]; /* Equal for two logs only if they are equal up to this record. */
     struct epoch_start starts[LENGTH];
@@ -20,9 +20,9 @@ struct history {
 };
 
 /* Each record continues its epoch, begins the next one in either of two ways, or skips one. */
-static void build(struct history *log, unsigned number)
+static void build(struct sample_log *log, unsigned number)
 {
-    *log = (struct history){.table.items = log->starts};
+    *log = (struct sample_log){.table.items = log->starts};
     for (int i = 0; i < LENGTH; i++, number /= CHOICES) {
         unsigned choice = i == 0 && number % CHOICES == 0 ? 1 : number % CHOICES;
         int32_t previous = i > 0 ? log->epochs[i - 1] : 0;
@@ -35,14 +35,14 @@ static void build(struct history *log, unsigned number)
     }
 }
 
-static bool conflicts(const struct history *a, int a_end, const struct history *b, int b_end)
+static bool conflicts(const struct sample_log *a, int a_end, const struct sample_log *b, int b_end)
 {
     struct epoch_table a_table = a->table;
     struct epoch_table b_table = b->table;
     epoch_table_truncate(&a_table, a_end);
     epoch_table_truncate(&b_table, b_end);
-    struct history_mark a_mark = epoch_table_mark(&a_table, a_end, a->epochs[a_end - 1]);
-    struct history_mark b_mark = epoch_table_mark(&b_table, b_end, b->epochs[b_end - 1]);
+    struct commit_mark a_mark = epoch_table_mark(&a_table, a_end, a->epochs[a_end - 1]);
+    struct commit_mark b_mark = epoch_table_mark(&b_table, b_end, b->epochs[b_end - 1]);
     return epoch_table_contradicts(&a_table, a_mark, b_mark) ||
            epoch_table_contradicts(&b_table, b_mark, a_mark);
 }
@@ -50,8 +50,8 @@ static bool conflicts(const struct history *a, int a_end, const struct history *
 static void logs_conflict_exactly_if_neither_is_a_prefix(void **state)
 {
     (void)state;
-    struct history a;
-    struct history b;
+    struct sample_log a;
+    struct sample_log b;
     for (unsigned pair = 0; pair < LOGS * LOGS; pair++) {
         build(&a, pair % LOGS);
         build(&b, pair / LOGS);
@@ -67,8 +67,8 @@ static void logs_conflict_exactly_if_neither_is_a_prefix(void **state)
 static void missing_entries_cause_no_conflict(void **state)
 {
     (void)state;
-    struct history whole;
-    struct history partial;
+    struct sample_log whole;
+    struct sample_log partial;
     for (unsigned i = 0; i < LOGS << LENGTH; i++) {
         build(&whole, i % LOGS);
         build(&partial, i % LOGS);

@@ -55,7 +55,7 @@ struct field_table broker_status_fields = TABLE(
     {52, AT(loss_text), FIELD_TEXT},
     {22, ARRAY(doubted_clocks), FIELD_NUMBER},
     {23, AT(doubted_clock_count), FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS},
-    {24, AT(sees_other_history), FIELD_FLAG},
+    {24, AT(sees_diverged_metadata), FIELD_FLAG},
     {25, AT(description_error), FIELD_TEXT},
     {40, AT(contact), FIELD_BOUNDED, .max = CONTACT_MISROUTED},
     {41, AT(connect_error), FIELD_TEXT},

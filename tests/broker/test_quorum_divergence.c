@@ -1,6 +1,6 @@
 /* Controllers that start without their disks, or from old copies, keep their cluster id and use
- * epochs again. Apache Kafka 4.4.0 nodes then truncate their metadata or append the other history
- * (seen with a sole controller that was restored from a backup). Barnabas nodes must refuse
+ * epochs again. Apache Kafka 4.4.0 nodes then truncate their metadata or append the diverged
+ * records (seen with a sole controller that was restored from a backup). Barnabas nodes must refuse
  * those controllers, and must rejoin their own quorum when it returns. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/quorum_fixture.h"
@@ -74,12 +74,12 @@ static void check_sole_controller(int variant)
     struct disk_copy real;
     cluster_init(&cluster, 65 + (uint64_t)variant, 1, 1);
     cluster.settings = variant & IS_TRIMMED ? TRIMMED : NULL;
-    cluster.has_two_histories = true;
+    cluster.has_diverged = true;
     struct member *voter = &cluster.members[0];
     struct member *broker = &cluster.members[1];
     cluster_start(&cluster);
     cluster_expect_progress(&cluster, 10000);
-    if (variant & IS_RESTORED) { /* Both histories then have an epoch 2 at the same offset. */
+    if (variant & IS_RESTORED) { /* Both logs then have an epoch 2 at the same offset. */
         member_crash(voter, SIM_POWER);
         save_disk(voter, &old);
         member_start(voter);
@@ -118,7 +118,7 @@ static void check_sole_controller(int variant)
     cluster_destroy(&cluster);
 }
 
-static void a_broker_refuses_another_history_and_rejoins_its_own(void **state)
+static void a_broker_refuses_a_diverged_log_and_rejoins_its_own(void **state)
 {
     (void)state;
     for (int variant = 0; variant < VARIANTS; variant++) {
@@ -126,14 +126,14 @@ static void a_broker_refuses_another_history_and_rejoins_its_own(void **state)
     }
 }
 
-/* The broker must not take the batch that identifies its history from the other controller. */
-static void a_damaged_first_batch_is_not_copied_from_another_history(void **state)
+/* The broker must not take the batch that identifies its log from the other controller. */
+static void a_damaged_first_batch_is_not_copied_from_a_diverged_log(void **state)
 {
     (void)state;
     for (int is_trimmed = 0; is_trimmed < 2; is_trimmed++) {
         struct disk_copy real;
         cluster_init(&cluster, 85, 1, 1);
-        cluster.has_two_histories = true;
+        cluster.has_diverged = true;
         struct member *voter = &cluster.members[0];
         struct member *broker = &cluster.members[1];
         cluster_start(&cluster);
@@ -166,7 +166,7 @@ static void voters_return_to_their_disks_one_by_one(void **state)
         static struct disk_copy real[3];
         cluster_init(&cluster, 90 + seed, 3, 0);
         cluster.settings = seed & 1 ? TRIMMED : NULL;
-        cluster.has_two_histories = true;
+        cluster.has_diverged = true;
         cluster_start(&cluster);
         append_changes(20);
         cluster_expect_progress(&cluster, 10000);
@@ -213,8 +213,8 @@ static void voters_return_to_their_disks_one_by_one(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        SLOW_TEST(cmocka_unit_test(a_broker_refuses_another_history_and_rejoins_its_own)),
-        cmocka_unit_test(a_damaged_first_batch_is_not_copied_from_another_history),
+        SLOW_TEST(cmocka_unit_test(a_broker_refuses_a_diverged_log_and_rejoins_its_own)),
+        cmocka_unit_test(a_damaged_first_batch_is_not_copied_from_a_diverged_log),
         SLOW_TEST(cmocka_unit_test(voters_return_to_their_disks_one_by_one)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
