@@ -21,7 +21,7 @@ static enum kafka_error open_envelope(struct request *request, struct err_text *
     const struct envelope_request *outer = request->body;
     if (request->api->quorum != NULL &&
         quorum_diverges_from(request->api->quorum, outer->commit_mark)) {
-        return ERR_FAIL(why, KAFKA_NOT_CONTROLLER, "the broker has another metadata history");
+        return ERR_FAIL(why, KAFKA_NOT_CONTROLLER, "the broker has diverged metadata");
     }
     struct wire_bytes address = outer->client_host_address;
     if (address.size != 4 && address.size != 16) {

@@ -134,7 +134,7 @@ static void compare_summaries(struct recovery *r)
         if (epoch_table_contradicts(&other->log.epochs, other->log.mark, last->log.mark) ||
             epoch_table_contradicts(&last->log.epochs, last->log.mark, other->log.mark)) {
             REJECT(r,
-                   "%s and %s have different metadata histories, because some controllers have run "
+                   "%s and %s have diverged metadata, because some controllers have run "
                    "without their disks or from old copies. Move " QUORUM_TOPIC "-0 out of each "
                    "directory that those controllers have written, and add its node to --lost, "
                    "even if that is this node",

@@ -38,7 +38,7 @@ static struct broker_status describe_startup(const struct broker *broker)
         return in_progress("starting: opening the log directories");
     }
     if (quorum_refuses_peers(broker->quorum)) {
-        return in_progress("starting: the controllers have another metadata history; see the log");
+        return in_progress("starting: the controllers have diverged metadata; see the log");
     }
     if (server_reachable_leader(broker) < 0) {
         return in_progress("starting: waiting for a leader of the metadata quorum%s",
@@ -87,7 +87,7 @@ static const char *describe_outage(const struct broker *broker)
 static const char *describe_running(const struct broker *broker)
 {
     if (quorum_refuses_peers(broker->quorum)) {
-        return "serving; the controllers have another metadata history; see the log";
+        return "serving; the controllers have diverged metadata; see the log";
     }
     if (server_reachable_leader(broker) < 0) {
         return "serving; the metadata quorum has no leader";

@@ -359,12 +359,12 @@ class Guide(unittest.TestCase):
             node.start(wait=False)
         self.cluster.until('the empty nodes have formed a quorum', lambda: self.cluster.console('quorum'))
         self.cluster.command('topic', 'create', 'other', '1', '1')
-        broker.start(wait=False).wait_log('another metadata history')
+        broker.start(wait=False).wait_log('diverged metadata')
         self.assertEqual(first.stop(), 0)  # Its checkpoints and manifest now describe the diverged log.
         shutil.rmtree(Path(self.cluster.root, 'survivors'))
         self.lose_nodes([second, third])
         self.configure()
-        self.assertIn('different metadata histories', self.step(RECOVER, 4, first, status=3))
+        self.assertIn('diverged metadata', self.step(RECOVER, 4, first, status=3))
         shutil.move(Path(first.data, METADATA), self.cluster.root)
         self.assertIn('with the metadata of node 4', self.step(RECOVER, 3, first, {'2,3': '1,2,3'}))
         self.step(RECOVER, 4, first, {'2,3': '1,2,3'})
@@ -473,5 +473,5 @@ def test_cluster_check_names_diverged_metadata():
     def check(node):
         return subprocess.run([BARNABAS, '-b', node.address, 'cluster', 'check'], capture_output=True, text=True, timeout=60).stdout
     for node in controller, broker:
-        cluster.until('the check names the cause', lambda: 'different metadata histories' in check(node))
+        cluster.until('the check names the cause', lambda: 'diverged metadata' in check(node))
         assert 'elect-unclean' not in check(node)

@@ -134,7 +134,7 @@ bool divergence_check_request(struct quorum *quorum, struct commit_mark own, str
     if (logger_limit_is_first(&quorum->divergence_check.request_error, env_now_ms(quorum->env),
                               ERROR_INTERVAL_MS)) {
         env_error(quorum->env,
-                  "quorum: rejecting the requests of a node with another metadata history: %s. "
+                  "quorum: rejecting the requests of a node with diverged metadata: %s. "
                   "Either that node or this quorum has started without its disk or from an old "
                   "copy. That node logs the remedy",
                   compare_marks(own, &theirs).text);
@@ -188,7 +188,7 @@ void divergence_check_report(struct quorum *quorum, const struct quorum_peer *pe
     int64_t now_ms = env_now_ms(quorum->env);
     if (logger_limit_is_first(&check->response_error, now_ms, ERROR_INTERVAL_MS)) {
         env_error(quorum->env,
-                  "quorum: refusing the controller at %s:%u, which has another metadata history: "
+                  "quorum: refusing the controller at %s:%u, which has diverged metadata: "
                   "%s. One side has started without its disks or from old copies. Stop that side, "
                   "and mount its disks; this node then continues by itself. If the controllers' "
                   "disks are lost, stop all nodes and run `barnabasd recover-quorum` "

@@ -315,7 +315,7 @@ static bool explain_diverged_metadata(const struct model *m, struct model_cause 
                    b->alive && broker_status_of(b)->sees_diverged_metadata)) {
         return false;
     }
-    text_add(c->symptoms, "%snodes have different metadata histories", separator(c->symptoms));
+    text_add(c->symptoms, "%snodes have diverged metadata", separator(c->symptoms));
     text_format(c->remedy, "stop the nodes that run without their disks or from old copies, and "
                            "mount their disks; see " RUNBOOK_LOST_QUORUM);
     return true;
