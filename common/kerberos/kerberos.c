@@ -1,8 +1,10 @@
 /* Happy path:
  *
- *   client  its ticket for the service (AP-REQ)
- *   server  proof of its own key (AP-REP), if the client asked for it; the client sends nothing
- * back server  the security layers that it offers, signed client  the layer that it selects, signed
+ *   1. The client sends its ticket for the service (AP-REQ).
+ *   2. If the client asked for it, the server proves that it has the service's key (AP-REP), and
+ *      the client replies with an empty message.
+ *   3. The server sends the security layers that it offers, signed.
+ *   4. The client sends the layer that it selects, signed.
  *
  * Failure modes: any error ends the session. The library's message gets a remedy where one is
  * known. */
