@@ -22,7 +22,7 @@ struct epoch_start {
     int64_t offset;
     uint32_t crc;
     /* The log has a metadata record of this epoch. A leader appends none before its first batch is
-     * committed, so this shows a commit that no checkpoint has recorded yet. */
+     * committed, so this shows a commit that no offset checkpoint has recorded yet. */
     bool has_records;
     int64_t second_offset; /* where the first batch ends */
     uint32_t second_crc;   /* of the epoch's batch at that offset, or 0 if unknown */
