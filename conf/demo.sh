@@ -289,7 +289,7 @@ start_brokers() {
 }
 
 create_topics() {
-    local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own journal.
+    local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own change journal.
     quietly console cluster check --wait --timeout 60
     quietly console cluster apply conf/demo/shop.yaml
 }

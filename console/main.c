@@ -162,7 +162,7 @@ int main(int argc, char **argv)
         char name[APP_NEXT_BYTES];
         struct options other = {.command = &command_table_default,
                                 .target = kept,
-                                .no_history = o.no_history,
+                                .no_recording = o.no_recording,
                                 .redact = o.redact,
                                 .timeout_ms = o.timeout_ms,
                                 .interval_ms = o.interval_ms,

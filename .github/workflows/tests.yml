@@ -43,7 +43,7 @@ jobs:
       # Some tests create their own network and mount namespaces.
       options: --privileged --init --shm-size=1g
     steps:
-      - name: Install git, with which the lint compares its baselines with the history
+      - name: Install git, with which the lint compares its baselines with the git history
         run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
         with:

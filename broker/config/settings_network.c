@@ -54,10 +54,10 @@ const struct setting_def table_server[] = {
          0,
          "The addresses on which this node accepts connections, as a list of NAME://HOST:PORT. An "
          "empty host binds to all network interfaces."),
-    CHOICE("logger.format", STRING, "auto", "auto|text|json", IMPLEMENTED,
-           OURS | UNLISTED | ANY_CASE,
-           "The format of log messages on standard error. With auto, they are journal entries with "
-           "structured fields under systemd, and text elsewhere."),
+    CHOICE(
+        "logger.format", STRING, "auto", "auto|text|json", IMPLEMENTED, OURS | UNLISTED | ANY_CASE,
+        "The format of log messages on standard error. With auto, they are journald entries with "
+        "structured fields under systemd, and text elsewhere."),
     CHOICE("logger.level", STRING, "info", "error|warn|info|debug", IMPLEMENTED,
            OURS | UNLISTED | ANY_CASE,
            "The least severe level of the messages that are logged. At the debug level, repeated "

@@ -108,7 +108,7 @@ void env_post_cancel(struct env *env, struct env_post *post);
 enum env_worker {
     ENV_WORKER_META,        /* metadata log and quorum state: append and sync */
     ENV_WORKER_APPEND,      /* partition appends */
-    ENV_WORKER_COMMIT,      /* fdatasync of partition logs, checkpoints */
+    ENV_WORKER_COMMIT,      /* fdatasync of partition logs, offset checkpoints */
     ENV_WORKER_READ,        /* uncached log reads and offset lookups */
     ENV_WORKER_BULK,        /* recovery, deletion and segment rolling */
     ENV_WORKER_CPU,         /* validation and recompression of produced batches; no file access */

@@ -86,7 +86,8 @@ enum checked_state verify_text_file(struct verify *v, struct verify_file file,
 
 /* verify_dir.c */
 
-/* Returns the offset that one of the checkpoints in struct verify has for a partition, or -1. */
+/* Returns the offset that one of the offset checkpoints in struct verify has for a partition, or
+ * -1. */
 int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition);
 
 /* verify_metadata.c */

@@ -56,8 +56,8 @@ typedef void log_dir_opened_fn(void *ctx, struct log_dir *dir,
                                const struct log_dir_open_result *found);
 
 /* Creates the directory and its parents if necessary, locks it, reads meta.properties and the
- * checkpoints, and lists the partitions. Calls `opened` once. After an error the directory is
- * offline and can only be queried, closed or freed. The caller frees it with log_dir_free. */
+ * offset checkpoints, and lists the partitions. Calls `opened` once. After an error the directory
+ * is offline and can only be queried, closed or freed. The caller frees it with log_dir_free. */
 struct log_dir *log_dir_open(struct env *env, const char *path, log_dir_opened_fn *opened,
                              void *ctx);
 /* Like log_dir_open, but without meta.properties it writes nothing and fails with ERR_NOT_FOUND. */
@@ -78,8 +78,8 @@ typedef void log_done_fn(void *ctx, enum err error, const struct err_text *text)
 
 struct log_cleaner_config log_cleaner_config_default(void); /* Returns Kafka's defaults. */
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner);
-/* Sets the checkpoint intervals, which must be positive. Log start offsets are written together
- * with the recovery points. */
+/* Sets the offset checkpoint intervals, which must be positive. Log start offsets are written
+ * together with the recovery points. */
 void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
                                    int64_t recovery_point_ms);
 enum { LOG_JOURNAL_MIN_BYTES = 64 << 10 };
@@ -100,8 +100,8 @@ const struct uuid *log_dir_id(const struct log_dir *dir);
 /* Returns the free and total bytes of the volume at the last sample, or -1 before the first. A full
  * directory reports 0 free bytes, even if the cause is a quota or a lack of inodes. */
 void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *total_bytes);
-/* Returns the bytes that are reserved for the metadata log and checkpoints on a volume of this
- * size. Appends to other logs cannot use them. */
+/* Returns the bytes that are reserved for the metadata log and offset checkpoints on a volume of
+ * this size. Appends to other logs cannot use them. */
 int64_t log_reserved_bytes(int64_t total_bytes);
 /* Returns true if the directory is offline because it could not be opened or had an I/O error. */
 bool log_dir_failed(const struct log_dir *dir);
@@ -162,9 +162,9 @@ void log_dir_write_durability(struct log_dir *dir, const struct durability_file 
 /* Tells the directory that the broker is shutting down, so that nothing waits for disk space or a
  * long recovery. An interrupted log_open reports ERR_CANCELLED, and log_delete ERR_NO_SPACE. */
 void log_dir_begin_shutdown(struct log_dir *dir);
-/* Syncs the logs, writes the checkpoints and unlocks the directory. All logs must be closed; if
- * they all closed cleanly, .kafka_cleanshutdown is written with `broker_epoch`. After `done`, only
- * log_dir_free is allowed. */
+/* Syncs the logs, writes the offset checkpoints and unlocks the directory. All logs must be closed;
+ * if they all closed cleanly, .kafka_cleanshutdown is written with `broker_epoch`. After `done`,
+ * only log_dir_free is allowed. */
 void log_dir_close(struct log_dir *dir, int64_t broker_epoch, log_done_fn *done, void *ctx);
 /* Frees the directory without touching its files. The simulator calls this on an open directory to
  * model a crash. Its logs must have been freed. */

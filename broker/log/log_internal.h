@@ -94,7 +94,8 @@ struct log_truncation {
     bool sets_aside;         /* the removed records are kept (log_discard) */
     int64_t offset;          /* target of the latest truncation, or -1 */
     int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
-    /* Sequence number of the checkpoint write that must finish before the files are truncated. */
+    /* Sequence number of the offset checkpoint write that must finish before the files are
+     * truncated. */
     uint64_t checkpoint;
     int64_t stable_offset; /* the last stable offset while the producer state is rebuilt, or 0 */
     struct list deferred;  /* batches appended during the truncation */
@@ -223,7 +224,7 @@ struct log {
     int64_t written;           /* log end offset */
     int64_t durable;           /* end offset of the synced batches */
     int64_t high_watermark;
-    int64_t recovered_high_watermark; /* from the checkpoint file */
+    int64_t recovered_high_watermark; /* from the offset checkpoint file */
     int64_t bytes;                    /* total size of the segments */
     /* incremented by every truncation, so that jobs can detect stale results */
     uint32_t generation;

@@ -2,7 +2,7 @@
  *
  * A device does not reveal its limits, and group commit keeps a healthy one busy all the time.
  * At a limit, however, requests queue: several are outstanding, and each takes several times as
- * long as it does without a queue. A checkpoint causes that too, so it has to last. */
+ * long as it does without a queue. A journal checkpoint causes that too, so it has to last. */
 #pragma once
 
 #include "common/base/disk_load.h"

@@ -13,7 +13,7 @@ void log_format_text(const struct logger_record *record, struct timespec time, s
 /* One JSON object. */
 void log_format_json(const struct logger_record *record, struct timespec time, int32_t node_id,
                      struct bytes *out);
-/* One NAME=VALUE line for each field of a journal entry. MESSAGE is the last. */
+/* One NAME=VALUE line for each field of a systemd journal entry. MESSAGE is the last. */
 void log_format_journal(const struct logger_record *record, int32_t node_id, struct bytes *out);
 /* Returns the syslog priority of `level`. */
 int log_format_priority(enum logger_level level);

@@ -320,7 +320,7 @@ static void on_record(void *ctx, const struct logger_record *record)
     pthread_mutex_unlock(&output.mutex);
 }
 
-/* systemd sets JOURNAL_STREAM to the journal's "device:inode". It is compared with standard error,
+/* systemd sets JOURNAL_STREAM to journald's "device:inode". It is compared with standard error,
  * which may have been redirected since. */
 static bool stderr_is_journal(void)
 {

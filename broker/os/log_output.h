@@ -5,7 +5,7 @@
 #include "common/base/prelude.h"
 
 enum log_output_format {
-    LOG_OUTPUT_AUTO, /* journal entries if standard error is the journal, and otherwise text */
+    LOG_OUTPUT_AUTO, /* journald entries if standard error goes there, and otherwise text */
     LOG_OUTPUT_TEXT,
     LOG_OUTPUT_JSON,
 };

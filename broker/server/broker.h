@@ -6,7 +6,7 @@
  * is unfenced -> waiting connections are served -> `ready`.
  *
  * Shutdown: controlled shutdown -> close the connections -> close the logs, and write the
- * checkpoints and the clean shutdown file -> `stopped`.
+ * offset checkpoints and the clean shutdown file -> `stopped`.
  *
  * Failure modes: a failed startup calls `stopped` with a message and a non-zero exit code. Empty
  * directories may have been formatted by then. */

@@ -251,9 +251,9 @@ static void all_dirs_open(struct broker *broker)
     }
 }
 
-/* Sets a log directory's checkpoint intervals. Kafka has separate interval configs for recovery
- * points and log start offsets. This broker writes both checkpoints together, so it uses the
- * shorter interval. */
+/* Sets a log directory's offset checkpoint intervals. Kafka has separate interval configs for
+ * recovery points and log start offsets. This broker writes both checkpoints together, so it uses
+ * the shorter interval. */
 static void configure_checkpoints(const struct broker *broker, struct log_dir *dir)
 {
     const struct settings *values = broker->settings->values;

@@ -21,7 +21,7 @@ enum backup_problem_kind {
     BACKUP_MISSING,
     BACKUP_DAMAGED,
     BACKUP_FOREIGN, /* The object belongs elsewhere, or has an unknown format. */
-    BACKUP_NO_POINT /* The history begins after the requested time. */
+    BACKUP_NO_POINT /* The backup history begins after the requested time. */
 };
 
 /* What the segments had when a leader found no description. The highest value that applies counts.
@@ -80,5 +80,5 @@ enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTC
 
 enum { BACKUP_MAX_PROBLEMS = 20, BACKUP_EARLIER_PURGES_MAX = 8 };
 
-/* As the id of a checkpoint: no saved offsets are old enough, so the groups start again. */
+/* As the id of a backup checkpoint: no saved offsets are old enough, so the groups start again. */
 enum { BACKUP_NO_CHECKPOINT = -1 };

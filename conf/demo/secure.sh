@@ -16,7 +16,7 @@ secure_brokers() {
 }
 
 create_users() {
-    local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own journal.
+    local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own change journal.
     quietly console user provision writer 'write=*' transactional-id=invoicing --out "$WORK"
     quietly console user provision reader 'read=*' 'group=*' --out "$WORK"
     print_line "To see an ACL deny a write: echo hello | kcat -P -F $WORK/reader.kcat -t orders"

@@ -1,10 +1,10 @@
 /* Sends the admin requests of a confirmed action.
  *
- * Happy path: the request is recorded in the action journal, a Metadata request confirms the
- * cluster id, the admin request is sent, and its response is journaled and passed to the callback.
+ * Happy path: the request is recorded in the change journal, a Metadata request confirms the
+ * cluster id, the admin request is sent, and its response is recorded and passed to the callback.
  *
- * Failure modes: nothing is sent if the journal cannot be written, no broker responds, or the
- * bootstrap address now resolves to a different cluster. */
+ * Failure modes: nothing is sent if the change journal cannot be written, no broker responds, or
+ * the bootstrap address now resolves to a different cluster. */
 #include "console/actions/action_executor.h"
 
 #include "console/actions/engine/action_ops.h"

@@ -1,4 +1,4 @@
-/* Executes an action that the operator has confirmed: records each admin request in the action
+/* Executes an action that the operator has confirmed: records each admin request in the change
  * journal, then sends it to the cluster. */
 #pragma once
 
@@ -25,7 +25,7 @@ struct executor {
 void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
                    struct action *action,
                    void (*callback)(void *ctx, const struct action_response *response), void *ctx);
-/* Journals and sends the action's next admin request if one is ready, or journals the final status
+/* Records and sends the action's next admin request if one is ready, or records the final status
  * if the action has ended. Call this after every event that may have changed the action's state. */
 void executor_advance(struct executor *executor);
 /* The part of executor_advance() that only reads: starts the action's query, if one is due. */

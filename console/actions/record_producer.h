@@ -1,8 +1,8 @@
 /* Produces records to one topic with acks=all, one batch per partition at a time.
  *
  * The producer is idempotent (KIP-98), so retrying after a leader change or a lost response writes
- * no duplicates. Nothing is sent until the journal and the audit log record it. They receive counts
- * and offsets, never contents. */
+ * no duplicates. Nothing is sent until the change journal and the audit log record it. They receive
+ * counts and offsets, never contents. */
 #pragma once
 
 #include "console/records/partitioner.h"
@@ -27,7 +27,7 @@ struct produce_result {
 struct record_producer *record_producer_new(struct uv_loop_s *loop, const struct target *target,
                                             const char *topic, int64_t timeout_ms,
                                             struct err_text *error);
-/* Writes the outcome to the journal. The loop must run afterwards. Accepts NULL. */
+/* Writes the outcome to the change journal. The loop must run afterwards. Accepts NULL. */
 void record_producer_free(struct record_producer *p);
 /* Produces the keys, values and headers of `messages`, which must stay valid until `done` runs.
  * ANY_PARTITION is replaced with the key's partition, and `offset` is left negative for each record

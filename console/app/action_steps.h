@@ -1,4 +1,4 @@
-/* Runs the actions of a shell command that consists of several. Each is journaled by itself. */
+/* Runs the actions of a shell command that consists of several. Each is recorded by itself. */
 #pragma once
 
 #include "common/wire/kafka_error.h"

@@ -30,7 +30,7 @@ int health_check_run(const struct options *o);
 enum err health_check_prepare_broker(struct options *o, struct err_text *text);
 enum err health_check_prepare_group(struct options *o, struct err_text *text);
 
-/* The `change` commands that use only the local journal. Each returns the exit status. */
+/* The `change` commands that use only the local change journal. Each returns the exit status. */
 int change_commands_list(const struct options *o);
 int change_commands_describe(const struct options *o);
 int change_commands_forget(const struct options *o);

@@ -113,11 +113,11 @@ struct options {
     bool prints_commands;    /* --commands */
     int64_t sample_ms;       /* --sample: the longest time to observe groups. */
     bool has_default_sample;
-    /* --replay: the path of recorded cluster history, or "last" for the newest. NULL if not
+    /* --replay: the path of a recording, or "last" for the newest. NULL if not
      * given. */
     const char *replay;
-    bool no_history; /* --no-history: do not save poll results to disk for later playback. */
-    bool redact;     /* --redact: hash topic, group, host and client names in the saved history. */
+    bool no_recording; /* --no-recording: do not save poll results to disk for later playback. */
+    bool redact;       /* --redact: hash topic, group, host and client names in the recording. */
     bool wait_healthy; /* --wait */
     enum view_id view; /* The command's view, if it has one. */
     enum output_format format;

@@ -1,4 +1,5 @@
-/* Locates, creates and lists the directories of the console's journal, recordings and muted groups.
+/* Locates, creates and lists the directories of the console's change journal, recordings and muted
+ * groups.
  */
 #pragma once
 

@@ -90,7 +90,7 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
             old->entries[old->entry_count++] = (struct manifest_entry){e, i};
             old->security_lines[e.kind] = 1;
         } else if (row->partition < 0 && !starts_with(row->topic, APPLY_TOPIC_ROW)) {
-            err_set(text, "the journal's entry for %.300s cannot be restored", row->topic);
+            err_set(text, "the change entry for %.300s cannot be restored", row->topic);
             return ERR_UNSUPPORTED;
         }
     }

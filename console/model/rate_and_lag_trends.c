@@ -313,7 +313,7 @@ struct counter {
     int64_t value;
 };
 
-/* Returns the counter's rate in thousandths per second, and sets *series to its history or NULL. */
+/* Returns the counter's rate in thousandths per second, and sets *series to its samples or NULL. */
 static int64_t update_counter(struct trends *h, const struct model *m,
                               const struct model_partition *p, struct counter c,
                               struct time_series **series)
@@ -387,7 +387,7 @@ static void update_rates(struct trends *h, const struct model *m, struct model_p
         update_record_size(h, m, p, NULL);
     }
     /* Each leader counts its own bytes. If the new leader reported before the metadata named it,
-     * the history still holds the old leader's counters. */
+     * the samples still hold the old leader's counters. */
     bool same_leader = model_partition_is_reported(before) && before->reporter == p->reporter;
     int64_t before_ms = same_leader ? before->sampled_ms : 0;
     struct counter in = {KIND_BYTES_IN, before_ms, before->bytes_in, false, p->bytes_in};
@@ -396,7 +396,7 @@ static void update_rates(struct trends *h, const struct model *m, struct model_p
     p->bytes_out_per_s = byte_rate_of(h, m, p, out, before->bytes_out_per_s);
 }
 
-/* Returns the history of the leader's log end, from which the followers' time lag is estimated.
+/* Returns the samples of the leader's log end, from which the followers' time lag is estimated.
  * Returns NULL if the leader reports that lag, or if the partition is idle and has none. */
 static const struct time_series *update_log_ends(struct trends *h, const struct model_partition *p,
                                                  const struct model_replica *leader,
@@ -569,7 +569,7 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
         g->lag_ms = MAX(o->lag_ms, g->lag_ms);
         largest = largest == NULL || o->lag > largest->lag ? o : largest;
     }
-    /* The other partitions say nothing about a backlog that is older than the history. */
+    /* The other partitions say nothing about a backlog that is older than the samples. */
     if (largest != NULL && !model_known(largest->lag_ms)) {
         g->lag_ms = MODEL_UNKNOWN;
     }

@@ -2,7 +2,7 @@
  * consumer group status and change events.
  *
  * Time lag is how long ago the log ended at the consumer's or follower's current offset. It is
- * interpolated between polls, and unknown if the history does not go back far enough. */
+ * interpolated between polls, and unknown if the samples do not go back far enough. */
 #pragma once
 
 #include "console/model/snapshot/model.h"
@@ -11,10 +11,11 @@ struct trends;
 
 struct trends *trends_new(void);
 void trends_free(struct trends *h); /* Accepts NULL. */
-/* Adds the offsets in the new cluster snapshot `draft` to the history, and fills in its rates,
+/* Adds the offsets in the new cluster snapshot `draft` to the samples, and fills in its rates,
  * trends and time lags. Call model_derive() first. Snapshots must be passed in time order. */
 void trends_update(struct trends *h, struct model *draft);
-/* Returns the memory that the history is charged for. It stops growing at half of draft->max_bytes.
+/* Returns the memory that the samples are charged for. It stops growing at half of
+ * draft->max_bytes.
  */
 size_t trends_bytes(const struct trends *h);
 /* Keeps a reference to the cluster snapshot `m`, so that the next poll's result can be compared

@@ -1,10 +1,10 @@
 /* The directory of `cluster init` (broker/docs/setup.md lists its files).
  *
  * Happy path: lock the directory -> read cluster.json -> apply the request -> prepare every file in
- * memory -> write them all into one journal -> write those that differ -> remove the journal.
+ * memory -> write them all into .unfinished.json -> write those that differ -> remove that file.
  *
  * Failure modes: an error before the writing changes nothing. The next command completes an
- * interrupted one from its journal, so no host gets a secret that cluster.json lacks. */
+ * interrupted one from that file, so no host gets a secret that cluster.json lacks. */
 #pragma once
 
 #include "console/provision/cluster_layout.h"

@@ -12,7 +12,7 @@
 #include "common/secrets/write_file.h"
 
 /* An array of [relative path, is secret, contents in base64 or null]. */
-#define JOURNAL_FILE ".unfinished.json"
+#define UNFINISHED_FILE ".unfinished.json"
 
 const char *cluster_files_path(struct cluster_dir *dir, const char *parent, const char *name)
 {
@@ -59,13 +59,14 @@ static enum err write_file(struct cluster_dir *dir, struct cluster_dir_file *fil
                        &file->is_changed, text);
 }
 
-/* NULL `contents` remove the journal. */
-static enum err write_journal(struct cluster_dir *dir, const char *contents, struct err_text *text)
+/* NULL `contents` remove the file. */
+static enum err write_unfinished(struct cluster_dir *dir, const char *contents,
+                                 struct err_text *text)
 {
-    struct cluster_dir_file journal = {.path = cluster_files_path(dir, dir->path, JOURNAL_FILE),
-                                       .contents = contents,
-                                       .is_secret = true};
-    return write_file(dir, &journal, text);
+    struct cluster_dir_file file = {.path = cluster_files_path(dir, dir->path, UNFINISHED_FILE),
+                                    .contents = contents,
+                                    .is_secret = true};
+    return write_file(dir, &file, text);
 }
 
 enum err cluster_files_write(struct cluster_dir *dir, struct err_text *text)
@@ -80,15 +81,15 @@ enum err cluster_files_write(struct cluster_dir *dir, struct err_text *text)
         json_array_append_new(entries, json_pack("[s b s?]", file->path + strlen(dir->path) + 1,
                                                  file->is_secret, encoded.data));
     }
-    char *journal = json_dumps(entries, 0);
-    ASSERT(journal != NULL && json_array_size(entries) == dir->file_count);
-    enum err e = write_journal(dir, journal, text);
-    free(journal);
+    char *contents = json_dumps(entries, 0);
+    ASSERT(contents != NULL && json_array_size(entries) == dir->file_count);
+    enum err e = write_unfinished(dir, contents, text);
+    free(contents);
     RETURN_IF_ERROR(e);
     FOR_EACH_MUTABLE(file, dir->files, dir->file_count) {
         RETURN_IF_ERROR(write_file(dir, file, text));
     }
-    return write_journal(dir, NULL, text);
+    return write_unfinished(dir, NULL, text);
 }
 
 static bool decode_entry(struct cluster_dir *dir, json_t *entry, struct cluster_dir_file *out)
@@ -114,7 +115,7 @@ static bool decode_entry(struct cluster_dir *dir, json_t *entry, struct cluster_
 
 enum err cluster_files_recover(struct cluster_dir *dir, struct err_text *text)
 {
-    const char *path = cluster_files_path(dir, dir->path, JOURNAL_FILE);
+    const char *path = cluster_files_path(dir, dir->path, UNFINISHED_FILE);
     if (access(path, F_OK) != 0) {
         return ERR_NONE;
     }
@@ -130,5 +131,5 @@ enum err cluster_files_recover(struct cluster_dir *dir, struct err_text *text)
         RETURN_IF_ERROR(write_file(dir, &file, text));
     }
     dir->was_interrupted = true;
-    return write_journal(dir, NULL, text);
+    return write_unfinished(dir, NULL, text);
 }

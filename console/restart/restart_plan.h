@@ -5,7 +5,7 @@
 #include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
 
-/* The step that a node has reached. The journal records each one before it begins. */
+/* The step that a node has reached. The change journal records each one before it begins. */
 enum restart_step {
     RESTART_PENDING,
     RESTART_EVACUATING,
@@ -78,5 +78,5 @@ int restart_count_lagging(const struct model *m, int32_t broker);
 
 /* Returns "broker" or "controller". */
 const char *restart_node_role(const struct restart_node *node);
-/* Returns the name of a step in the journal and in JSON, such as "evacuating". */
+/* Returns the name of a step in the change journal and in JSON, such as "evacuating". */
 const char *restart_step_name(enum restart_step step);

@@ -1,5 +1,5 @@
-/* Happy path: the journal records the old process's identity, the command runs, a different process
- * responds, and it catches up.
+/* Happy path: the change journal records the old process's identity, the command runs, a different
+ * process responds, and it catches up.
  *
  * Failure modes: a wait that exceeds the plan's timeout or a failed command ends the run, and no
  * other node is touched. So do SIGINT and SIGTERM. The console never kills a command, because that
@@ -196,7 +196,7 @@ static bool shows_new_process(const struct restart_node *node, const struct node
                                                            : node->has_stopped);
 }
 
-/* Like observe(), and journals the end of the old process, which a later run could not see. */
+/* Like observe(), and records the end of the old process, which a later run could not see. */
 static bool observe_process(struct node_wait *w)
 {
     if (!observe(w)) {
@@ -374,8 +374,8 @@ static bool start_process(struct node_wait *w, int lock_fd)
     return node->is_unverified && !node->has_stopped ? accept_new_process(w) : await_new_process(w);
 }
 
-/* Calls `step` with the command's lock. A failure after the journal says RESTART_RESTARTING is
- * recorded, so that the next run knows that it has to repeat the command. */
+/* Calls `step` with the command's lock. A failure after the change journal says RESTART_RESTARTING
+ * is recorded, so that the next run knows that it has to repeat the command. */
 static bool run_with_lock(struct node_wait *w, bool (*step)(struct node_wait *w, int lock_fd))
 {
     int lock_fd = await_command_lock(w);

@@ -18,7 +18,7 @@ struct restart_run {
 /* Prints a line such as "[2/5] broker 3: ..." to stderr, and sanitizes it. */
 void restart_report(const struct restart_run *run, const struct restart_node *node,
                     const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* Sets the node's step, and syncs its state to the journal. */
+/* Sets the node's step, and syncs its state to the change journal. */
 bool restart_record(struct restart_run *run, struct restart_node *node, enum restart_step step);
 
 /* Waits until the node can stop without an outage. */

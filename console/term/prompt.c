@@ -158,8 +158,8 @@ static void select_choice(struct prompt *p, int index)
     }
 }
 
-/* Tab cycles through the choices and back to the typed text. The arrows treat the history as lying
- * above that text, and the choices below it. Returns false if the key selects nothing. */
+/* Tab cycles through the choices and back to the typed text. The arrows treat the prompt history as
+ * lying above that text, and the choices below it. Returns false if the key selects nothing. */
 static bool move_selection(struct prompt *p, int key)
 {
     int last = p->choices.count - 1;
@@ -175,7 +175,8 @@ static bool move_selection(struct prompt *p, int key)
     return true;
 }
 
-/* Moves the input to the front of the history, dropping its earlier copy or the oldest line. */
+/* Moves the input to the front of the prompt history, dropping its earlier copy or the oldest line.
+ */
 static void add_to_history(struct prompt *p)
 {
     char line[PROMPT_MAX_BYTES + 2];

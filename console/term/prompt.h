@@ -1,4 +1,4 @@
-/* The line editor for `:` commands and `/` filters, with readline's keys, history and Tab
+/* The line editor for `:` commands and `/` filters, with readline's keys, prompt history and Tab
  * completion. It does no terminal I/O. */
 #pragma once
 
@@ -46,7 +46,7 @@ struct prompt {
     int choice;                    /* Index of the completion that Tab or Down inserted, or -1. */
     /* Accepted lines, newest first. Each starts with its prompt character. */
     char *history[PROMPT_HISTORY_LINES];
-    int recalled;                     /* Index of the history line shown, or -1. */
+    int recalled;                     /* Index of the prompt history line shown, or -1. */
     char draft[PROMPT_MAX_BYTES + 1]; /* The input before the user pressed Up. */
 };
 
@@ -57,12 +57,12 @@ void prompt_open(struct prompt *p, char lead, const char *text, prompt_completer
                  const void *ctx);
 /* Protects all but the last word of the current input from a single Ctrl+U. */
 void prompt_keep_command(struct prompt *p);
-/* Frees the history and the completions. The text remains valid. */
+/* Frees the prompt history and the completions. The text remains valid. */
 void prompt_free(struct prompt *p);
 /* Handles a key; the prompt must be open. PROMPT_ACCEPTED and PROMPT_CANCELLED close the prompt but
  * leave its text intact. */
 enum prompt_event prompt_key(struct prompt *p, int key);
-/* Erases the line that was just accepted, also from the history. */
+/* Erases the line that was just accepted, also from the prompt history. */
 void prompt_forget(struct prompt *p);
 /* Lists the completions again after the completer's data has changed. Does nothing while the user
  * is cycling through them. */

@@ -71,7 +71,7 @@ static int draw_broker(const struct view *v, const struct model_broker *b, struc
     return rows;
 }
 
-/* Shows the history of the selected group's lag. */
+/* Shows the selected group's lag history. */
 static int draw_group(const struct view *v, const struct model_group *g, struct screen *s,
                       struct area body)
 {

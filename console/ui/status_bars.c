@@ -320,9 +320,9 @@ static const struct hint *special_hints(const struct ui *ui)
 {
     static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
     static const struct hint filter[] = {
-        {"Enter", "apply"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "history"}, {0}};
+        {"Enter", "apply"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "recall"}, {0}};
     static const struct hint command[] = {
-        {"Enter", "run"}, {"Esc", "cancel"}, {"Down Tab", "select"}, {"Up", "history"}, {0}};
+        {"Enter", "run"}, {"Esc", "cancel"}, {"Down Tab", "select"}, {"Up", "recall"}, {0}};
     static const struct hint picker[] = {
         {"Up Down", "select"}, {"Enter", "preview"}, {"Esc", "cancel"}, {0}};
     static const struct hint sort[] = {

@@ -1,5 +1,6 @@
 /* The console's user interface as a state machine: it takes key presses and polled cluster state,
- * and draws the screen. It has no event loop and does no I/O, except that actions read the journal.
+ * and draws the screen. It has no event loop and does no I/O, except that actions read the change
+ * journal.
  *
  * The application sets `now_ms` before each call. Afterwards it acts on the output fields, such as
  * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
@@ -105,7 +106,7 @@ struct ui {
     bool quit_warned; /* The user tried to quit and was warned that a change is in progress. */
     bool refresh;     /* Asks the application to poll the cluster immediately. */
     bool bell;        /* Asks the application to ring the terminal bell and clear this flag. */
-    /* A request to step through the recorded cluster history by this many polls (negative is
+    /* A request to step through the recording by this many polls (negative is
      * backwards). */
     int step;
     /* Asks the application to move playback by this many minutes (negative is backwards). */

@@ -14,7 +14,7 @@ void view_stack_open(struct ui *ui, enum view_id id);
 void view_stack_open_selected(struct ui *ui);
 /* Returns to the previous view, if there is one. */
 void view_stack_pop(struct ui *ui);
-/* Handles Esc by doing the first of these that applies: return from recorded history to live data,
+/* Handles Esc by doing the first of these that applies: return from the recording to live data,
  * clear the filter, or go back to the previous view. */
 void view_stack_back(struct ui *ui);
 void view_stack_free(struct ui *ui);

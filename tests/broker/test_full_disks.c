@@ -87,7 +87,8 @@ static void test_full_leader_hands_off(void **state)
     int32_t last = next % 3 + 1;
     brokers_set_free_space(t, first, 0);
     brokers_set_free_space(t, next, 20000);
-    /* Wait for the next periodic checkpoint, at which the brokers measure their free disk space. */
+    /* Wait for the next periodic offset checkpoint, at which the brokers measure their free disk
+     * space. */
     brokers_run(t, 6000);
     assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
     brokers_run(t, 10000);

@@ -50,7 +50,7 @@ static void test_sole_replica_keeps_leading_with_bounded_memory(void **state)
     one_broker_free(b);
 }
 
-/* A checkpoint's long sync delays no record. */
+/* A journal checkpoint's long sync delays no record. */
 static void test_stall_without_blocked_records_is_no_hang(void **state)
 {
     (void)state;

@@ -170,7 +170,7 @@ static void test_reports_only_changes_to_each_console(void **state)
     assert_true(wire_str_is(r->broker->version, version_string()));
     int64_t bytes_before = number_of(r->broker->numbers, METRIC_BYTES_IN);
     ask(&second, ALL);
-    wait_ms(f, 40000); /* Retention checks and checkpoints change nothing. */
+    wait_ms(f, 40000); /* Retention checks and offset checkpoints change nothing. */
     r = ask(&first, ALL);
     assert_int_equal(r->reset_sections + r->has_more + partition_count(r), 0);
 

@@ -193,7 +193,8 @@ static void test_last_in_sync_dies(void **state)
 {
     (void)state;
     lose_last_in_sync(0);
-    /* After a checkpoint, the old leader must truncate below the high watermark that it recovers.
+    /* After an offset checkpoint, the old leader must truncate below the high watermark that it
+     * recovers.
      */
     lose_last_in_sync(70000);
 }

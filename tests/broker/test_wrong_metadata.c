@@ -293,8 +293,8 @@ static void cut_segment(int32_t id, const char *dir_part)
     sim_disk_put(disk(id), path, "", 0);
 }
 
-/* The checkpoints do not cover the records, so only the commit point shows that they are lost. It
- * must also outlast a crash after the log's return. */
+/* The offset checkpoints do not cover the records, so only the commit point shows that they are
+ * lost. It must also outlast a crash after the log's return. */
 static void a_stray_keeps_its_commit_point(UNUSED void **state)
 {
     for (int crashes = 0; crashes < 2; crashes++) {

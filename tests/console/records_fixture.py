@@ -72,5 +72,5 @@ class RecordsTest(unittest.TestCase):
         with open(self.home + '/script', 'w') as file:
             for i, step in enumerate(steps):
                 file.write(('type %s\nkeys Enter\n' if step[0] in ':/' else 'keys %s\n') % step + 'save-screen %d\n' % i)
-        self.barnabas('--no-history', '--script', 'script', program=CONSOLE_DRIVER)
+        self.barnabas('--no-recording', '--script', 'script', program=CONSOLE_DRIVER)
         return [read('%s/%d' % (self.home, i)) for i in range(len(steps))]

@@ -1,4 +1,4 @@
-"""Tests that every change is in the journal, and what an undo cannot restore."""
+"""Tests that every change is in the change journal, and what an undo cannot restore."""
 import json
 import re
 

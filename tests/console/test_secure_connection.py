@@ -134,7 +134,7 @@ class SecureConnection(unittest.TestCase):
         topics = json.loads(self.run_once('SCRAM', *login, view='topics')[1])
         self.assertEqual([(row['topic'], row['partitions']) for row in topics], [('orders', 3)])
         written = subprocess.run(['grep', '-r', 'open-sesame', self.broker.root + '/barnabas'], capture_output=True, text=True)
-        # The action journal must not contain the password.
+        # The change journal must not contain the password.
         self.assertEqual((written.returncode, written.stdout), (1, ''))
 
     def test_error_messages(self):

@@ -84,8 +84,8 @@ class Copy(RecordsTest):
             self.destination(count, suffix=partitioner, configs=[('cleanup.policy', 'compact')])
             result = json.loads(self.copy('--limit', '1', '--format', 'json'))
             self.assertEqual(result['partitioner'], partitioner)
-            self.copy('--continue', result['checkpoint'], '--partitioner', 'murmur2', status=1)
-            self.copy('--continue', result['checkpoint'])
+            self.copy('--continue', result['state_file'], '--partitioner', 'murmur2', status=1)
+            self.copy('--continue', result['state_file'])
             self.write_keys(self.to)
             self.assert_no_key_is_split(200)
 
@@ -129,8 +129,8 @@ class Copy(RecordsTest):
         self.copy('--from', '1')
         result = json.loads(self.copy('--format', 'json', status=1))
         self.assertIn('a record has a key', result['error'])
-        self.copy('--continue', result['checkpoint'], status=1)
-        self.copy('--continue', result['checkpoint'], '--partitioner', 'fnv1a-masked')
+        self.copy('--continue', result['state_file'], status=1)
+        self.copy('--continue', result['state_file'], '--partitioner', 'fnv1a-masked')
         self.assertEqual(len(self.read(self.to)), 401)
 
     def test_invalid_json_produces_nothing(self):
@@ -196,12 +196,12 @@ class Copy(RecordsTest):
         for name in abandoned:
             open(folder + name, 'w').close()
         result = json.loads(self.copy('--format', 'json', status=1))
-        self.assertEqual(sorted(os.listdir(folder)), abandoned[2:] + [os.path.basename(result['checkpoint'])])
+        self.assertEqual(sorted(os.listdir(folder)), abandoned[2:] + [os.path.basename(result['state_file'])])
         self.assertIn('max.message.bytes', result['error'])
         self.assertEqual(result['copied'], len(self.read(self.to)))
         self.assertGreater(result['copied'], 0)
         self.barnabas('topic', 'alter-config', self.to, 'max.message.bytes=100000')
-        wait_for('the new limit', lambda: self.start('copy', self.to, '--continue', result['checkpoint']).wait() == 0)
+        wait_for('the new limit', lambda: self.start('copy', self.to, '--continue', result['state_file']).wait() == 0)
         self.assert_same_order_for_each_key()
 
     def test_with_leader_crash(self):

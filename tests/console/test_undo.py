@@ -50,7 +50,7 @@ def directory(number):
 
 
 def execute(line, operator='ann', status=0):
-    """Each operator has a journal. {dN} stands for log directory N of broker 1, and {listener} for node 2's."""
+    """Each operator has a change journal. {dN} stands for log directory N of broker 1, and {listener} for node 2's."""
     line = re.sub(r'\{d(\d)\}', lambda match: directory(int(match[1])), line)
     line = line.replace('{listener}', 'CONTROLLER://' + cluster.broker(2).controller_address)
     state = STATE.name if operator == 'ann' else os.path.join(STATE.name, operator)
@@ -439,7 +439,7 @@ class History(unittest.TestCase):
         self.assertEqual([(row['name'], row['before'], row['after']) for row in run('change describe ' + change, 'ann')['changes']],
                          [('segment.index.bytes', None, '4096'), ('segment.jitter.ms', None, '5')])
         self.assertRegex(execute('change describe last'), r'segment.jitter.ms +left out: it has changed since')
-        self.assertIn('is not in the journal', run('change describe 1', 'ann', status=1)['message'])
+        self.assertIn('is not in the change journal', run('change describe 1', 'ann', status=1)['message'])
 
 
 kafka = Variant('long', 'interop', SOFTWARE=KAFKA, only=['Undo'])

@@ -17,7 +17,7 @@ struct console_command {
 extern const struct console_command console_commands[];
 extern const size_t console_commands_count;
 
-/* Runs a command with an empty journal. The simulated environment must have been started. */
+/* Runs a command with an empty change journal. The simulated environment must have been started. */
 void console_commands_run(size_t number);
 /* Acts as Ctrl+C does on the running command. */
 void console_commands_interrupt(void);

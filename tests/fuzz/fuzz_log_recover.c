@@ -1,6 +1,6 @@
 /* Fuzzes log recovery by opening an arbitrary partition directory on the simulated disk.
  *
- * The input starts with a struct plan, which selects the files, the checkpoint values and an
+ * The input starts with a struct plan, which selects the files, the offset checkpoint values and an
  * optional power loss during recovery. The file contents follow. Checksums can be corrected so that
  * the fuzzer gets past the CRC checks.
  *

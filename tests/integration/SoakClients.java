@@ -1,4 +1,4 @@
-// The Java clients of test_soak.py. Each workload runs in its own thread, and prints the history that soak_features.py checks.
+// The Java clients of test_soak.py. Each workload runs in its own thread, and prints the client history that soak_features.py checks.
 // Usage: SoakClients APP_PROPERTIES STOP_FILE. The producers end once STOP_FILE exists; the consumers run until they are killed.
 import java.nio.file.*;
 import java.time.Duration;

@@ -1,5 +1,5 @@
-/* An acks=all producer (librdkafka) that prints a history for history_checker.py and the failover
- * benchmark.
+/* An acks=all producer (librdkafka) that prints a client history for history_checker.py and the
+ * failover benchmark.
  *
  *   history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]
  *

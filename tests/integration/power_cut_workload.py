@@ -24,7 +24,7 @@ class RecordsLost(AssertionError):
 
 
 class Partition:
-    """The history of one partition. A record's value is NAME:NUMBER, a space, and filler."""
+    """The client history of one partition. A record's value is NAME:NUMBER, a space, and filler."""
 
     def __init__(self, name, index):
         self.name, self.index = name, index

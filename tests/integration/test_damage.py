@@ -134,7 +134,7 @@ class OneReplica(DamageTest):
         script = os.path.join(self.cluster.root, 'script')
         with open(script, 'w') as file:
             file.write('keys 9 Tab Tab Tab Tab\nsave-screen {0}.dirs\nkeys a d a m Enter\nsave-screen {0}.list\nkeys j Ctrl+D\nsave-screen {0}.preview\n'.format(script))
-        self.barnabas('--no-history', '--script', script, program=CONSOLE_DRIVER)
+        self.barnabas('--no-recording', '--script', script, program=CONSOLE_DRIVER)
         self.assertRegex(read(script + '.dirs'), r'(?m)^ +1 .* damaged *$')
         self.assertRegex(read(script + '.list'), r' 100 .*no intact copy.*\n.* 300 .*no intact copy')
         self.assertIn('offsets 300-309: at most 10 records', read(script + '.preview'))

@@ -1,4 +1,4 @@
-"""Tests that the history checker detects each injected anomaly and accepts valid histories."""
+"""Tests that the client history checker detects each injected anomaly and accepts valid histories."""
 import unittest
 
 from tests.support import history_checker

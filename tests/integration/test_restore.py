@@ -157,7 +157,7 @@ class Restore(unittest.TestCase):
         self.start(self.nodes[0])
         self.nodes[0].wait_log('without a comparison')
         self.start(*self.nodes[1:])
-        # If a checkpoint already covered the batch, node 1 has kept it as damaged, and repairs it in the background.
+        # If an offset checkpoint already covered the batch, node 1 has kept it as damaged, and repairs it in the background.
         self.cluster.until('node 1 has the batch again', lambda: b'new' in self.stored(self.nodes[0]))
         self.expect(b'old', b'new')
 

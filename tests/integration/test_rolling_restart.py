@@ -110,7 +110,7 @@ class Rolling(unittest.TestCase):
             self.assertLessEqual(gap, LONGEST_GAP_S)
 
     def verify(self):
-        """Checks the history. Returns (consumed records, stored records, longest acknowledgement gap in seconds)."""
+        """Checks the client history. Returns (consumed records, stored records, longest acknowledgement gap in seconds)."""
         for process in self.writers.values():
             process.send_signal(signal.SIGTERM)
             self.assertEqual(process.wait(90), 0)

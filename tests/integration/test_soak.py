@@ -1,6 +1,6 @@
 """Soak test: hours of mixed load on three brokers, with faults injected in random order. tests/long.sh soak runs it.
 
-The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. soak_features.py
+The faults and client history checks are those of test_network_faults.py, except that broker 1 is never killed. soak_features.py
 and soak_recovery.py add the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
 1 MiB. Its open file count must be stable, and no broker may log an ERROR.
 
@@ -123,7 +123,7 @@ class Soak(faults.Namespaces):
     def setUp(self):
         kafka_jars()  # The hosts cannot download them.
         print('seed', LONG_SEED)
-        # The rate is low because the history checker keeps every record in memory.
+        # The rate is low because the client history checker keeps every record in memory.
         self.enterContext(mock.patch.multiple(faults, PER_SECOND=60, **faults.long.constants))
         self.servers = Cluster(3, 'min.insync.replicas=2', *SETTINGS, *soak_recovery.SETTINGS, own_hosts=True)
         self.network = self.servers.network

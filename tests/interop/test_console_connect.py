@@ -1,6 +1,6 @@
 """Drives the console, in a terminal and from the shell, against a Kafka Connect worker on barnabasd.
 
-Every secret contains SECRET, which must not appear in the console's output, its journal or its recording.
+Every secret contains SECRET, which must not appear in the console's output, its change journal or its recording.
 """
 import ctypes
 import json

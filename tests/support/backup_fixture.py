@@ -57,7 +57,7 @@ class BackupCluster(Cluster):
             row['topic'] for row in self.rows('backup describe') if row['exposure_ms'] == 0 and 'lower_bounds' not in row})
 
     def wait_for_checkpoint(self):
-        """Waits until a checkpoint has the current offsets. A round that begins eight intervals after the last one writes it."""
+        """Waits until a backup checkpoint has the current offsets. A round that begins eight intervals after the last one writes it."""
         for pause_s in 0, 0, 4, 0, 0:
             time.sleep(pause_s)
             old = self.described_at()

@@ -8,7 +8,7 @@ import time
 
 from tests.support import resources
 
-# Keep the console's recordings and journal out of the user's home directory.
+# Keep the console's recordings and change journal out of the user's home directory.
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
 os.environ['XDG_STATE_HOME'] = STATE.name
 os.environ['XDG_CONFIG_HOME'] = os.path.join(STATE.name, 'config')

@@ -75,7 +75,7 @@ struct goal_row {
     int64_t since_ms;
     int64_t updated_ms;       /* the last request or the completion; 0 if there was none */
     int64_t bytes_per_second; /* 0 selects the setting */
-    int64_t absent_ms;        /* the broker's, at the last request or checkpoint */
+    int64_t absent_ms;        /* the broker's, at the last request or periodic save */
     int64_t moves_done;
     int64_t bytes_done;
 };

@@ -11,7 +11,8 @@
  * log.cleaner.backoff.ms.
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
- * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
+ * (recover.c). The cleaner therefore has that offset checkpoint written before it compacts past it.
+ */
 #include "broker/log/cleaner/manager.h"
 
 #include "broker/log/cleaner/compact.h"
@@ -454,8 +455,8 @@ static uint64_t starvation(const struct log *log)
 }
 
 /* Returns the next log to compact, normally the dirtiest one that is due, or NULL. Only segments
- * below the recovery point are considered: the value in the checkpoint file if `checkpointed` is
- * true, and otherwise the current in-memory value. */
+ * below the recovery point are considered: the value in the offset checkpoint file if
+ * `checkpointed` is true, and otherwise the current in-memory value. */
 static struct log *select_log(struct log_dir *dir, bool checkpointed,
                               struct cleanable_range *best_range)
 {

@@ -9,8 +9,8 @@ struct log_dir;
 
 void cleaner_start(struct log_dir *dir);
 void cleaner_stop(struct log_dir *dir);
-/* Called after the checkpoint files have been written. Starts a compaction if the cleaner was
- * waiting for the recovery points to be checkpointed. */
+/* Called after the offset checkpoint files have been written. Starts a compaction if the cleaner
+ * was waiting for the recovery points to be checkpointed. */
 void cleaner_on_checkpoint(struct log_dir *dir);
 /* Cancels the log's compaction, if any. A running step or swap completes first. */
 void cleaner_cancel(struct log *log);

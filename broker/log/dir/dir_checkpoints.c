@@ -1,5 +1,5 @@
-/* Writes a directory's checkpoint files: periodically if an offset has changed, and on demand
- * before a truncation, deletion or compaction that depends on them.
+/* Writes a directory's offset checkpoint files: periodically if an offset has changed, and on
+ * demand before a truncation, deletion or compaction that depends on them.
  *
  * Recovery relies on all records below a checkpointed recovery point or high watermark being
  * durable. Both are therefore capped at the durable end offset, and are lowered on disk before a

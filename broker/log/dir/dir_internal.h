@@ -11,11 +11,11 @@ void log_checkpoint_start(struct log *log);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
-/* Collects the lines of the checkpoint files that `mask` selects, and remembers
+/* Collects the lines of the offset checkpoint files that `mask` selects, and remembers
  * which offsets are being written for each partition (the submitted_* fields of struct
  * dir_entry). */
 void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint lists[CHECKPOINTS]);
-/* Replaces the checkpoint files in `mask`. Worker threads only. */
+/* Replaces the offset checkpoint files in `mask`. Worker threads only. */
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
                               const struct checkpoint lists[CHECKPOINTS], int mask,
                               struct err_text *text);

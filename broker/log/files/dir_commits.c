@@ -3,7 +3,7 @@
  * Happy path: a group commit writes and syncs its logs' cells after their segments.
  *
  * Failure modes: while a full disk prevents the creation of the file, commits have no points.
- * Recovery then takes damage above the checkpoints for a torn write. */
+ * Recovery then takes damage above the offset checkpoints for a torn write. */
 #include "broker/log/files/dir_commits.h"
 
 #include "broker/log/log_internal.h"

@@ -1,5 +1,6 @@
-/* Formats and parses checkpoint files: the version "0", the entry count, and one "topic partition
- * offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines instead. */
+/* Formats and parses offset checkpoint files: the version "0", the entry count, and one "topic
+ * partition offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines
+ * instead. */
 #include "broker/log/format/format.h"
 
 void checkpoint_free(struct checkpoint *c)

@@ -1,5 +1,5 @@
-/* Kafka's on-disk formats and the data structures that they store: checkpoints, metadata files,
- * indexes, leader epochs, aborted transactions and producer state. See FORMAT.md.
+/* Kafka's on-disk formats and the data structures that they store: offset checkpoints, metadata
+ * files, indexes, leader epochs, aborted transactions and producer state. See FORMAT.md.
  *
  * Nothing here depends on an open log. A zeroed struct is empty and valid. Functions that take a
  * struct env_fs block, and may only be called on a worker thread. */

@@ -1,7 +1,8 @@
 /* The file in which a tiered log records where its local part and the whole log begin. The former
  * tells lost segments from local retention while the remote log metadata is unavailable. The latter
- * explains the segments that retention deletes when the disk has no space for a checkpoint. Kafka
- * does not keep the file up to date, so its suffix makes Kafka remove it. Worker threads only. */
+ * explains the segments that retention deletes when the disk has no space for an offset checkpoint.
+ * Kafka does not keep the file up to date, so its suffix makes Kafka remove it. Worker threads
+ * only. */
 #pragma once
 
 #include "common/base/prelude.h"

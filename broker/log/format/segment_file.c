@@ -53,7 +53,7 @@ static void skip_checkpointed_bytes(struct segment_checkpoint *checkpoint,
 {
     ASSERT(checkpoint->summary.base_offset == summary->base_offset);
     if (checkpoint->summary.size > checker->scan.size) {
-        return; /* Another program has cut the file since the checkpoint was read. */
+        return; /* Another program has cut the file since the segment checkpoint was read. */
     }
     *summary = checkpoint->summary;
     summary->checkpointed_bytes = summary->size;

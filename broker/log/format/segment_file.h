@@ -28,7 +28,7 @@ void segment_summary_append(struct segment_summary *summary, const struct batch 
 struct segment_scan_options {
     struct segment_context context;
     int32_t index_interval_bytes;
-    /* If this is set, the scan begins after the checkpoint, and takes over its index. */
+    /* If this is set, the scan begins after the segment checkpoint, and takes over its index. */
     struct segment_checkpoint *checkpoint;
     bool stops; /* The scan ends before the first batch that reaches stop_offset. */
     int64_t stop_offset;

@@ -88,7 +88,7 @@ static bool has_new_segment_file(const struct log *log)
 }
 
 /* A log with entries keeps its file open. If such logs filled the file cache, every write would
- * have to wait for a checkpoint. */
+ * have to wait for a journal checkpoint. */
 static bool may_keep_file(const struct log *log)
 {
     return !list_empty(&log->activity->journal.node) ||

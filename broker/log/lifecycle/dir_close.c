@@ -1,4 +1,5 @@
-/* Closes a log directory: writes the checkpoints and the clean shutdown file, then unlocks it. */
+/* Closes a log directory: writes the offset checkpoints and the clean shutdown file, then unlocks
+ * it. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/state/missing_logs.h"
@@ -109,8 +110,8 @@ static void close_start(struct log_dir *dir)
 }
 
 /* Continues closing a log directory; called whenever one of its disk jobs finishes. After the last
- * job, writes the checkpoints and the clean shutdown file, unless the directory is offline. Then
- * notifies the caller. */
+ * job, writes the offset checkpoints and the clean shutdown file, unless the directory is offline.
+ * Then notifies the caller. */
 void dir_close_step(struct env_post *post)
 {
     struct log_dir *dir = CONTAINER_OF(post, struct log_dir, close.post);

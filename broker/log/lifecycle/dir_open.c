@@ -1,5 +1,5 @@
-/* Opens a log directory: locks it, reads its metadata and checkpoints, lists the partitions, and
- * replays its journal.
+/* Opens a log directory: locks it, reads its metadata and offset checkpoints, lists the partitions,
+ * and replays its journal.
  *
  * The clean shutdown file is removed durably before any write, so that a later crash is detected.
  * A damaged checkpoint or meta.properties is restored from its copy (format/checked_file.h). */
@@ -177,9 +177,9 @@ static enum err repair_checked(struct open_task *t, struct env_fs *fs, const cha
     return checked_file_repair(fs, t->task.path, name, &t->content, state, &t->task.text);
 }
 
-/* A checkpoint without any usable version counts as empty, as in Kafka. Recovery then relies on
- * whichever of the recovery points and the high watermarks remain. It needs one of them after a
- * crash, to tell compaction and damage from an incomplete write. */
+/* An offset checkpoint without any usable version counts as empty, as in Kafka. Recovery then
+ * relies on whichever of the recovery points and the high watermarks remain. It needs one of them
+ * after a crash, to tell compaction and damage from an incomplete write. */
 static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
@@ -310,7 +310,8 @@ static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
                                            &t->entries[i].topic_id, &ignored);
         } else if (e == ERR_NONE) {
             /* An interrupted creation or deletion leaves at most staged files. Remove the
-             * directory, so that a new partition with this name does not inherit its checkpoints.
+             * directory, so that a new partition with this name does not inherit its offset
+             * checkpoints.
              */
             AUTO_FREE char *id_path = path_join(path, PARTITION_METADATA_FILE);
             checked_file_unstage(fs, id_path);
@@ -567,7 +568,7 @@ static void note_absence(struct log_dir *dir, struct open_task *t, const struct 
         held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
         return;
     }
-    /* After a crash, the checkpoint may be older than the first acknowledged records. */
+    /* After a crash, the offset checkpoint may be older than the first acknowledged records. */
     int64_t end_offset = entry->high_watermark;
     if (end_offset <= 0 && !t->found.clean_shutdown && !was_being_deleted(t, entry)) {
         end_offset = synced_end_of(t, entry->name);

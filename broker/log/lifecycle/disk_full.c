@@ -2,7 +2,7 @@
  *
  * A write that fails with ENOSPC stays pending. The directory is marked as full, and its free space
  * is polled once a second. Meanwhile appends are rejected, reads continue, and deletions skip their
- * checkpoint and delay. When space is available, all pending writes are retried.
+ * offset checkpoint and delay. When space is available, all pending writes are retried.
  * The metadata log may use the reserved space, and a log that frees space may use up to half of it.
  * Reclaimable items (set_aside.h) are erased first, and until then appends only wait.
  *
@@ -88,8 +88,8 @@ static void retry_urgent_work(struct log_dir *dir)
             continue;
         }
         write_queue_schedule(log);
-        /* A truncation frees space but may require a checkpoint write first, so attempt that write
-         * even though the disk is full. */
+        /* A truncation frees space but may require an offset checkpoint write first, so attempt
+         * that write even though the disk is full. */
         if (log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
             env_post(dir->env, &dir->checkpoints.post);

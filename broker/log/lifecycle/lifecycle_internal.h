@@ -6,13 +6,13 @@
 void log_activity_free(struct log *log);
 void dir_init_active_logs(struct log_dir *dir);
 /* Starts the job that loads the log's segments. Does nothing while an old partition of the same
- * name is still being renamed or removed from the checkpoint files, or while too many other logs
- * are loading. */
+ * name is still being renamed or removed from the offset checkpoint files, or while too many other
+ * logs are loading. */
 void log_open_step(struct log *log);
 /* Makes a log without running jobs refer to `entry` in another log directory. */
 void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entry);
 void log_destroy(struct log *log);
-/* Retries opening the logs that waited for a checkpoint write. */
+/* Retries opening the logs that waited for an offset checkpoint write. */
 void dir_resume_opening(struct log_dir *dir);
 /* Continues a pending close or deletion if the log has no jobs in flight. */
 void log_close_step(struct log *log);

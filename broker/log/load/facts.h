@@ -82,7 +82,7 @@ enum segment_reading {
     SEGMENT_FROM_MANIFEST,
     SEGMENT_FROM_INDEXES, /* only the batches after the last index entries */
     SEGMENT_REINDEXED,    /* all batches, because the indexes were unusable */
-    SEGMENT_RECOVERED     /* all batches after its checkpoint, because they are in doubt */
+    SEGMENT_RECOVERED     /* all batches after its segment checkpoint, because they are in doubt */
 };
 
 struct segment_facts {
@@ -106,7 +106,7 @@ struct log_facts {
     struct log_checkpoints checkpoints;
     struct log_files files;
     struct epoch_file_facts epoch_file;
-    /* The checkpoints that the recovered segments confirm, in ascending order. */
+    /* The segment checkpoints that the recovered segments confirm, in ascending order. */
     struct {
         struct segment_checkpoint *items;
         size_t count;

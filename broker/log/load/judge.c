@@ -96,7 +96,7 @@ bool judge_ends_log(const struct log_range *range)
 }
 
 /* Judges what follows the first flaw above the synced offsets. Only a commit point shows that
- * nothing there was acknowledged, because the checkpoints are seconds old. */
+ * nothing there was acknowledged, because the offset checkpoints are seconds old. */
 static struct log_range judge_tail(const struct log_facts *facts, struct log_range range,
                                    bool may_have_batches)
 {
@@ -330,7 +330,8 @@ static struct log_range judge_missing_start(const struct log_facts *facts, struc
     if (evidence == EVIDENCE_LOCAL_START) {
         return with_verdict(range, RANGE_UNKNOWN, evidence, ACTION_NONE);
     }
-    /* A log that restarted at a higher offset may have older checkpoints, but no commit point. */
+    /* A log that restarted at a higher offset may have older offset checkpoints, but no commit
+     * point. */
     bool was_synced = range.next_offset <= judge_synced_end(facts) ||
                       facts->checkpoints.commit.end_offset > range.first_offset;
     /* An index is written after the sync of its segment, and deleted before such a restart. */

@@ -97,8 +97,8 @@ static enum err list_damage(struct load *load, struct env_fs *fs)
     return ERR_NONE;
 }
 
-/* Removes the checkpoints that a scan has not used, and those without a segment. Others stay for
- * the next crash, which an idle log may meet without another write. */
+/* Removes the segment checkpoints that a scan has not used, and those without a segment. Others
+ * stay for the next crash, which an idle log may meet without another write. */
 static enum err settle_checkpoints(struct load *load, struct env_fs *fs)
 {
     struct log_facts *facts = &load->facts;

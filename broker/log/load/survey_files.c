@@ -78,8 +78,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     } else if (strcmp(name, LOCAL_START_FILE) == 0) {
         listing->has_local_start = true;
     } else if (strcmp(name, listing->tag_name) == 0) {
-        /* The tag stays, because the broker may crash again before the checkpoints have passed
-         * the commit point. */
+        /* The tag stays, because the broker may crash again before the offset checkpoints have
+         * passed the commit point. */
         listing->has_tag = true;
     } else if (is_temporary(name)) {
         listing->has_saved_point |= strcmp(name, SAVED_COMMIT_POINT_FILE) == 0;

@@ -5,7 +5,7 @@
  *
  * After a crash, segments that are not entirely below the recovery point have every CRC checked,
  * and their indexes and leader epochs rebuilt in memory. That scan begins at a segment's last
- * checkpoint.
+ * segment checkpoint.
  *
  * Failure modes: invalid bytes are recorded, and the survey passes them unless the log ends there.
  */
@@ -323,7 +323,8 @@ static int64_t next_base_offset(const struct log_facts *facts, int64_t base_offs
     return next < bases->count ? bases->items[next] : INT64_MAX;
 }
 
-/* The checkpoints are read before any segment, because each also vouches for the earlier ones. */
+/* The segment checkpoints are read before any segment, because each also vouches for the earlier
+ * ones. */
 static void read_checkpoints(const struct survey *survey, struct log_facts *facts,
                              int64_t first_base)
 {

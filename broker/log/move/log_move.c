@@ -23,7 +23,8 @@ enum move_phase {
     MOVE_CREATING,
     MOVE_COPYING,
     MOVE_DRAINING,      /* the log is paused, and the last batches are being copied */
-    MOVE_CHECKPOINTING, /* the copy is complete, and the destination's checkpoints are pending */
+    MOVE_CHECKPOINTING, /* the copy is complete, and the destination's offset checkpoints are
+                           pending */
 };
 
 struct log_move {
@@ -356,7 +357,7 @@ static int64_t size_of_batches(const struct list *batches)
     return bytes;
 }
 
-/* Makes the paused log use the destination's files, file cache and checkpoints. */
+/* Makes the paused log use the destination's files, file cache and offset checkpoints. */
 static void switch_directory(struct log_move *move)
 {
     struct log *log = move->log;

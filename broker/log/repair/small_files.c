@@ -199,6 +199,6 @@ void log_dir_check_small_files(struct log_dir *dir)
     if (dir->meta.cluster_id[0] != '\0') {
         meta_format(&dir->meta, &t->meta);
     }
-    /* The queue keeps the job from overlapping a write of the checkpoints. */
+    /* The queue keeps the job from overlapping a write of the offset checkpoints. */
     task_submit(&t->task, dir->checkpoint_queue);
 }

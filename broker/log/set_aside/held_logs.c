@@ -1,6 +1,6 @@
 /* A held log is a directory TOPIC-PARTITION.heldFIELDS-delete, which Apache Kafka and earlier
- * releases remove when they start. The fields replace its lines in the checkpoint files, and a
- * log that has not been opened since a crash keeps its commit point in a file of its own. A
+ * releases remove when they start. The fields replace its lines in the offset checkpoint files, and
+ * a log that has not been opened since a crash keeps its commit point in a file of its own. A
  * partition that was never written gets an empty directory, so a missing one always means loss.
  * An unassigned stray is TOPIC-PARTITION.leftFIELDS-stray, and "left" becomes "_eft" once it must
  * not return. */
@@ -218,7 +218,8 @@ static void hold_run(struct task *task, struct env_fs *fs)
         t->lacked_space = true;
         e = dir_remove_tree(fs, t->from, true, &task->text);
     }
-    /* The checkpoint write that follows also syncs the log directory, but must not overtake this.
+    /* The offset checkpoint write that follows also syncs the log directory, but must not overtake
+     * this.
      */
     task->error =
         e == ERR_NONE && t->from != NULL ? env_fs_sync_dir(fs, task->path, &task->text) : e;
@@ -439,7 +440,7 @@ static void bring_back_run(struct task *task, struct env_fs *fs)
         return;
     }
     if (e == ERR_NOT_FOUND) {
-        /* An empty directory does not open if the checkpoints expect records. */
+        /* An empty directory does not open if the offset checkpoints expect records. */
         e = env_fs_mkdir(fs, t->to, &task->text);
     }
     task->error =
@@ -537,7 +538,7 @@ static enum err convert_stray(struct conversion *t, struct env_fs *fs)
         partition_metadata_parse(content.data, content.size, &t->key.topic_id, NULL) != ERR_NONE) {
         return ERR_NONE; /* It stays an ordinary stray, which the broker reports. */
     }
-    /* The checkpoints have forgotten the log. Its age ranks it below any later copy. */
+    /* The offset checkpoints have forgotten the log. Its age ranks it below any later copy. */
     int64_t last_segment = t->segments.items[t->segments.count - 1];
     int64_t fields[HELD_FIELDS] = {
         [HELD_START] = t->segments.items[0], [HELD_RECOVERY_POINT] = last_segment};

@@ -5,7 +5,7 @@
  * starts with SOURCE_TAG, so that Barnabas keeps them until the controller knows of the move.
  *
  * A log that is being copied again has the suffix "-stray". Its HEX consists of OUTDATED_TAG and
- * its start and end offsets, which the checkpoints no longer have. */
+ * its start and end offsets, which the offset checkpoints no longer have. */
 #include "broker/log/set_aside/move_remnants.h"
 
 #include "broker/log/format/checked_file.h"

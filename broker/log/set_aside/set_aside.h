@@ -62,7 +62,7 @@ struct set_aside_item {
     bool is_measured;
     bool may_return;    /* log_open() with its topic id takes the directory back. */
     int32_t last_epoch; /* of a stray, by its leader-epoch-checkpoint */
-    /* The offsets that the checkpoint files had for a directory. */
+    /* The offsets that the offset checkpoint files had for a directory. */
     int64_t start_offset;
     int64_t high_watermark;
     int64_t recovery_point;

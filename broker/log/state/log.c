@@ -186,7 +186,7 @@ int64_t log_recovered_high_watermark(const struct log *log)
 void log_set_high_watermark(struct log *log, int64_t high_watermark)
 {
     if (high_watermark != log->high_watermark) {
-        log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
+        log_activate(log); /* Offset checkpoints look for changed offsets only in active logs. */
     }
     log->high_watermark = high_watermark;
     if (log->producers->ended.count > 0) {

@@ -202,7 +202,8 @@ char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t part
     return path_join(dir->path, name);
 }
 
-/* The request is deferred, so that one checkpoint serves all logs that a metadata change affects.
+/* The request is deferred, so that one offset checkpoint serves all logs that a metadata change
+ * affects.
  */
 void journal_request_checkpoint(struct log_dir *dir)
 {

@@ -36,14 +36,15 @@ struct dir_entry {
     bool moving_in; /* a move from another log directory has reserved the name */
     bool clean;     /* closed cleanly since it was last written */
     uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
-    /* The tag file of the closed log, which keeps its commit point until the last checkpoint. */
+    /* The tag file of the closed log, which keeps its commit point until the last offset
+     * checkpoint. */
     uint32_t closed_tag;
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
     int64_t high_watermark;
     int64_t start;
     int64_t first_dirty_offset; /* the first dirty offset; -1 if never compacted */
-    /* The recovery point and high watermark that are in the checkpoint files on disk. */
+    /* The recovery point and high watermark that are in the offset checkpoint files on disk. */
     int64_t checkpointed_recovery_point;
     int64_t checkpointed_high_watermark;
     /* The offsets that were given to the latest checkpoint write, which may still be running. */
@@ -151,7 +152,7 @@ struct dir_checkpoints {
     int changed_mask; /* the files whose offsets have changed since they were last collected */
     bool running;
     bool urgent;        /* try the next write even if the disk is full */
-    uint64_t requested; /* sequence number of the latest request to write the checkpoints */
+    uint64_t requested; /* sequence number of the latest request to write the offset checkpoints */
     uint64_t completed; /* sequence number of the latest checkpoint request that is on disk */
     /* Sequence number of the latest checkpoint write that was requested to remove deleted
      * partitions from the files. New partitions wait for this write. */
@@ -185,7 +186,7 @@ struct dir_expiry {
 
 enum dir_close_state {
     DIR_CLOSE_NONE,
-    DIR_CLOSE_STARTED, /* jobs are draining, or the final checkpoints are being written */
+    DIR_CLOSE_STARTED, /* jobs are draining, or the final offset checkpoints are being written */
     DIR_CLOSE_WRITTEN  /* The final checkpoint write has succeeded or failed. */
 };
 
@@ -225,7 +226,7 @@ enum load_priority {
 
 /* The logs that are being opened. */
 struct dir_opening {
-    struct list blocked;                  /* logs that wait for a rename or a checkpoint write */
+    struct list blocked; /* logs that wait for a rename or an offset checkpoint write */
     struct list waiting[LOAD_PRIORITIES]; /* logs that wait for other logs to finish loading */
     int idle_count;                       /* the LOAD_IDLE logs, whether they wait or run */
     int running;
@@ -308,8 +309,8 @@ struct log_dir {
     struct log_damage_stats damage_stats;
 };
 
-/* Rewrites the checkpoints without deleted partitions. New partitions wait for this, so that they
- * cannot inherit the offsets of a deleted partition with the same name. */
+/* Rewrites the offset checkpoints without deleted partitions. New partitions wait for this, so that
+ * they cannot inherit the offsets of a deleted partition with the same name. */
 void dir_purge_checkpoints(struct log_dir *dir);
 const struct dir_entry *dir_find_entry(const struct log_dir *dir, const char *topic,
                                        int32_t partition);
@@ -319,12 +320,12 @@ void dir_entry_reset(struct dir_entry *entry);
 void dir_entry_mark_stored(struct log_dir *dir, struct dir_entry *entry);
 void dir_entry_clear_manifest(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
-/* Discards the renamed partition's offsets, in memory and in the checkpoint files. */
+/* Discards the renamed partition's offsets, in memory and in the offset checkpoint files. */
 void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry);
 /* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
                       const char *suffix);
-/* Requests a write of the checkpoint files in `mask`. The write is durable once
+/* Requests a write of the offset checkpoint files in `mask`. The write is durable once
  * checkpoints.completed reaches the returned number. */
 uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
 extern const char *const dir_checkpoint_names[CHECKPOINTS];
@@ -332,7 +333,8 @@ extern const char *const dir_checkpoint_names[CHECKPOINTS];
 /* Starts a checkpoint of the journal soon, if there is anything to release. */
 void journal_request_checkpoint(struct log_dir *dir);
 /* Returns true if the log has no unreleased entry below `offset`, or if the directory is offline.
- * Otherwise it starts a checkpoint, after which the log's write queue and close step run again. */
+ * Otherwise it starts a journal checkpoint, after which the log's write queue and close step run
+ * again. */
 bool journal_release(struct log *log, int64_t offset);
 /* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);

@@ -1,6 +1,6 @@
 /* The partitions that had committed records in a log directory, and whose directories were missing
- * when it was opened. Their high watermarks stay in the checkpoint, so that a restart finds them
- * missing again. Private to the log module; log.h has the public functions. */
+ * when it was opened. Their high watermarks stay in the offset checkpoint, so that a restart finds
+ * them missing again. Private to the log module; log.h has the public functions. */
 #pragma once
 
 #include "broker/log/log.h"

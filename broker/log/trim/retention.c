@@ -158,8 +158,8 @@ void retention_step(struct log *log)
         return;
     }
     /* Normally the new log start offset is checkpointed before segments are deleted. A full disk
-     * may have no space for the checkpoint, so delete first. After a crash, the log then starts at
-     * its first remaining record. A tiered log cannot, and relies on LOCAL_START_FILE. */
+     * may have no space for the offset checkpoint, so delete first. After a crash, the log then
+     * starts at its first remaining record. A tiered log cannot, and relies on LOCAL_START_FILE. */
     bool checkpointed = log->dir->checkpoints.completed >= log->activity->retention.checkpoint;
     if (!checkpointed && !log->dir->space.full) {
         return;
@@ -214,7 +214,7 @@ static void delete_below_start(struct log *log)
 static void advance_local_start(struct log *log, int64_t offset)
 {
     ASSERT(offset <= log->assigned);
-    log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
+    log_activate(log); /* Offset checkpoints look for changed offsets only in active logs. */
     if (offset <= log->local_start) {
         return;
     }

@@ -5,11 +5,11 @@
  * later segments, truncates the segment that contains the offset and rebuilds its indexes. Batches
  * appended meanwhile are deferred until the job finishes.
  *
- * Crash safety: checkpoints above the new end are lowered first. Segments are removed newest first,
- * with a sync after each, and the truncation is synced before any new write. A crash therefore
- * leaves a log without holes that ends between the truncation offset and the old end. A full
- * truncation creates the new segment last, after the leader epochs and the producer snapshot that
- * belong to it. */
+ * Crash safety: offset checkpoints above the new end are lowered first. Segments are removed newest
+ * first, with a sync after each, and the truncation is synced before any new write. A crash
+ * therefore leaves a log without holes that ends between the truncation offset and the old end. A
+ * full truncation creates the new segment last, after the leader epochs and the producer snapshot
+ * that belong to it. */
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/format/checked_file.h"
@@ -696,8 +696,9 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
     if (cached != NULL && cached->last_offset == offset - 1) {
         return offset;
     }
-    /* A rebuild of the producer state removes no record, so it must not lower the checkpoints. If
-     * the log has no commit point, a crash would then make damage look like a torn write. */
+    /* A rebuild of the producer state removes no record, so it must not lower the offset
+     * checkpoints. If the log has no commit point, a crash would then make damage look like a torn
+     * write. */
     const struct segment *last = last_segment_below(log, offset);
     if (last != NULL && last->end_offset == offset && ends_with_batch(log, last)) {
         return offset;

@@ -107,7 +107,7 @@ static void begin_leader_epoch(struct replica *replica)
     followers_rebuild(replica, false);
     tiering_update(replica);
     /* If the leader is the only ISR member, advance the high watermark now, so that clients never
-     * see the older value from the checkpoint file. */
+     * see the older value from the offset checkpoint file. */
     (void)replica_advance_high_watermark(replica);
     env_post(replica->manager->env, &replica->advance_post);
 }

@@ -1,7 +1,7 @@
 /* Bounds the size of a scrape (metrics.detail).
  *
  * Happy path: each section has a budget. An object is admitted if it leaves room for the heavier
- * objects that the previous scrape saw, so one pass suffices. Prometheus has no history of omitted
+ * objects that the previous scrape saw, so one pass suffices. Prometheus has no samples of omitted
  * series, so the broker itself follows the offsets that do not advance.
  * Failure modes: the first scrape admits objects in the order of its pass. Alerts beyond their
  * budget are summed up in one series. A restart forgets how long an offset has been stalled. */

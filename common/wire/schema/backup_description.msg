@@ -58,7 +58,7 @@ data backup_partition versions 0 flexible 0- key 20001
   generation int32 0- tag 10002 0-  # Rises whenever the earlier points move to an archive.
   points []point 0- tag 10003 0-  # The earlier points of this generation, oldest first. Each is a part of the chain.
     time_ms int64 0-
-    replaced_ms int64 0-  # The history counts from this time.
+    replaced_ms int64 0-  # The backup history counts from this time.
     metadata_offset int64 0-
     log_start_offset int64 0-
     end_offset int64 0-
@@ -75,7 +75,7 @@ data backup_partition versions 0 flexible 0- key 20001
     first_ms int64 0-  # The time of its oldest point,
     time_ms int64 0-  # and of its newest.
     replaced_ms int64 0-
-    serves_until_ms int64 0-  # Later than replaced_ms if the next archives were thinned out. The history counts from here.
+    serves_until_ms int64 0-  # Later than replaced_ms if the next archives were thinned out. The backup history counts from here.
     metadata_offset int64 0-
     log_start_offset int64 0-  # The lowest of its points.
     end_offset int64 0-
@@ -84,7 +84,7 @@ data backup_partition versions 0 flexible 0- key 20001
     size_bytes int32 0-
     first_generation int32 0-
     last_generation int32 0-
-  # The leader of this epoch found no description, so the history knows nothing of earlier leaders' objects.
+  # The leader of this epoch found no description, so the backup history knows nothing of earlier leaders' objects.
   first_epoch int32 0- tag 10006 0-
   unread_since_ms int64 0- tag 10007 0-  # When that was, as long as their segments are kept. Otherwise 0.
   unread_records int8 0- tag 10008 0-  # enum backup_unread_records
@@ -171,7 +171,7 @@ data backup_cluster versions 0 flexible 0- key 20002
   omission string 0- tag 10053 0-  # Why groups are missing, or empty.
   metadata_epoch int32 0- tag 10490 0-  # As in backup_partition.
   epoch_checksum int64 0- tag 10491 0-
-  history_ms int64 0- tag 10600 0-  # Likewise, for the checkpoints.
+  history_ms int64 0- tag 10600 0-  # Likewise, for the backup checkpoints.
   former_history_ms int64 0- tag 10601 0-
   former_until_ms int64 0- tag 10602 0-
 

@@ -80,7 +80,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     expired_bytes int64 0- tag 10001 0-
     leader_epoch int32 0- tag 20 0- default -1  # In which the description was written.
     last_epoch int32 0- tag 21 0- default -1  # The leader epoch of the last record.
-    # These describe the whole history, whichever point is selected.
+    # These describe the whole backup history, whichever point is selected.
     point_count int64 0- tag 10010 0-
     oldest_point_ms int64 0- tag 10011 0-
     stored_bytes int64 0- tag 10012 0-  # The segments that any point needs, each counted once.

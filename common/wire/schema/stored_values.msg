@@ -24,7 +24,7 @@ data stored_goal versions 0 flexible 0- key 20010
   since_ms int64 0-
   updated_ms int64 0-  # The last request or the completion, or 0.
   bytes_per_second int64 0-  # 0 selects the setting.
-  absent_ms int64 0-  # The broker's absence, at the last request or checkpoint.
+  absent_ms int64 0-  # The broker's absence, at the last request or periodic save.
   moves_done int64 0-
   bytes_done int64 0-
 
@@ -121,7 +121,7 @@ data stored_restore_progress versions 0 flexible 0- key 20015
     first_offset int64 0-
   omission string 0-
   error_message string 0-
-  # One entry, if the log is loaded and the topic has a checkpoint. See `cuts` in describe_backup.msg.
+  # One entry, if the log is loaded and the topic has a backup checkpoint. See `cuts` in describe_backup.msg.
   cuts []cut 0- tag 10050 0-
     time_ms int64 0-
     stable_offset int64 0-

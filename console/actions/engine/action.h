@@ -185,7 +185,7 @@ struct action_dir_move {
 /* One planned change of a partition or, if `partition` is -1, of the object that `topic` names.
  * Pointers refer to the plan's arena, or to memory that outlives it. */
 struct action_row {
-    /* These fields are journaled, and compared when the plan is checked again. */
+    /* These fields are recorded, and compared when the plan is checked again. */
     const char *topic;
     int32_t partition;
     struct uuid topic_id;
@@ -201,7 +201,7 @@ struct action_row {
     const struct action_dir_move *dirs;
     int dir_count;
 
-    const void *data;        /* The kind's own values; neither journaled nor compared. */
+    const void *data;        /* The kind's own values; neither recorded nor compared. */
     const char *consequence; /* Its own part of the consequences, fit to show, or NULL. */
     /* Kafka elects only the first replica. To elect another, the partition gets this assignment
      * for the election, and to_replicas afterwards. Otherwise it is empty. */
@@ -252,11 +252,11 @@ struct action_plan {
     struct action_healing *healing; /* The current request and those after it, or NULL. */
     /* The last of them hands the work to the controller, so the rows are only a forecast. */
     bool is_intent;
-    const void *data; /* The kind's own values, in `arena`; neither journaled nor compared. */
+    const void *data; /* The kind's own values, in `arena`; neither recorded nor compared. */
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];
     int detail_count;
-    /* See consequences.h. These members are neither journaled nor compared. */
+    /* See consequences.h. These members are neither recorded nor compared. */
     struct effect *effects; /* A list in `arena`, the latest first. */
     struct action_detail consequences[ACTION_MAX_CONSEQUENCES];
     int consequence_count;
@@ -448,7 +448,7 @@ struct action {
     enum model_health health_status;
     /* The id of the cluster that the plan was built for; empty if it reports no id. */
     char cluster_id[ACTION_CLUSTER_BYTES];
-    /* The id of this action in the on-disk action journal; empty until it is recorded there. */
+    /* The id of this action in the on-disk change journal; empty until it is recorded there. */
     char entry_id[ACTION_ENTRY_ID_BYTES];
     int sent_count; /* The number of requests sent. */
     bool touched;   /* The cluster has applied at least part of the plan. */

@@ -15,7 +15,8 @@ enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_
  * comment names a default may be NULL. A command that is only another way to specify an existing
  * kind has a table with nothing but `parse`, which calls action_spec_set_kind(). */
 struct action_ops {
-    const char *name; /* The kind's name in the journal, such as "elect". It must never change. */
+    const char
+        *name; /* The kind's name in the change journal, such as "elect". It must never change. */
     size_t data_size; /* The size of spec->data, which starts zeroed. */
 
     /* These read the arguments after NOUN VERB into `spec`: each of `arguments` reads one, if it is
@@ -102,8 +103,8 @@ struct action_ops {
      * the server's messages, which may quote them. */
     bool has_sensitive_values;
 
-    /* The journal keeps the spec's topic, broker and group, and the fields of each row that
-     * action.h marks as journaled. To undo or resume an entry, the engine makes a spec of the
+    /* The change journal keeps the spec's topic, broker and group, and the fields of each row that
+     * action.h marks as recorded. To undo or resume an entry, the engine makes a spec of the
      * entry's kind with these targets, `entry` and `undo`. The function below then fills in
      * spec->data or changes the kind, and plan() builds the plan from spec->entry. Use
      * action_replan() if there is nothing to fill in, and see undo.h. Default: not possible. */
@@ -131,7 +132,7 @@ struct action_registration {
 /* Keeps the pointer. Only ACTION_REGISTER calls this, before main(). */
 void action_kind_register(struct action_registration *registration);
 
-/* Follows the definition of each table that has a name, so that journal entries can be traced back
+/* Follows the definition of each table that has a name, so that change entries can be traced back
  * to their kind. */
 #define ACTION_REGISTER(ops)                                                                       \
     static struct action_registration ops##_registration;                                          \
@@ -195,7 +196,7 @@ void action_warn_hidden_topics(struct action_plan *plan, const struct model *m);
 bool action_verify_partition_count(const struct model *m, const char *topic, int32_t count,
                                    char now[TEXT_MAX]);
 /* A poll_scope operation: the members and offsets of spec->group, with the log offsets of the
- * marked and journaled partitions. */
+ * marked and recorded partitions. */
 void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
 
 /* Returns the name to display for the node that the action is waiting on, such as "the active

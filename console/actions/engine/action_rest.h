@@ -1,7 +1,7 @@
 /* Requests of the actions that change a REST service, such as Kafka Connect, instead of a broker.
  *
  * Such a kind has rest_service(), query() and send(). The engine shows the service's addresses in
- * the preview, journals them, and refuses an undo at other addresses. To read a change back, set
+ * the preview, records them, and refuses an undo at other addresses. To read a change back, set
  * plan->needs_verification and supply advance(), whose reason for BATCH_STEP_STOP follows "The
  * request was accepted, but". advice() receives the HTTP status, or 0. */
 #pragma once

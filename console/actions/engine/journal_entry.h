@@ -1,10 +1,10 @@
-/* A journal entry in memory: one action's planned changes, with old and new values, and its
+/* A change entry in memory: one action's planned changes, with old and new values, and its
  * status. */
 #pragma once
 
 #include "console/actions/engine/action.h"
 
-/* The final status stored in the journal for an action that was rejected or never sent. */
+/* The final status stored in the change journal for an action that was rejected or never sent. */
 #define JOURNAL_CHANGED_NOTHING "nothing was changed"
 
 struct journal_entry {
@@ -39,8 +39,8 @@ struct journal_entry {
     int omission_count;
 };
 
-/* The marker stored in the journal when the operator undoes an action whose changes were already
- * reverted by someone else. */
+/* The marker stored in the change journal when the operator undoes an action whose changes were
+ * already reverted by someone else. */
 #define JOURNAL_UNDONE_EXTERNALLY "another change"
 
 struct journal_entry *journal_entry_new(void);

@@ -169,7 +169,7 @@ const char *undo_irreversible_reason(const struct journal_entry *entry)
     return entry->irreversible[0] != '\0' ? entry->irreversible
            : ops != NULL && ops->irreversible != NULL
                ? ops->irreversible
-               : "the journal does not have an earlier state to restore";
+               : "the change journal does not have an earlier state to restore";
 }
 
 bool undo_changed_nothing(const struct journal_entry *entry)
@@ -194,7 +194,8 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     } else if (!undo && entry->is_procedure) {
         err_set(text, "run this command in a shell: barnabas change continue %s", entry->id);
     } else if (!undo && (ops == NULL || ops->resume == NULL)) {
-        err_set(text, "action %s (%.200s) cannot be continued from the journal; check its result",
+        err_set(text,
+                "action %s (%.200s) cannot be continued from the change journal; check its result",
                 entry->id, entry->title);
     } else {
         action_spec_init(spec, ops);

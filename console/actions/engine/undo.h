@@ -1,17 +1,17 @@
 /* Undo, and the objects that an action leaves out.
  *
- * An undo compares each object with the journal. It restores an object that still has the value
- * that the change set, ignores one that has its old value again, and leaves out any other. An
+ * An undo compares each object with the change journal. It restores an object that still has the
+ * value that the change set, ignores one that has its old value again, and leaves out any other. An
  * action that leaves something out names it in its preview and outcome, and ends as ACTION_PARTIAL.
  */
 #pragma once
 
 #include "console/actions/engine/action.h"
 
-/* These return true if the caller must plan a row that gives the object of journal row `original`
- * its old value. `current` is its value now: NULL or MODEL_NONE if it has none. The first compares
- * from_text and to_text, and the second `before` and `after`. If the object has changed again, they
- * call action_leave_out(). */
+/* These return true if the caller must plan a row that gives the object of change journal row
+ * `original` its old value. `current` is its value now: NULL or MODEL_NONE if it has none. The
+ * first compares from_text and to_text, and the second `before` and `after`. If the object has
+ * changed again, they call action_leave_out(). */
 bool undo_restores_text(struct action_plan *plan, const struct action_row *original,
                         const char *current);
 bool undo_restores_number(struct action_plan *plan, const struct action_row *original,

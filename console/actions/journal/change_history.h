@@ -1,4 +1,4 @@
-/* The list of past changes, and the details of one, as read from the journal. */
+/* The list of past changes, and the details of one, as read from the change journal. */
 #pragma once
 
 #include <jansson.h>

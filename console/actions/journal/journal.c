@@ -1,4 +1,4 @@
-/* Writes and queries the action journal.
+/* Writes and queries the change journal.
  *
  * Happy path: the plan is synced before the first request, an audit line is synced before each
  * request, each response is appended to both files, and the final status ends the plan file.

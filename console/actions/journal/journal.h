@@ -1,4 +1,4 @@
-/* The action journal and audit log, which make admin actions resumable, reversible and traceable.
+/* The change journal and audit log, which make admin actions resumable, reversible and traceable.
  *
  * The files are in $XDG_STATE_HOME/barnabas (default ~/.local/state/barnabas) and are readable only
  * by their owner:
@@ -8,7 +8,7 @@
  *   before the first request. One line per event follows, and `end` comes last. The file is locked
  *   while the action runs, so an unlocked file without `end` belongs to an interrupted action.
  *
- * A request is not sent unless it has been journaled. The caller frees returned entries with
+ * A request is not sent unless it has been recorded. The caller frees returned entries with
  * journal_entry_free(). */
 #pragma once
 

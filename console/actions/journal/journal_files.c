@@ -69,7 +69,7 @@ static enum err fail(struct err_text *text, const char *what, const char *path)
     enum err e = err_from_errno(errno);
     return ERR_FAIL(
         text, e,
-        "cannot write the action journal: %s %.300s: %s. Set XDG_STATE_HOME to a writable "
+        "cannot write the change journal: %s %.300s: %s. Set XDG_STATE_HOME to a writable "
         "directory",
         what, path, strerror(errno));
 }
@@ -79,7 +79,7 @@ enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
     if (!state_directory(out)) {
         return ERR_FAIL(
             text, ERR_NOT_FOUND,
-            "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
+            "cannot write the change journal: set XDG_STATE_HOME or HOME to an absolute path");
     }
     return ERR_NONE;
 }
@@ -462,12 +462,13 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     char *data =
         strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES ? NULL : read_file(path);
     if (data == NULL && strchr(id, '/') == NULL && journal_file_bytes(root, id) >= 0) {
-        return ERR_FAIL(text, ERR_IO, "cannot read the journal entry %.300s", path);
+        return ERR_FAIL(text, ERR_IO, "cannot read the change entry %.300s", path);
     }
     if (data == NULL) {
         return ERR_FAIL(
             text, ERR_NOT_FOUND,
-            "action %.60s is not in the journal; list actions with `barnabas change list`", id);
+            "action %.60s is not in the change journal; list actions with `barnabas change list`",
+            id);
     }
     struct journal_entry *r = journal_entry_new();
     snprintf(r->id, sizeof r->id, "%s", id);
@@ -481,7 +482,7 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     mem_free(data);
     if (r->rows == NULL || !planned || r->row_count != expected_rows) {
         err_set(text,
-                "the journal entry for action %s is incomplete: either the file is damaged, or "
+                "the change entry for action %s is incomplete: either the file is damaged, or "
                 "nothing was sent to the cluster",
                 id);
         journal_entry_free(r);

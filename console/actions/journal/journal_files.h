@@ -1,4 +1,4 @@
-/* File access for the action journal. */
+/* File access for the change journal. */
 #pragma once
 
 #include <jansson.h>

@@ -1,5 +1,5 @@
-/* Adds to snapshots what only this user's journal knows: the newest interrupted change, and the
- * brokers that were drained. */
+/* Adds to snapshots what only this user's change journal knows: the newest interrupted change, and
+ * the brokers that were drained. */
 #pragma once
 
 #include "console/actions/journal/change_history.h"

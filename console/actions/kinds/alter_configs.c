@@ -3,7 +3,7 @@
  * broker's log levels (KIP-412).
  *
  * A row is named after its config, or "NAME CONFIG" if the spec has a pattern or marks. A sensitive
- * value is only in the row's data, so that it reaches neither the screen nor the journal. */
+ * value is only in the row's data, so that it reaches neither the screen nor the change journal. */
 #include "console/actions/kinds/alter_configs.h"
 
 #include "common/wire/messages/incremental_alter_configs.h"
@@ -103,7 +103,7 @@ static bool has_pattern(const struct action_spec *spec)
     return strpbrk(spec->topic, "*?[") != NULL || has_marked_groups(spec);
 }
 
-/* Marked objects are treated as a pattern. An undo has their names in the journal's rows. */
+/* Marked objects are treated as a pattern. An undo has their names in the change journal's rows. */
 static int count_marked(const struct action_spec *spec)
 {
     return spec->undo ? spec->entry->row_count : spec->mark_count;
@@ -408,7 +408,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
         plan->change_count--;
     } else if (data->is_sensitive) {
         plan->irreversible =
-            "brokers do not reveal sensitive values, and the journal does not keep them";
+            "brokers do not reveal sensitive values, and the change journal does not keep them";
     } else if (pl->spec->group[0] == '\0') {
         PLAN_EFFECT(
             plan, EFFECT_CHANGES_SETTING, .topic = data->resource, .broker = pl->spec->broker,
@@ -969,7 +969,7 @@ static const struct action_ops alter_configs = {
     .name = "config", .advance = await_confirmed_time, SHARED_OPERATIONS};
 ACTION_REGISTER(alter_configs);
 ACTION_KIND(action_log_levels) = {.name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
-/* The subscription's name is in spec->group, which the journal keeps. */
+/* The subscription's name is in spec->group, which the change journal keeps. */
 ACTION_KIND(action_subscription_config) = {.name = "subscription-config",
                                            .arguments = {action_spec_set_group},
                                            .parse = parse_changes,

@@ -243,7 +243,7 @@ static enum batch_step read_back(struct action *a, const struct model *m, char w
 static enum err undo_level(struct action_spec *spec, struct err_text *text)
 {
     if (spec->entry->row_count != 1) {
-        return ERR_FAIL(text, ERR_CORRUPT, "the journal's entry does not name one subject");
+        return ERR_FAIL(text, ERR_CORRUPT, "the change entry does not name one subject");
     }
     ((struct schema_change *)spec->data)->level = spec->entry->rows->from_text;
     return parse_subject(spec, spec->entry->rows->topic, text);

@@ -359,5 +359,5 @@ ACTION_KIND(bulk_delete_groups) = {
     .verify = verify_groups,
     .state_label = "groups",
     .api = "DeleteGroups",
-    .irreversible = "the journal does not keep the groups' offsets",
+    .irreversible = "the change journal does not keep the offsets",
 };

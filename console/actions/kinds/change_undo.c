@@ -1,4 +1,4 @@
-/* `change undo` and `change continue`, which become an action of the journal entry's kind. */
+/* `change undo` and `change continue`, which become an action of the change entry's kind. */
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/journal.h"

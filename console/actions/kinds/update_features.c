@@ -18,7 +18,7 @@ struct feature_level {
 
 struct feature_update {
     bool upgrades;
-    struct feature_level *items; /* For an undo, one for each row of the journal entry. */
+    struct feature_level *items; /* For an undo, one for each row of the change entry. */
     int count;
 };
 

@@ -54,7 +54,7 @@ static int print_changes(const struct options *o, const char *id)
     if (!complete) {
         PRINT_ERROR("%s", TEXT_SAFE(v->history->error.text));
     } else if (v->history->older_count > 0) {
-        PRINT_ERROR("%d older journal entries are not listed", v->history->older_count);
+        PRINT_ERROR("%d older entries are not listed", v->history->older_count);
     }
     view_free(v);
     return fflush(stdout) != 0 ? RUN_ACTION_UNKNOWN

@@ -1,8 +1,8 @@
-/* Happy path: plan and check every node, take the lock, journal the plan, and then for each node:
+/* Happy path: plan and check every node, take the lock, record the plan, and then for each node:
  * wait until it is safe to stop, move its leaders away, replace its process, wait until it has
  * caught up, and restore its leaders.
  *
- * Failure modes: any failure ends the run at the current node, and leaves the journal entry
+ * Failure modes: any failure ends the run at the current node, and leaves the change entry
  * unfinished. The same holds if the console is interrupted or killed. */
 
 #include <unistd.h>

@@ -134,7 +134,7 @@ static enum model_health confirm_health(const struct options *o, const struct mo
 }
 
 /* Returns true if a link is still being tested, or a broker's earlier pauses are unknown. --wait
- * usually follows a start, so it accepts the short history of a broker that has just started. */
+ * usually follows a start, so it accepts the short pause list of a broker that has just started. */
 static bool lacks_evidence(const struct options *o, const struct model *m)
 {
     return links_any_undecided(m) ||

@@ -1,5 +1,5 @@
 /* Moves a broker's leaders away and back during a rolling restart, with the actions of
- * `broker evacuate` and `change undo`. The journal records them as steps of the restart.
+ * `broker evacuate` and `change undo`. The change journal records them as steps of the restart.
  *
  * Both functions may be repeated after an interruption. On failure they return false and set
  * run->error. */

@@ -116,7 +116,7 @@ static void schedule_replay(struct app *app);
 static void process_ui_output(struct app *app)
 {
     /* During shutdown, send no more requests, but still write a finished action's result to the
-     * action journal. */
+     * change journal. */
     if (app->shutting_down) {
         if (app->journal != NULL) {
             journal_write_outcome(app->journal, &app->ui.action);
@@ -194,7 +194,7 @@ static void on_snapshot(void *ctx, const struct model *m)
     apply_restrictions(app, m->cluster_id);
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);
-    /* Record any finished admin action in the journal first. Otherwise the check below would
+    /* Record any finished admin action in the change journal first. Otherwise the check below would
      * mistake it for an interrupted action. */
     process_ui_output(app);
     app->resume_offered = app->resume_offered || action_dialog_offer_resume(&app->ui);
@@ -472,7 +472,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
                                     .changed = on_read,
                                     .ctx = app};
         record_session_start(&app->records, &app->session.loop);
-        if (app->playback.folder != NULL && !o->no_history) {
+        if (app->playback.folder != NULL && !o->no_recording) {
             app->recorder = recorder_new(app->playback.folder, o->redact);
         }
     }

@@ -77,15 +77,15 @@ static void return_to_live(struct playback *r, struct ui *ui)
     }
 }
 
-/* Opens the recorded history of the connected cluster, positioned at the present so that the user
- * can step backwards. Shows a message and returns false if there is no earlier history. */
+/* Opens the recording of the connected cluster, positioned at the present so that the user
+ * can step backwards. Shows a message and returns false if nothing earlier is recorded. */
 static bool open_recording(struct playback *r, struct ui *ui)
 {
     struct err_text text = {""};
     char path[4096];
     const struct model *m = ui->model;
     if (r->folder == NULL || m == NULL || m->cluster_id == NULL) {
-        UI_INFORM(ui, "no cluster history is available to play back");
+        UI_INFORM(ui, "no recording is available to play back");
         return false;
     }
     snprintf(path, sizeof path, "%s/%s", r->folder, m->cluster_id);
@@ -102,8 +102,8 @@ static bool open_recording(struct playback *r, struct ui *ui)
 }
 
 /* Parses the time given to the ":at TIME" command, which jumps to that point in the recorded
- * history. With --replay, relative times count back from the end of the recording. Shows a message
- * and returns false if the time is invalid. */
+ * recording. With --replay, relative times count back from the end of the recording. Shows a
+ * message and returns false if the time is invalid. */
 static bool parse_seek_time(const struct playback *r, struct ui *ui, const char *word,
                             int64_t *at_ms)
 {

@@ -66,7 +66,7 @@ bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, stru
     bool saved = fd >= 0 && journal_append(fd, encode(c, q), written, error) == ERR_NONE &&
                  (is_new || rename(written, c->path) == 0);
     if (!saved) {
-        err_set(error, "cannot write the checkpoint %s: %s", written, strerror(errno));
+        err_set(error, "cannot write the state file %s: %s", written, strerror(errno));
         unlink(written);
     } else if (is_new) {
         snprintf(c->path, sizeof c->path, "%.*s", STATE_PATH_BYTES - 1, written);
@@ -125,9 +125,9 @@ bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct qu
     if (loaded) {
         snprintf(c->path, sizeof c->path, "%s", path);
     } else if (document == NULL && syntax.line < 0) {
-        err_set(error, "%s; a copy deletes its checkpoint when it finishes", syntax.text);
+        err_set(error, "%s; a copy deletes its state file when it finishes", syntax.text);
     } else {
-        err_set(error, "%s is not a checkpoint of topic copy", path);
+        err_set(error, "%s is not a state file of topic copy", path);
     }
     return loaded;
 }

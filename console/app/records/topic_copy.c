@@ -1,10 +1,10 @@
 /* Implements `topic copy`.
  *
  * Happy path: a first scan fixes the range of every partition. The command then reads a chunk of
- * committed records, produces it and saves a checkpoint, until the ranges are empty.
+ * committed records, produces it and saves a state file, until the ranges are empty.
  *
  * Failure modes: the scanner and the idempotent producer retry after a leader change. After any
- * other failure or a signal, the checkpoint lists the records that were not acknowledged. After
+ * other failure or a signal, the state file lists the records that were not acknowledged. After
  * SIGKILL it may also list those of the last chunk. */
 
 #include <unistd.h>
@@ -324,7 +324,7 @@ static bool resolve_ranges(struct copy *c)
     if (resume != NULL) {
         return k->identity == compute_identity(c) ||
                fail(c,
-                    "the checkpoint belongs to a copy with other topics, partitions or conditions");
+                    "the state file belongs to a copy with other topics, partitions or conditions");
     }
     k->identity = compute_identity(c);
     k->ranges = mem_alloc((size_t)c->report.partitions * sizeof *k->ranges);
@@ -361,7 +361,7 @@ static bool choose_partitioner(struct copy *c)
                 c, TEXT_FORMAT("the copy began with the partitioner %s; omit --partitioner", name));
         }
         c->choice.partitioner = c->checkpoint.partitioner;
-        text_format(c->choice.text, "partitioner: %s, as in the checkpoint", name);
+        text_format(c->choice.text, "partitioner: %s, as in the state file", name);
     } else if (c->choice.text[0] == '\0' && c->to.partition == ANY_PARTITION &&
                c->destination.client->partition_count > 1) {
         struct key_scan *to = destination_scan_keys(&c->session, &c->to_options, c->to.topic);
@@ -383,7 +383,7 @@ static bool choose_partitioner(struct copy *c)
     return !has_failed(c);
 }
 
-/* Makes the checks that need both topics, and creates the checkpoint. */
+/* Makes the checks that need both topics, and creates the state file. */
 static bool begin_copy(struct copy *c)
 {
     const struct options *o = c->options;
@@ -410,7 +410,7 @@ static bool begin_copy(struct copy *c)
     if (!copy_checkpoint_save(&c->checkpoint, &c->source, &c->error)) {
         return false;
     }
-    PRINT_ERROR("copying; the checkpoint for --continue is %s", c->checkpoint.path);
+    PRINT_ERROR("copying; the state file for --continue is %s", c->checkpoint.path);
     return true;
 }
 
@@ -484,7 +484,7 @@ static void print_json(const struct copy *c, const struct produce_result *r, boo
                   json_text_encode(c->choice.text[0] == '\0' || c->checkpoint.is_undecided
                                        ? NULL
                                        : partitioner_name(c->choice.partitioner)),
-                  "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
+                  "state_file", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
                   json_text_encode(has_failed(c) ? c->error.text : NULL));
     json_text_print(object, stdout);
 }

@@ -1,5 +1,5 @@
 /* Reads the responses about delegation tokens (KIP-48). A token's HMAC is its password, so it never
- * enters a snapshot, a plan or the journal. */
+ * enters a snapshot, a plan or the change journal. */
 #pragma once
 
 #include "common/wire/messages/describe_delegation_token.h"

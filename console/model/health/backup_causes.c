@@ -67,14 +67,15 @@ int backup_health_describe(const struct model_topic *t, struct model_cause out[B
     }
     if (sum.is_history_at_risk) {
         *c = NOTICE;
-        text_add(c++->what,
-                 "the history is not guaranteed while a broker of Apache Kafka is registered");
+        text_add(
+            c++->what,
+            "the backup history is not guaranteed while a broker of Apache Kafka is registered");
     }
     if (sum.unknown_objects > 0) {
         *c = NOTICE;
         text_add(c++->what,
                  "the store keeps %s unknown object%s in the topic's folder, which neither the log "
-                 "nor its history names",
+                 "nor its backup history names",
                  TEXT_COUNT(sum.unknown_objects), text_plural(sum.unknown_objects));
     }
     return (int)(c - out);

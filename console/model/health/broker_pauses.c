@@ -95,7 +95,7 @@ bool broker_pauses_are_suspicious(const struct model *m, const struct model_brok
 {
     struct summary sum = summarize(m, b);
     int64_t known_ms = MAX(known_ms_of(m, b), PAUSE_QUIET_MS);
-    /* A broker's own history has no gaps, unless the broker has been down. */
+    /* A broker's own list of pauses has no gaps, unless the broker has been down. */
     bool is_complete = known_ms >= PAUSE_WINDOW_MS || (broker_pauses_of(b)->is_self_reported &&
                                                        sum.weighted_ms < OUTAGE_WEIGHT_MS);
     return !is_complete && sum.is_recent &&

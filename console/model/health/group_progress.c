@@ -317,7 +317,7 @@ static bool expects_commit(const struct model_group *g, const struct model_offse
 {
     const struct commit_history *h = o->history;
     int64_t since_ms = h->unseen_commit_ms != 0 ? h->unseen_commit_ms : h->waiting_since_ms;
-    /* The history lacks the reported interval if its first sample came from Kafka's APIs. */
+    /* The commit history lacks the reported interval if its first sample came from Kafka's APIs. */
     int64_t interval_ms = MAX(h->interval_ms, o->commit_interval_ms);
     int64_t limit_ms = MIN(MAX(interval_ms * 5 / 2, GROUP_MIN_OBSERVED_MS), GROUP_DEFAULT_STALL_MS);
     int64_t empty_ms = group_activity_of(g)->empty_since_ms;
@@ -326,7 +326,7 @@ static bool expects_commit(const struct model_group *g, const struct model_offse
     return assigns_itself && interval_ms > 0 && g->offsets_read_ms - since_ms < limit_ms;
 }
 
-/* Evaluates a partition that has lag and a history. */
+/* Evaluates a partition that has lag and a commit history. */
 static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
 {
     const struct commit_history *h = o->history;

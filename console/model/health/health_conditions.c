@@ -1208,7 +1208,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .advice = "see: barnabas change list",
         .view = "changes", .unfiltered = true,
         .count = count_interrupted, .describe = describe_interrupted,
-        .no_alert = "Only the console's journal records it."},
+        .no_alert = "Only the console's change journal records it."},
     [MODEL_REASON_GROUP_BEHIND] = {
         .key = "group_behind", .severity = MODEL_HEALTH_OK,
         .what = "groups falling behind",

@@ -22,5 +22,5 @@ int member_load_index(const struct model_group *g, const struct model_offset *o)
 /* Returns g->member_count + 1 loads, which the caller frees. */
 struct member_load *member_load_sum(const struct model_group *g);
 /* Corrects the status of the partitions of each member whose backlog clearly grows or shrinks, and
- * sets g->eta_ms. The offsets must have their status, rates and history. */
+ * sets g->eta_ms. The offsets must have their status, rates and commit history. */
 void member_load_update_trends(const struct model *m, struct model_group *g);

@@ -1,4 +1,4 @@
-/* The format of the files in which the console records cluster history for playback. */
+/* The format of the files in which the console records the cluster's state for playback. */
 #pragma once
 
 #include "common/base/prelude.h"

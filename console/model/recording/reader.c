@@ -1,4 +1,4 @@
-/* Reads the cluster history that the console has recorded on disk.
+/* Reads the snapshots that the console has recorded on disk.
  *
  * Happy path: opening reads only the entry headers. Each entry is compressed against the previous
  * one, so loading starts at the nearest self-contained entry (keyframe) and caches the result.

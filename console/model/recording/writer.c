@@ -172,7 +172,7 @@ static enum err stop_with_error(struct recorder *r, const char *what, const char
 {
     enum err e = err_from_errno(errno);
     r->failed = true;
-    err_set(text, "history recording stopped: cannot %s %.300s: %s", what, path, strerror(errno));
+    err_set(text, "recording stopped: cannot %s %.300s: %s", what, path, strerror(errno));
     close_file(r);
     return e;
 }
@@ -295,7 +295,7 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
     if (new_cluster && ++r->cluster_changes > CLUSTER_CHANGES_MAX) {
         r->failed = true;
         close_file(r);
-        err_set(text, "history recording stopped: the cluster id has changed %d times",
+        err_set(text, "recording stopped: the cluster id has changed %d times",
                 CLUSTER_CHANGES_MAX);
         return ERR_TOO_LARGE;
     }

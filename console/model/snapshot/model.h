@@ -137,7 +137,7 @@ enum model_reason_id {
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
     MODEL_REASON_HEALING,      /* The controller moves replicas, proposes to, or cannot. */
-    MODEL_REASON_INTERRUPTED,  /* A change in this user's journal is unfinished. */
+    MODEL_REASON_INTERRUPTED,  /* A change in this user's change journal is unfinished. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
     MODEL_REASON_RECENT_FAILURES,
@@ -230,7 +230,7 @@ struct model_broker {
     /* True if the broker is up but evacuated (it only follows) or empty (it has no replicas),
      * although the cluster has enough partitions for every broker. */
     bool idle;
-    bool is_drained;          /* The cluster, or else this user's journal, has a drain of it. */
+    bool is_drained; /* The cluster, or else this user's change journal, has a drain of it. */
     struct model_impact stop; /* The impact of losing this broker now. */
     int64_t size_bytes;       /* Total size of the broker's logs. */
     int64_t total_bytes;      /* Disk capacity (DescribeLogDirs v4). */
@@ -680,7 +680,8 @@ struct model {
     struct model_group *groups;
     int group_count;
     const char *mute_error; /* Why the list of muted groups is unreadable, or NULL. */
-    /* The newest interrupted change in this user's journal and what to do about it, or NULL. */
+    /* The newest interrupted change in this user's change journal and what to do about it, or NULL.
+     */
     const char *interrupted;
     const char *interrupted_advice;
     struct model_quorum quorum;

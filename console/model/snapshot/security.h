@@ -1,7 +1,7 @@
 /* SCRAM credentials, ACLs, quotas and policy rules in a snapshot, and the console's own identity.
  *
  * The four kinds of object share one representation, an entry with a unique name and a value, so
- * that they also share their polling, previews, journal records and undo. */
+ * that they also share their polling, previews, change journal records and undo. */
 #pragma once
 
 #include "common/acl/acl.h"

@@ -216,7 +216,7 @@ struct field_table backup_fields = TABLE(
     {DERIVED(get_backup_check_age), OUTPUT("check_age_ms", DURATION, "checked",
         "The age of the last complete check of the store; the highest of all partitions")},
     {DERIVED(get_backup_unknown),
-        JSON("unknown_objects", COUNT, "Objects that neither the log nor its history names")},
+        JSON("unknown_objects", COUNT, "Objects outside the log and its backup history")},
     {DERIVED(get_backup_findings), JSON("findings", VALUES, "What the checks found, and remedies")},
     {DERIVED(get_backup_restore), .of = &restore_fields,
         JSON("restore", OBJECT, "`null` unless the topic was restored")},

@@ -1,4 +1,4 @@
-/* The past changes of this cluster that the journal holds, and the objects of one change. */
+/* The past changes of this cluster that the change journal holds, and the objects of one change. */
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/change_history.h"
@@ -61,7 +61,7 @@ static void list_head(const struct view *v, struct view_head *h)
     } else if (v->history != NULL) {
         int older = v->history->older_count;
         HEAD_LINE(h, STYLE_DIM, "Changes made by this user on this machine, newest first.%s",
-                  older > 0 ? TEXT_FORMAT(" %d older journal entries are not listed.", older) : "");
+                  older > 0 ? TEXT_FORMAT(" %d older entries are not listed.", older) : "");
     }
 }
 

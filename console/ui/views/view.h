@@ -59,7 +59,7 @@
     X(VIEW_CLIENT_FAILURES, view_client_failures) \
     X(VIEW_PARTITION, view_partition) /* The writers and readers of a topic or partition. */ \
     X(VIEW_WHAT_IF, view_what_if) /* What the loss of a rack or of some nodes would affect. */ \
-    X(VIEW_CHANGES, view_changes) /* The past changes in the journal. */ \
+    X(VIEW_CHANGES, view_changes) /* The past changes in the change journal. */ \
     X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
     X(VIEW_INCIDENT, view_incident) /* The events of one row of VIEW_EVENTS. */ \
     X(VIEW_LOGGERS, view_loggers) /* One broker's log levels. */ \
@@ -94,7 +94,7 @@ struct view_target {
     const char *transaction;
     const char *connector;
     const char *directory;
-    const char *change; /* The id of a journal entry. */
+    const char *change; /* The id of a change entry. */
     const char *client; /* A model_client.key. */
     const char *rack;   /* The nodes of VIEW_WHAT_IF; see outage_select(). */
     const char *nodes;
@@ -330,7 +330,8 @@ void view_release_snapshot(struct view *v);
 void view_reload(struct view *v);
 /* Like table_filter(), and reloads the help, whose rows depend on its filter. */
 enum err view_filter(struct view *v, const char *expression, struct err_text *text);
-/* Refills a view of changes from the journal. Only the application calls it, since it reads files.
+/* Refills a view of changes from the change journal. Only the application calls it, since it reads
+ * files.
  */
 void view_read_changes(struct view *v);
 /* Returns the open transaction that blocks the selected row, or NULL. */

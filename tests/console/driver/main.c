@@ -41,7 +41,7 @@ static enum err start(uv_loop_t *loop, struct options *o, struct err_text *text)
     }
     o->target.bootstrap = mock_bootstrap;
     o->target.address_from_context = false;
-    o->no_history = true;
+    o->no_recording = true;
     return mock_start(loop, mock_path, 0, &mock, mock_bootstrap, text);
 }
 

@@ -18,7 +18,7 @@ from .batch_codec import TRANSACTIONAL, decode_batches, encode_batch
 UNKNOWN_UUID = uuid.UUID(int=0xbad << 64 | 0xbad)
 MEMBER_ID = re.compile(r'(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', re.DOTALL)
 MESSAGE_FIELDS = {'ErrorMessage', 'AcknowledgeErrorMessage', 'BatchIndexErrorMessage', 'Documentation', 'StatusDetail'}
-# These response fields depend on the machine, the compression library or the history of the metadata log, so only
+# These response fields depend on the machine, the compression library or the contents of the metadata log, so only
 # the sign of their values is compared.
 MEASURED_FIELDS = {'DescribeLogDirs': {'TotalBytes', 'UsableBytes', 'PartitionSize'}, 'ApiVersions': {'FinalizedFeaturesEpoch'},
                    'DescribeQuorum': {'HighWatermark', 'LogEndOffset', 'LeaderEpoch'}}

@@ -44,10 +44,11 @@ static void check_file(void *ctx, const char *path, const uint8_t *data, size_t 
     for (const uint8_t *entry;
          sim_disk_exists(server->node, segment) && (entry = next_entry(&in));) {
         if (!is_stored(server, segment, entry)) {
-            report_violation(&server->simulation->status,
-                             "server %d: the checkpoint at byte %td of %s covers a batch that the "
-                             "disk does not have",
-                             server->id, entry - data, path);
+            report_violation(
+                &server->simulation->status,
+                "server %d: the segment checkpoint at byte %td of %s covers a batch that the "
+                "disk does not have",
+                server->id, entry - data, path);
         }
     }
 }

@@ -446,8 +446,8 @@ struct visit {
     size_t size;
 };
 
-/* Retention deletes expired records without a copy, and a replica whose checkpoint is damaged
- * forgets that. tiered_retention.c checks retention itself, on EXPIRING_TOPIC. */
+/* Retention deletes expired records without a copy, and a replica whose offset checkpoint is
+ * damaged forgets that. tiered_retention.c checks retention itself, on EXPIRING_TOPIC. */
 static int64_t track_log_start(struct remote_history *history, const struct replica *replica)
 {
     size_t i = 0;

@@ -174,7 +174,7 @@ static void note_metadata(struct simulation *run, struct backed_up_partition *pa
         image_topic_by_id(checker_committed_image(run->checker), &partition->topic_id);
     partition->is_deleted = topic == NULL;
     if (topic != NULL) {
-        /* A restored topic has its source's history. */
+        /* A restored topic has its source's backup history. */
         const char *own =
             image_config_value(checker_committed_image(run->checker), IMAGE_RESOURCE_TOPIC,
                                topic->name, "remote.backup.history.ms");

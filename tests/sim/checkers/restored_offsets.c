@@ -40,7 +40,7 @@ void restored_offsets_on_commit(struct simulation *run, int16_t api_key, const v
     }
 }
 
-/* Returns when the newest of the checkpoint's offsets was first sent, or 0. */
+/* Returns when the newest of the backup checkpoint's offsets was first sent, or 0. */
 static int64_t last_commit_us(const struct sent_commits *all,
                               const struct backup_cluster *checkpoint)
 {

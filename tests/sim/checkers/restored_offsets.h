@@ -18,8 +18,8 @@ struct sent_commits {
 /* Call this before a client sends an OffsetCommit or TxnOffsetCommit for a backed-up topic. */
 void restored_offsets_on_commit(struct simulation *run, int16_t api_key, const void *body);
 
-/* Checks the checkpoint that the product chooses for the topic's `points`, and sets the plan's
- * offsets. Sets from_offsets[i] to the first record that a group needs, or -1. */
+/* Checks the backup checkpoint that the product chooses for the topic's `points`, and sets the
+ * plan's offsets. Sets from_offsets[i] to the first record that a group needs, or -1. */
 void restored_offsets_plan(struct simulation *run, const struct remote_call *call,
                            const struct known_topic *topic, const struct backup_partition *points,
                            struct restore_plan *plan, int64_t *from_offsets);

@@ -103,7 +103,7 @@ struct choice {
     int seen;
 };
 
-/* Recovery takes two adjacent damaged batches after the last checkpoint for a torn write. */
+/* Recovery takes two adjacent damaged batches after the last offset checkpoint for a torn write. */
 static bool is_taken(const struct choice *choice, const char *path, const struct batch *batch)
 {
     const struct metadata_damage *damage = choice->run->metadata_damage;

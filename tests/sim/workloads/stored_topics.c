@@ -49,7 +49,7 @@ static void send(struct stored_topics *self, struct call *call, struct cluster_t
     call_send(call, target, TIERING_REQUEST_TIMEOUT_MS, 0);
 }
 
-/* A week's history keeps deleted records beyond the end of the run. */
+/* A week's backup history keeps deleted records beyond the end of the run. */
 static bool may_delete(const struct store_scenario *scenario)
 {
     return scenario->kind == SCENARIO_REVERT && scenario->history_ms == WEEK_HISTORY_MS;
@@ -102,7 +102,7 @@ static bool has_backed_up_record(const struct store_scenario *scenario,
                          uuid_equal(&record->topic_id, &topic->id));
 }
 
-/* The former history outlasts the run, but applies only to partitions that have a point. */
+/* The former backup history outlasts the run, but applies only to partitions that have a point. */
 static void lower_history(struct stored_topics *self, const struct image_topic *topic)
 {
     if (FIND_INDEX(i, topic->partition_count,

@@ -461,7 +461,7 @@ static void test_request_is_journaled_before_sending(void **state)
     executor_advance(&executor);
     assert_int_equal(sent_count, 0);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    assert_true(panel_contains(&action, "Nothing was sent: cannot write the action journal"));
+    assert_true(panel_contains(&action, "Nothing was sent: cannot write the change journal"));
     setenv("XDG_STATE_HOME", state_dir, 1);
     action_free(&action);
     evacuate(1);

@@ -1,5 +1,5 @@
-/* Tests the on-disk journal and audit log of the console's admin actions, and using the journal to
- * resume or undo an action. */
+/* Tests the on-disk change journal and audit log of the console's admin actions, and using the
+ * journal to resume or undo an action. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -222,11 +222,11 @@ static void test_write_failure_blocks_request(void **state)
     int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
     close(fd);
     assert_int_not_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    assert_non_null(strstr(why.text, "cannot write the action journal: mkdir"));
+    assert_non_null(strstr(why.text, "cannot write the change journal: mkdir"));
     assert_non_null(strstr(why.text, "Set XDG_STATE_HOME to a writable directory"));
     action_abort(&action, why.text);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    assert_true(panel_contains(&action, "Nothing was sent: cannot write the action journal"));
+    assert_true(panel_contains(&action, "Nothing was sent: cannot write the change journal"));
     unsetenv("XDG_STATE_HOME");
     unsetenv("HOME");
     action_free(&action);
@@ -499,7 +499,7 @@ static void test_incomplete_files(void **state)
     assert_null(journal_find_unfinished(journal, ""));
     assert_int_equal(journal_load(journal, "../audit", &r, &why), ERR_NOT_FOUND);
     assert_int_equal(journal_load(journal, "missing", &r, &why), ERR_NOT_FOUND);
-    assert_non_null(strstr(why.text, "action missing is not in the journal"));
+    assert_non_null(strstr(why.text, "action missing is not in the change journal"));
 }
 
 static void test_excessive_row_count(void **state)

@@ -196,7 +196,7 @@ static bool choose_entry(const struct row_action *a)
                (a->input == INPUT_REMEDY ? resolve("partition elect-unclean") : c);
     }
     if (c != NULL && c->action != NULL) {
-        /* The journal is empty here. test_undo.py previews the undo of a real change. */
+        /* The change journal is empty here. test_undo.py previews the undo of a real change. */
         return ui.action.state == ACTION_PREVIEW || strstr(ui.message, "journal") != NULL;
     }
     if (c != NULL && c->view != NULL) {

@@ -15,7 +15,7 @@
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
-/* The test records 30 polls, 10 s apart, which is five minutes of history. */
+/* The test records 30 polls, 10 s apart, which is five minutes. */
 enum { INTERVAL_MS = 10000, RECORDED = 30 };
 
 static char folder[64];

@@ -431,7 +431,7 @@ static void test_write_error_is_reported_once(void **state)
     struct recorder *r = recorder_new(folder, false);
     const struct model *m = snapshot_at(1);
     assert_int_not_equal(recorder_add(r, m, &text), ERR_NONE);
-    assert_non_null(strstr(text.text, "history recording stopped"));
+    assert_non_null(strstr(text.text, "recording stopped"));
     model_unref(m);
     m = snapshot_at(2);
     assert_int_equal(recorder_add(r, m, &text), ERR_NONE);

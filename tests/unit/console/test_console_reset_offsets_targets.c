@@ -1,4 +1,5 @@
-/* Tests offset resets to a timestamp, from a file and from the journal, and offset deletion. */
+/* Tests offset resets to a timestamp, from a file and from the change journal, and offset deletion.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -230,7 +230,7 @@ static void test_each_action_gets_own_entry(void **state)
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     snprintf(id, sizeof id, "%s", action.entry_id);
-    /* Close the evacuation before its outcome has been written to the journal. */
+    /* Close the evacuation before its outcome has been written to the change journal. */
     action.state = ACTION_CLOSED;
     action_offer_resume(&action, journal_entry_new(), NULL);
     journal_write_outcome(journal, &action);

@@ -449,11 +449,11 @@ static void test_interrupted_change_is_offered(void **state)
     offer_resume();
     assert_true(shows("r: finish   u: undo   c: forget"));
     keys("c");
-    assert_true(shows("20261123-065131-00 is not in the journal"));
+    assert_true(shows("20261123-065131-00 is not in the change journal"));
     offer_resume();
     free(dump());
     keys("r");
-    assert_true(shows("20261123-065131-00 is not in the journal"));
+    assert_true(shows("20261123-065131-00 is not in the change journal"));
     keys(":broker return-leaders 2\n");
     assert_string_equal(ui.action.plan.title, "Restore an even share of leaders to broker 2");
     keys("n");

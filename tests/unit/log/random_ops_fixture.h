@@ -73,6 +73,6 @@ void check_no_pending_reads(const struct partition *p);
 void release_readers(struct scenario *s, bool all);
 /* Returns true if no log has a pending operation. `ctx` is a struct scenario. */
 bool all_idle(void *ctx);
-/* Lets the logs idle, then asserts that flushes, segment deletions and checkpoints have
+/* Lets the logs idle, then asserts that flushes, segment deletions and offset checkpoints have
  * finished. */
 void check_idle_state(struct scenario *s);

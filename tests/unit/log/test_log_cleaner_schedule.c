@@ -11,7 +11,7 @@
 #include "tests/unit/log/keyed_log_fixture.h"
 
 /* The time within which a due compaction must finish: the default log.cleaner.backoff.ms (15 s)
- * plus 1 s. This is too short to rely on the periodic checkpoint, which runs every 60 s. */
+ * plus 1 s. This is too short to rely on the periodic offset checkpoint, which runs every 60 s. */
 enum { ONE_BACKOFF_MS = 16000 };
 
 /* Appends one batch, `age_ms` old, and rolls the segment. */

@@ -38,7 +38,7 @@ static bool append_some(struct log_fixture *fx, int batches)
     return !fx->crashed;
 }
 
-/* Waits long enough for checkpoints and delayed file deletions. */
+/* Waits long enough for offset checkpoints and delayed file deletions. */
 static bool wait_for_checkpoints(struct log_fixture *fx)
 {
     int64_t start = log_start(fx->log);

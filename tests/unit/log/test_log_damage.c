@@ -368,7 +368,7 @@ static void test_damage_below_log_start(void **state)
     fixture_free(fx);
 }
 
-/* Several replicas each have a part of the range, and one offers another history. */
+/* Several replicas each have a part of the range, and one offers a diverged log. */
 static void test_repair_in_pieces(void **state)
 {
     (void)state;
@@ -434,7 +434,8 @@ static void test_truncation_into_damage(void **state)
     check_restored(fx);
 }
 
-/* One flipped bit above the checkpoints is not an incomplete write, so nothing is truncated. */
+/* One flipped bit above the offset checkpoints is not an incomplete write, so nothing is truncated.
+ */
 static void test_flip_above_checkpoints(void **state)
 {
     (void)state;
@@ -619,7 +620,8 @@ static void test_plausible_epoch_flip_after_crash(void **state)
     }
 }
 
-/* A last batch above the checkpoints is kept after a damaged one, whatever their offsets are. */
+/* A last batch above the offset checkpoints is kept after a damaged one, whatever their offsets
+ * are. */
 static void test_last_batch_after_damage(void **state)
 {
     (void)state;
@@ -1405,7 +1407,8 @@ static void test_segment_is_removed_during_its_repair(void **state)
     fixture_free(fx);
 }
 
-/* The flip gives the last batch of an epoch the next one, which the checkpoint refutes. */
+/* The flip gives the last batch of an epoch the next one, which the leader epoch checkpoint
+ * refutes. */
 static void test_epoch_flips_to_its_successor(void **state)
 {
     (void)state;
@@ -1512,8 +1515,9 @@ static void test_replay_lists_the_damage_that_it_passes(void **state)
     check_restored(fx);
 }
 
-/* After a clean restart, a log has no commit point. Only the checkpoints then show that the damage
- * in its last segment is not a torn write, so a rebuild that removes no record must keep them. */
+/* After a clean restart, a log has no commit point. Only the offset checkpoints then show that the
+ * damage in its last segment is not a torn write, so a rebuild that removes no record must keep
+ * them. */
 static void test_crash_during_rebuild_of_producers(void **state)
 {
     (void)state;

@@ -388,8 +388,9 @@ static void test_scan_finds_deleted_transaction_index(void **state)
     scenario_free(&s);
 }
 
-/* Kafka replaces a checkpoint by writing NAME.tmp and renaming it (CheckpointFile.write, 4.3.1).
- * Its value must then be used, even if it differs from ours in one bit. */
+/* Kafka replaces an offset checkpoint by writing NAME.tmp and renaming it
+ * (CheckpointFile.write, 4.3.1). Its value must then be used, even if it differs from ours in one
+ * bit. */
 static void test_checkpoint_replaced_by_kafka(void **state)
 {
     (void)state;

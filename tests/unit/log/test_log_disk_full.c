@@ -114,8 +114,8 @@ static void test_retry_waits_for_enough_space(void **state)
     fixture_free(fx);
 }
 
-/* On a full disk, retention deletes segments even if it cannot write its checkpoint, and does not
- * wait for file.delete.delay.ms. */
+/* On a full disk, retention deletes segments even if it cannot write its offset checkpoint, and
+ * does not wait for file.delete.delay.ms. */
 static void test_retention_frees_space(void **state)
 {
     (void)state;
@@ -295,7 +295,7 @@ static void test_close_while_full(void **state)
     assert_false(fixture_close(fx));
     assert_int_equal(fx->error, ERR_NO_SPACE);
     assert_false(log_dir_failed(fx->dir));
-    /* The checkpoint files may or may not fit in the remaining space. */
+    /* The offset checkpoint files may or may not fit in the remaining space. */
     if (!fixture_close_dir(fx)) {
         assert_int_equal(fx->error, ERR_NO_SPACE);
         log_dir_free(fx->dir);

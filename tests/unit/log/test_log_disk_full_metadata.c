@@ -60,7 +60,7 @@ static void test_last_bytes_are_for_metadata(void **state)
     fixture_free(fx);
 }
 
-/* A segment roll or checkpoint that hits ENOSPC releases the space of its partial files. */
+/* A segment roll or offset checkpoint that hits ENOSPC releases the space of its partial files. */
 static void test_partial_files_are_removed(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* Tests the file formats and in-memory state of indexes, leader epochs, checkpoints and
+/* Tests the file formats and in-memory state of indexes, leader epochs, offset checkpoints and
  * producers. */
 #include <setjmp.h>
 #include <stdarg.h>

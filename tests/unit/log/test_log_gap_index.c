@@ -283,7 +283,8 @@ static void append_discarded(void *out, const char *path, const uint8_t *data, s
     }
 }
 
-/* Without checkpoints and a commit point, the later segments may hold acknowledged records. */
+/* Without offset checkpoints and a commit point, the later segments may hold acknowledged records.
+ */
 static void test_segments_after_unexplained_end_are_set_aside(void **state)
 {
     (void)state;

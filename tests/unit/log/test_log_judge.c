@@ -32,7 +32,8 @@ enum source {
     SOURCES
 };
 
-/* A damaged checkpoint falls back to an older version. Any other source then says nothing. */
+/* A damaged offset checkpoint falls back to an older version. Any other source then says nothing.
+ */
 enum source_state { ABSENT, PRESENT, DAMAGED };
 enum policy { DELETE, COMPACT, TIERED, POLICIES };
 enum loss { NO_LOSS, ALL_MISSING, MISSING, CUT, OVERWRITTEN, LOSSES };

@@ -352,7 +352,8 @@ static void test_failures(void **state)
     test_failed_disk(1U << SIM_SYNC, ERR_IO);
 }
 
-/* The next checkpoint persists a log start offset that DeleteRecords moved into a segment. */
+/* The next offset checkpoint persists a log start offset that DeleteRecords moved into a segment.
+ */
 static void test_start_offset_is_checkpointed(void **state)
 {
     (void)state;

@@ -576,7 +576,8 @@ static void test_one_part_finds_the_disk_full(void **state UNUSED)
     check_power_loss_and_free(&c);
 }
 
-/* The checkpoint has one file that takes several steps, and several steps of small files. */
+/* The journal checkpoint has one file that takes several steps, and several steps of small files.
+ */
 static void test_power_loss_in_paced_checkpoint(void **state UNUSED)
 {
     bool has_finished = false;

@@ -231,7 +231,7 @@ static void test_power_loss_after_two_truncations(void **state)
 }
 
 /* The log is closed while a full truncation waits for free space. It must reopen unchanged, because
- * the checkpoints on disk still refer to its records. */
+ * the offset checkpoints on disk still refer to its records. */
 static void test_close_during_full_truncation(void **state)
 {
     (void)state;

@@ -127,7 +127,7 @@ static void test_retention_of_compacted(void **state)
     fixture_free(fx);
 }
 
-/* Checkpoints follow log.flush.offset.checkpoint.interval.ms and
+/* Offset checkpoints follow log.flush.offset.checkpoint.interval.ms and
  * replica.high.watermark.checkpoint.interval.ms. */
 static void test_checkpoint_intervals(void **state)
 {

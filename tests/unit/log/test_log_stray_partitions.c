@@ -99,7 +99,8 @@ static void test_open_during_rename(void **state)
     fill(fx, 2);
     fixture_crash(fx, SIM_POWER);
     fixture_restart(fx);
-    /* The open would fail if the checkpoint files still held the renamed partition's offsets. */
+    /* The open would fail if the offset checkpoint files still held the renamed partition's
+     * offsets. */
     assert_true(fixture_open(fx));
     assert_true(fixture_check(fx));
     assert_true(fixture_close(fx));
@@ -169,7 +170,8 @@ static void test_directory_sync_enospc(void **state)
     fill(fx, 2);
     fixture_crash(fx, SIM_POWER);
     fixture_restart(fx);
-    /* The open would fail if the checkpoint files still held the renamed partition's offsets. */
+    /* The open would fail if the offset checkpoint files still held the renamed partition's
+     * offsets. */
     assert_true(fixture_open(fx));
     assert_true(fixture_check(fx));
     fixture_free(fx);
@@ -276,8 +278,8 @@ static void test_crash_during_deletion(void **state)
     }
 }
 
-/* If a partition is listed in the checkpoint files but its directory is empty or missing, the
- * broker has lost records. The log directory must report this by setting the intact epoch to
+/* If a partition is listed in the offset checkpoint files but its directory is empty or missing,
+ * the broker has lost records. The log directory must report this by setting the intact epoch to
  * -1. */
 static void test_empty_directory_means_data_loss(void **state)
 {

@@ -615,7 +615,8 @@ static void test_high_watermark_survives(void **state)
     fixture_free(f);
 }
 
-/* A sole replica exposes the correct high watermark at once, even without a checkpoint file. */
+/* A sole replica exposes the correct high watermark at once, even without an offset checkpoint
+ * file. */
 static void test_sole_replica_restores_high_watermark(void **state)
 {
     (void)state;

@@ -50,8 +50,8 @@ static void test_deletion_on_full_disk(void **state)
     fixture_free(f);
 }
 
-/* A new partition cannot open until a deleted partition has been removed from the checkpoint files.
- * Shutdown must complete even if a full disk prevents rewriting those files. */
+/* A new partition cannot open until a deleted partition has been removed from the offset checkpoint
+ * files. Shutdown must complete even if a full disk prevents rewriting those files. */
 static void test_opening_waits_for_a_checkpoint(void **state)
 {
     (void)state;

@@ -100,7 +100,7 @@ static bool describe_purged_points(const struct describe_backup_response_partiti
     return lost != NULL;
 }
 
-/* Counts the offsets that only purged points have. A loss begins a new history of the offsets. */
+/* Counts the offsets that only purged points have. After a loss, offsets are used again. */
 static int64_t count_purged_records(const struct describe_backup_response_partition *p,
                                     int64_t before_ms)
 {

@@ -288,7 +288,8 @@ bool connector_restores(struct action_plan *plan, const struct action_row *row, 
     bool is_unchanged = !is_masked && str_equal(current, row->to_text);
     if (plan != NULL && !is_restored && !is_unchanged) {
         action_leave_out(plan, row->topic, -1,
-                         is_masked ? "the journal does not keep secrets" : "it has changed since");
+                         is_masked ? "the change journal does not keep secrets"
+                                   : "it has changed since");
     }
     return is_unchanged && !is_restored;
 }

@@ -366,7 +366,7 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
         return true;
     }
     plan->irreversible =
-        secret_count == plan->row_count ? "the journal does not keep secrets" : NULL;
+        secret_count == plan->row_count ? "the change journal does not keep secrets" : NULL;
     text_add(plan->notice, "%s%s",
              str_equal(c->state, "STOPPED") ? "The connector stays stopped."
                                             : "The connector restarts with the new config.",
@@ -397,7 +397,7 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
     text_add(plan->notice,
              "The offsets remain, and a new connector of this name continues from them.");
     if (list_changes(plan, c) > 0) {
-        plan->irreversible = "the config has secrets, which the journal does not keep";
+        plan->irreversible = "the config has secrets, which the change journal does not keep";
         text_format(plan->confirm_name, "%s", c->name);
         text_add(plan->notice, "%s", spec->undo ? " The secrets may have changed since." : "");
     }

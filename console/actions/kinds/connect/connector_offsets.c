@@ -2,7 +2,7 @@
  *
  * A sink's partition is written as "orders-3" and its offset as a number. Those of a source are
  * JSON objects. They are compared with sorted keys, but the worker finds a partition by its text,
- * so requests and the journal keep the key order in which the worker lists it. */
+ * so requests and the change journal keep the key order in which the worker lists it. */
 #include "console/actions/engine/action_rest.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
@@ -193,7 +193,7 @@ static bool refuse_sink_offset(struct action_plan *plan, const struct connector 
 
 #define MASKED_OFFSET(plan, text) connector_secret_mask(&(plan)->arena, "", text, NULL)
 
-/* Plans the normalized change `v`. `given` is its partition as it was typed or journaled. */
+/* Plans the normalized change `v`. `given` is its partition as it was typed or recorded. */
 static void add_change(struct action_plan *plan, const struct connector *c, const char *given,
                        struct connector_value v, json_t *list)
 {
@@ -307,7 +307,7 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
         return CONNECTOR_REFUSE(plan, "Nothing to do: no offset would change.");
     }
     if (ARRAY_ANY(row, plan->rows, plan->row_count, connector_row_is_masked(row))) {
-        plan->irreversible = "the offsets have secrets, which the journal does not keep";
+        plan->irreversible = "the offsets have secrets, which the change journal does not keep";
         text_format(plan->confirm_name, "%s", c->name);
     }
     declare_effects(plan, c, m);

@@ -112,5 +112,5 @@ ACTION_KIND(action_group_delete) = {
     .state_label = "group",
     .failed = "Deletion failed",
     .api = "DeleteGroups",
-    .irreversible = "the journal does not keep the group's offsets",
+    .irreversible = "the change journal does not keep the offsets",
 };

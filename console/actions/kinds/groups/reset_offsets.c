@@ -162,7 +162,7 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
     struct reset *reset = spec->data;
     reset->target = TO_LIST;
     reset->is_share = spec->entry->row_count > 0 && spec->entry->rows->detail != NULL;
-    spec->topic[0] = '\0'; /* The journal's rows say what to restore. */
+    spec->topic[0] = '\0'; /* The change journal's rows say what to restore. */
     return ERR_NONE;
 }
 

@@ -1,5 +1,5 @@
-/* Moves leaderships back to a broker by undoing its evacuation. If the journal has none, as when
- * another operator evacuated the broker, the broker gets an even share of leaders instead. */
+/* Moves leaderships back to a broker by undoing its evacuation. If the change journal has none, as
+ * when another operator evacuated the broker, the broker gets an even share of leaders instead. */
 #include "console/actions/engine/intent.h"
 #include "console/actions/journal/journal.h"
 #include "console/actions/kinds/kinds.h"

@@ -169,7 +169,7 @@ static bool plan_balance(struct action_plan *plan, UNUSED const struct action_sp
 static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
     action_format_leader_row(row, out);
-    if (row->data != NULL) { /* The journal does not keep the rate. */
+    if (row->data != NULL) { /* The change journal does not keep the rate. */
         text_add(out, "; %s/s", TEXT_SIZE(*(const int64_t *)row->data));
     }
 }

@@ -4,7 +4,7 @@
  * follows the future replicas in DescribeLogDirs until each has replaced its original.
  *
  * Failure modes: a future replica that disappears counts as a failed move. Resume and undo compare
- * the journal with the current directories, so an undo also cancels the unfinished moves. */
+ * the change journal with the current directories, so an undo also cancels the unfinished moves. */
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_replica_log_dirs.h"

@@ -1,8 +1,8 @@
 /* Resumes or undoes a change of partitions' replicas or leaders.
  *
  * The remaining work is derived from the cluster's current state, not from recorded responses. A
- * partition is changed only if it has an assignment that the journal expects. If another client has
- * reassigned it, it is left out. */
+ * partition is changed only if it has an assignment that the change journal expects. If another
+ * client has reassigned it, it is left out. */
 #include "console/actions/kinds/placement/partition_replay.h"
 
 #include "console/actions/engine/broker_load.h"

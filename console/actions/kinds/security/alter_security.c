@@ -105,7 +105,7 @@ static bool add_undo_rows(struct action_plan *plan, const struct action_spec *sp
         struct security_entry e;
         if (!security_parse_name(&plan->arena, original->topic, &e) ||
             (e.kind == SECURITY_USER && original->from_text != NULL) || e.kind != kind_of(spec)) {
-            err_set(text, "the journal's entry for %.300s cannot be restored", original->topic);
+            err_set(text, "the change entry for %.300s cannot be restored", original->topic);
             return false;
         }
         const struct security_entry *now = security_find(m->security.entries[e.kind], &e);

@@ -117,7 +117,7 @@ static enum batch_step await_nodes(struct action *a, const struct model *m, char
 static enum err replan_block(struct action_spec *spec, struct err_text *text)
 {
     if (spec->entry->row_count != 1) {
-        return ERR_FAIL(text, ERR_CORRUPT, "the journal's entry does not name one user");
+        return ERR_FAIL(text, ERR_CORRUPT, "the change entry does not name one user");
     }
     bool blocks = (spec->ops == &action_user_block) != spec->undo;
     *(const char **)action_spec_set_kind(spec, blocks ? &action_user_block : &action_user_unblock) =

@@ -136,7 +136,7 @@ static enum batch_step check_final_upload(struct action *a, const struct model *
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
     if (spec->entry->row_count != 1) {
-        return ERR_FAIL(text, ERR_CORRUPT, "the journal's entry does not name one topic");
+        return ERR_FAIL(text, ERR_CORRUPT, "the change entry does not name one topic");
     }
     action_spec_set_kind(spec, &action_topic_undelete);
     return ERR_NONE;

@@ -137,7 +137,7 @@ static bool choose_topics(struct chosen_topics *chosen,
     return is_found;
 }
 
-/* Adds the topics that the journal's entry has deleted. Returns false if none of them is held. */
+/* Adds the topics that the change entry has deleted. Returns false if none of them is held. */
 static bool choose_journaled(struct chosen_topics *chosen, struct action_plan *plan,
                              const struct action_spec *spec, struct err_text *text)
 {

@@ -3,7 +3,7 @@
 
 #include "console/model/snapshot/model.h"
 
-/* In a cluster with more groups, only so many of those with lag have a history. */
+/* In a cluster with more groups, only so many of those with lag have a lag history. */
 enum { LAG_HISTORY_MAX_GROUPS = 1000 };
 
 struct lag_history {
