@@ -10,14 +10,14 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/engine/replication_throttle.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/cluster/admin_client.h"
 #include "console/base/clock.h"
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 
-void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
-                   struct action *action,
+void executor_init(struct executor *executor, struct change_journal *journal,
+                   struct admin_client *client, struct action *action,
                    void (*callback)(void *ctx, const struct action_response *response), void *ctx)
 {
     memset(executor, 0, sizeof *executor);
@@ -31,7 +31,7 @@ void executor_init(struct executor *executor, struct journal *journal, struct ad
 static void on_response(void *ctx, const struct action_response *response)
 {
     struct executor *executor = ctx;
-    journal_write_response(executor->journal, executor->action, response);
+    change_journal_write_response(executor->journal, executor->action, response);
     executor->callback(executor->ctx, response);
 }
 
@@ -99,14 +99,14 @@ void executor_advance(struct executor *executor)
 {
     struct err_text text;
     if (executor->action->state == ACTION_READY) {
-        if (journal_write_request(executor->journal, executor->action, &text) == ERR_NONE) {
+        if (change_journal_write_request(executor->journal, executor->action, &text) == ERR_NONE) {
             check_cluster_id(executor);
         } else {
             action_abort(executor->action, text.text);
         }
     }
     executor_query(executor);
-    journal_write_outcome(executor->journal, executor->action);
+    change_journal_write_outcome(executor->journal, executor->action);
 }
 
 bool executor_validate(struct executor *executor, admin_request_done_fn *done)

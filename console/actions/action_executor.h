@@ -6,7 +6,7 @@
 #include "console/actions/engine/admin_request.h"
 
 struct executor {
-    struct journal *journal;
+    struct change_journal *journal;
     struct admin_client *client;
     struct action *action;
     void (*callback)(void *ctx, const struct action_response *response);
@@ -22,8 +22,8 @@ struct executor {
 
 /* Initializes the executor. The callback receives each admin response, and must call
  * action_on_response() and then executor_advance(). All arguments must outlive the executor. */
-void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
-                   struct action *action,
+void executor_init(struct executor *executor, struct change_journal *journal,
+                   struct admin_client *client, struct action *action,
                    void (*callback)(void *ctx, const struct action_response *response), void *ctx);
 /* Records and sends the action's next admin request if one is ready, or records the final status
  * if the action has ended. Call this after every event that may have changed the action's state. */

@@ -5,7 +5,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/cluster/admin_client.h"
 #include "console/base/clock.h"
 #include "console/records/topic_client.h"
@@ -38,7 +38,7 @@ struct record_producer {
     char *topic;
     struct topic_client client;
     bool has_fresh_leaders;
-    struct journal *journal; /* NULL until the first batch is due. */
+    struct change_journal *journal; /* NULL until the first batch is due. */
     bool is_partial;
     char source[TEXT_MAX];
     int64_t producer_id;
@@ -334,10 +334,10 @@ static void advance(uv_timer_t *timer)
         assign_partitions(p);
         proceed(p);
     } else if (p->journal == NULL) {
-        struct journal_change change = {
+        struct unplanned_change change = {
             "produce", TEXT_FORMAT("Produce records to %s%s", p->topic, p->source),
             "produced records cannot be withdrawn", p->client.cluster_id, p->target->bootstrap};
-        p->journal = journal_begin_direct(&change, &p->result.error);
+        p->journal = change_journal_begin_direct(&change, &p->result.error);
         proceed(p);
     } else {
         send_batches(p);
@@ -448,7 +448,7 @@ void record_producer_free(struct record_producer *p)
                                  : p->result.produced > 0                   ? ACTION_PARTIAL
                                                                             : ACTION_REJECTED;
     describe_counts(p, what);
-    journal_end_direct(p->journal, outcome, what);
+    change_journal_end_direct(p->journal, outcome, what);
     topic_client_free(&p->client);
     arena_free(&p->request);
     for (int32_t i = 0; i < p->partition_count; i++) {

@@ -10,7 +10,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_executor.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/intent.h"
@@ -452,7 +452,7 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
         report_remaining_drift(p.action);
         status = status_of(&p);
         if (status == RUN_ACTION_DONE && !o->dry_run && p.action->plan.is_declared) {
-            journal_supersede(run->journal, p.action);
+            change_journal_supersede(run->journal, p.action);
         }
     }
     run->refused = !p.planned || p.start_error.text[0] != '\0';

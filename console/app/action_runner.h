@@ -17,7 +17,7 @@ enum {
 struct action_run {
     /* In. Of the options, only target, timeout_ms, dry_run, confirm and the paths are used. */
     const struct options *options;
-    struct journal *journal;
+    struct change_journal *journal;
     bool confirmed;       /* The caller has checked --confirm, so no names are required. */
     const char *password; /* Required if the spec needs one. */
     FILE *plan_to;        /* Receives the plan before it is executed; may be NULL. */

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/output/print_action.h"
 #include "console/base/clock.h"
@@ -86,7 +86,7 @@ int action_steps_run(const struct options *o, const struct action_step *step)
     int64_t retry_until_ms = clock_ms() + step->retry_ms;
     for (int attempt = 1;; attempt++) {
         struct action_run run = {.options = &patient,
-                                 .journal = journal_new(),
+                                 .journal = change_journal_new(),
                                  .confirmed = true,
                                  .password = step->password};
         int status = attempt_step(step, &run);
@@ -102,7 +102,7 @@ int action_steps_run(const struct options *o, const struct action_step *step)
             print_step(&run, status);
         }
         action_free(&run.action);
-        journal_free(run.journal);
+        change_journal_free(run.journal);
         if (!repeats) {
             return is_harmless ? RUN_ACTION_DONE : status;
         }

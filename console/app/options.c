@@ -166,7 +166,7 @@ static const char *parse_dir_throttle(struct options *o, const char *value)
 static const char *parse_on_gap(struct options *o, const char *value)
 {
     bool is_after = strcmp(value, "keep-after") == 0;
-    o->recovery.on_gap = is_after ? RESTORE_GAP_KEEP_AFTER : RESTORE_GAP_KEEP_BEFORE;
+    o->restore.on_gap = is_after ? RESTORE_GAP_KEEP_AFTER : RESTORE_GAP_KEEP_BEFORE;
     return is_after || strcmp(value, "keep-before") == 0 ? NULL : "keep-before or keep-after";
 }
 
@@ -180,12 +180,12 @@ static const char *parse_point_time(const char *value, int64_t *time_ms)
 
 static const char *parse_at(struct options *o, const char *value)
 {
-    return parse_point_time(value, &o->recovery.at_ms);
+    return parse_point_time(value, &o->restore.at_ms);
 }
 
 static const char *parse_before(struct options *o, const char *value)
 {
-    return parse_point_time(value, &o->recovery.before_ms);
+    return parse_point_time(value, &o->restore.before_ms);
 }
 
 #define OFFSET(member) .field_offset = offsetof(struct options, member)
@@ -301,34 +301,34 @@ static const struct option_row rows[] = {
     {"prefix", 0, "PREFIX", "export or prune only the objects whose names start with PREFIX",
      OFFSET(prefix)},
     {"source", 0, "KEY_PREFIX", "the rsm.config.key.prefix of the backup (default: this cluster's)",
-     OFFSET(recovery.key_prefix)},
+     OFFSET(restore.key_prefix)},
     {"source-cluster", 0, "ID", "the cluster that wrote the backup, if the prefix has several",
-     OFFSET(recovery.cluster_id)},
-    {"verify", 0, NULL, "also check each segment's manifest and sizes", OFFSET(recovery.verifies)},
+     OFFSET(restore.cluster_id)},
+    {"verify", 0, NULL, "also check each segment's manifest and sizes", OFFSET(restore.verifies)},
     {"at", 0, "TIME", "use the newest restore point at or before this time: " TIME_FORMAT_USAGE,
      .parse = parse_at},
-    {"points", 0, NULL, "list each restore point", OFFSET(recovery.lists_points)},
+    {"points", 0, NULL, "list each restore point", OFFSET(restore.lists_points)},
     {"before", 0, "TIME", "erase only the restore points before this time: " TIME_FORMAT_USAGE,
      .parse = parse_before},
-    {"as", 0, "NAME", "bring one topic back under this name", OFFSET(recovery.new_name)},
+    {"as", 0, "NAME", "bring one topic back under this name", OFFSET(restore.new_name)},
     {"on-gap", 0, "keep-before|keep-after",
      "if a partition's backup has gaps, restore the records before the first or after the last",
      .parse = parse_on_gap},
-    {"acls", 0, NULL, "first create all missing blocks and ACLs", OFFSET(recovery.with_acls)},
-    {"quotas", 0, NULL, "first create all missing quotas", OFFSET(recovery.with_quotas)},
+    {"acls", 0, NULL, "first create all missing blocks and ACLs", OFFSET(restore.with_acls)},
+    {"quotas", 0, NULL, "first create all missing quotas", OFFSET(restore.with_quotas)},
     {"defaults", 0, NULL, "first set all missing cluster-wide defaults",
-     OFFSET(recovery.with_defaults)},
+     OFFSET(restore.with_defaults)},
     {"policies", 0, NULL, "afterwards create all missing rules of policies",
-     OFFSET(recovery.with_policies)},
+     OFFSET(restore.with_policies)},
     {"allow-expiry", 0, NULL, "restore even if retention then removes records",
-     OFFSET(recovery.allows_expiry)},
+     OFFSET(restore.allows_expiry)},
     {"borrow", 0, NULL, "let tiered topics read the source's objects without copying them",
-     OFFSET(recovery.borrows)},
-    {"no-groups", 0, NULL, "restore no committed offsets", OFFSET(recovery.skips_groups)},
-    {"replace", 0, NULL, "delete a topic that has taken the name", OFFSET(recovery.replaces)},
-    {"allow-loss", 0, NULL, "continue even if replicas are lost", OFFSET(recovery.allows_loss)},
+     OFFSET(restore.borrows)},
+    {"no-groups", 0, NULL, "restore no committed offsets", OFFSET(restore.skips_groups)},
+    {"replace", 0, NULL, "delete a topic that has taken the name", OFFSET(restore.replaces)},
+    {"allow-loss", 0, NULL, "continue even if replicas are lost", OFFSET(restore.allows_loss)},
     {"unheld", 0, NULL, "erase the remains of a deleted topic that the cluster no longer lists",
-     OFFSET(recovery.purges_unheld)},
+     OFFSET(restore.purges_unheld)},
     {"commands", 0, NULL, "print all suggested moves as a shell script", OFFSET(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "

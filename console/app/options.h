@@ -97,7 +97,7 @@ struct options {
     bool prune;
     const char *prefix; /* --prefix, or NULL. */
     struct action_copy_options copy;
-    struct recovery_options recovery;
+    struct restore_options restore;
     const char *plan_path;     /* --save-plan, or NULL. */
     const char *rollback_path; /* --save-rollback, or NULL. */
     struct target target;

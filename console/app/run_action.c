@@ -5,7 +5,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/marked.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
 #include "console/app/output/json_output.h"
@@ -100,7 +100,8 @@ static bool read_password(const char *file, char **password, struct err_text *te
     return (*password)[0] != '\0' && strlen(*password) < ACTION_PASSWORD_BYTES;
 }
 
-static int run_spec(const struct options *o, struct journal *journal, struct action_spec *spec)
+static int run_spec(const struct options *o, struct change_journal *journal,
+                    struct action_spec *spec)
 {
     struct err_text text;
     char *password = NULL;
@@ -177,7 +178,7 @@ static int select_objects(const struct options *o, struct action_spec *spec)
     return status;
 }
 
-static int run_command(const struct options *o, struct journal *journal)
+static int run_command(const struct options *o, struct change_journal *journal)
 {
     struct action_spec spec = {0};
     struct err_text text;
@@ -202,15 +203,15 @@ static int run_command(const struct options *o, struct journal *journal)
         return status;
     }
     spec.copy = o->copy;
-    spec.recovery = o->recovery;
+    spec.restore = o->restore;
     spec.copy.is_exact = o->plan_path != NULL || o->rollback_path != NULL;
     return run_spec(o, journal, &spec);
 }
 
 int run_action(const struct options *o)
 {
-    struct journal *journal = journal_new();
+    struct change_journal *journal = change_journal_new();
     int status = run_command(o, journal);
-    journal_free(journal);
+    change_journal_free(journal);
     return status;
 }

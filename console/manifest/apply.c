@@ -14,7 +14,7 @@
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/list_groups.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/text/security_syntax.h"

@@ -2,7 +2,7 @@
  * difference that cannot be applied is a skipped row, and makes the whole plan impossible. */
 
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/alter_configs.h"
 #include "console/actions/kinds/security/alter_security.h"

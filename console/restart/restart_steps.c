@@ -12,12 +12,12 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/model/health/voters.h"
 #include "console/model/prediction/outage.h"
 #include "console/restart/node_watch.h"
 #include "console/restart/restart_command.h"
-#include "console/restart/restart_journal.h"
+#include "console/restart/restart_entry.h"
 
 enum {
     REPORT_DELAY_MS = 2000,  /* Shorter waits are not reported, nor are faster changes. */
@@ -73,7 +73,7 @@ bool restart_record(struct restart_run *run, struct restart_node *node, enum res
 {
     struct err_text text;
     node->step = step;
-    if (restart_journal_write_node(run->journal, node, &text) != ERR_NONE) {
+    if (restart_entry_write_node(run->journal, node, &text) != ERR_NONE) {
         text_add(run->error, "%s%s", run->error[0] == '\0' ? "" : "; ", text.text);
         return false;
     }
@@ -278,7 +278,7 @@ static int await_command_lock(struct node_wait *w)
     struct err_text text;
     int fd = -1;
     enum err e;
-    while ((e = restart_journal_lock(w->run->plan.cluster_id, RESTART_LOCK_COMMAND, &fd, &text)) ==
+    while ((e = restart_entry_lock(w->run->plan.cluster_id, RESTART_LOCK_COMMAND, &fd, &text)) ==
            ERR_BUSY) {
         if (!keep_waiting(w, "for the command",
                           "an earlier run started it, and it has not ended") ||
@@ -342,13 +342,13 @@ static bool run_command(struct node_wait *w, int lock_fd)
     }
     restart_command_text(run->plan.command, w->node, shown);
     restart_report(run, w->node, "running: %s", shown);
-    if (journal_audit_step(run->journal, shown, NULL, &text) != ERR_NONE ||
+    if (change_journal_audit_step(run->journal, shown, NULL, &text) != ERR_NONE ||
         restart_command_start(run->plan.command, w->node, lock_fd, &pid, &text) != ERR_NONE) {
         text_add(run->error, "%s", text.text);
         return false;
     }
     bool succeeded = await_command(w, pid);
-    if (journal_audit_step(run->journal, shown, succeeded ? "done" : run->error, &text) !=
+    if (change_journal_audit_step(run->journal, shown, succeeded ? "done" : run->error, &text) !=
         ERR_NONE) {
         restart_report(run, w->node, "%s", text.text);
     }

@@ -9,10 +9,10 @@ struct restart_run {
     struct restart_plan plan;
     const struct target *target;
     int64_t request_ms;
-    struct journal *journal;   /* It has the restart open as a procedure. */
-    int lock_fd;               /* RESTART_LOCK_RUN, or -1. */
-    int32_t active_controller; /* As of the latest poll. */
-    char error[TEXT_MAX];      /* Unsanitized. */
+    struct change_journal *journal; /* It has the restart open as a procedure. */
+    int lock_fd;                    /* RESTART_LOCK_RUN, or -1. */
+    int32_t active_controller;      /* As of the latest poll. */
+    char error[TEXT_MAX];           /* Unsanitized. */
 };
 
 /* Prints a line such as "[2/5] broker 3: ..." to stderr, and sanitizes it. */

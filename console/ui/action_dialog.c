@@ -2,7 +2,7 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/marked.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/term/row_selection.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
@@ -48,7 +48,7 @@ static void open_action(struct ui *ui, struct action_spec *spec)
     if (ui->action.intent.is_stored && ui->action.state == ACTION_VERIFYING && !ui->action.stop) {
         ui->action.result = ACTION_UNKNOWN;
         action_close(&ui->action);
-        journal_write_outcome(ui->journal, &ui->action);
+        change_journal_write_outcome(ui->journal, &ui->action);
     }
     if (action_open(&ui->action, ui->model, ui->bootstrap, spec, &why) != ERR_NONE) {
         UI_WARN(ui, "%s", why.text);
@@ -250,8 +250,9 @@ static void forget(struct ui *ui, const char *id)
     if (is_forbidden(ui)) {
         return;
     }
-    if (journal_forget(ui->journal, journal_resolve_unfinished(ui->journal, id, TEXT_BUFFER),
-                       &why) == ERR_NONE) {
+    if (change_journal_forget(ui->journal,
+                              change_journal_resolve_unfinished(ui->journal, id, TEXT_BUFFER),
+                              &why) == ERR_NONE) {
         UI_INFORM(ui, "interrupted action abandoned; the changes it already made remain in effect");
     } else {
         UI_WARN(ui, "%s", why.text);
@@ -271,7 +272,7 @@ bool action_dialog_offer_resume(struct ui *ui)
     if (ui->read_only || typing || ui->model == NULL || ui->model->cluster_id == NULL) {
         return false;
     }
-    struct journal_entry *entry = journal_find_unfinished(ui->journal, ui->model->cluster_id);
+    struct change_entry *entry = change_journal_find_unfinished(ui->journal, ui->model->cluster_id);
     if (entry != NULL) {
         action_offer_resume(&ui->action, entry, ui->model);
     }
@@ -286,15 +287,15 @@ void action_dialog_list_changes(struct ui *ui, const struct command_call *call)
 
 void action_dialog_describe_change(struct ui *ui, const struct command_call *call)
 {
-    struct journal_entry *entry = NULL;
+    struct change_entry *entry = NULL;
     struct err_text why;
-    if (journal_load(ui->journal, change_id(ui, call->words, call->count), &entry, &why) !=
+    if (change_journal_load(ui->journal, change_id(ui, call->words, call->count), &entry, &why) !=
         ERR_NONE) {
         UI_WARN(ui, "%s", why.text);
         return;
     }
     view_stack_push(ui, &VIEW_TARGET(VIEW_CHANGE, .change = entry->id));
-    journal_entry_free(entry);
+    change_entry_free(entry);
 }
 
 void action_dialog_quit(struct ui *ui)
@@ -312,7 +313,7 @@ void action_dialog_quit(struct ui *ui)
 
 static void handle_resume_key(struct ui *ui, int key)
 {
-    struct journal_entry *entry = ui->action.spec.entry;
+    struct change_entry *entry = ui->action.spec.entry;
     ui->action.spec.entry = NULL;
     action_free(&ui->action);
     key = ui->panel.drawn ? key : 0;
@@ -324,7 +325,7 @@ static void handle_resume_key(struct ui *ui, int key)
     } else {
         UI_INFORM(ui, "postponed; use :change continue|undo|forget %s", entry->id);
     }
-    journal_entry_free(entry);
+    change_entry_free(entry);
 }
 
 static void copy_kafka_command(struct ui *ui)

@@ -79,8 +79,9 @@ struct ui {
     struct leader_picker picker;
     struct action action;
     struct action_panel panel;
-    struct journal *journal; /* For actions that look up earlier ones; borrowed. May be NULL. */
-    int64_t now_ms;          /* Current Unix time. */
+    struct change_journal
+        *journal;   /* For actions that look up earlier ones; borrowed. May be NULL. */
+    int64_t now_ms; /* Current Unix time. */
     char saved_filter[TABLE_FILTER_BYTES]; /* The filter to restore if the prompt is cancelled. */
     char message[512]; /* Text of the message line; the next key press clears it. */
     enum style message_style;

@@ -16,7 +16,7 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/intent.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/leader_moves.h"
 #include "console/actions/engine/replica_loss.h"
 #include "console/actions/engine/throttle_batches.h"
@@ -186,7 +186,7 @@ static bool review_plan(const struct action *a, struct action_plan *plan, const 
 static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
                        const struct action_plan *previewed, struct err_text *text)
 {
-    const struct journal_entry *entry = a->spec.entry;
+    const struct change_entry *entry = a->spec.entry;
     memset(plan, 0, sizeof *plan);
     /* Refuse to resume or undo an action that was run on a different cluster, because this cluster
      * may have unrelated topics and groups with the same names. */
@@ -195,7 +195,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         return false;
     }
     if (entry != NULL && !a->spec.ops->checks_topic_ids &&
-        journal_entry_has_recreated_topic(entry, m)) {
+        change_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
         return false;
@@ -288,10 +288,10 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     return ERR_NONE;
 }
 
-void action_offer_resume(struct action *a, struct journal_entry *entry, const struct model *m)
+void action_offer_resume(struct action *a, struct change_entry *entry, const struct model *m)
 {
     if (a->state != ACTION_CLOSED) {
-        journal_entry_free(entry);
+        change_entry_free(entry);
         return;
     }
     action_free(a);
@@ -300,7 +300,7 @@ void action_offer_resume(struct action *a, struct journal_entry *entry, const st
     a->spec.entry = entry;
     text_add(a->plan.title, "Interrupted action: %s", TEXT_SAFE(entry->title));
     PLAN_DETAIL(&a->plan, "action", "%s, by %s", entry->id, TEXT_SAFE(entry->user));
-    const char *progress = journal_entry_format_progress(entry, m, TEXT_BUFFER);
+    const char *progress = change_entry_format_progress(entry, m, TEXT_BUFFER);
     if (progress[0] != '\0') {
         PLAN_DETAIL(&a->plan, "done", "%s", progress);
     }

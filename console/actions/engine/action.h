@@ -15,7 +15,7 @@
 #pragma once
 
 #include "common/wire/self_healing.h"
-#include "console/cluster/recovery_api.h"
+#include "console/cluster/restore_api.h"
 #include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
 
@@ -53,10 +53,10 @@ enum {
 struct action_ops;
 struct action_query;
 struct broker_load;
-struct journal;
+struct change_journal;
 struct poll_scope;
 struct rest_options;
-struct journal_entry;
+struct change_entry;
 
 /* A table row that the operator marked: a partition; a whole topic (`number` is -1); or a broker
  * (`topic` is empty and `number` is its id). */
@@ -96,14 +96,14 @@ struct action_spec {
     int mark_count;
     const char *marks_path; /* The file that lists the marks, or NULL. */
     struct action_copy_options copy;
-    struct recovery_options recovery;
-    struct journal_entry *entry; /* The earlier action to resume or undo, or NULL; owned. */
-    bool undo;                   /* True to undo `entry`, false to resume it. */
-    bool ends_maintenance;       /* The undo also clears a mark that `entry` has not set. */
-    bool needs_password;         /* The operator must supply action.password. */
-    int64_t now_ms;              /* When the command was given; the base of relative times. */
-    int64_t extra_timeout_ms;    /* Added to each wait for the cluster, for a large input. */
-    struct journal *journal;     /* For kinds that look up earlier actions; borrowed. */
+    struct restore_options restore;
+    struct change_entry *entry;     /* The earlier action to resume or undo, or NULL; owned. */
+    bool undo;                      /* True to undo `entry`, false to resume it. */
+    bool ends_maintenance;          /* The undo also clears a mark that `entry` has not set. */
+    bool needs_password;            /* The operator must supply action.password. */
+    int64_t now_ms;                 /* When the command was given; the base of relative times. */
+    int64_t extra_timeout_ms;       /* Added to each wait for the cluster, for a large input. */
+    struct change_journal *journal; /* For kinds that look up earlier actions; borrowed. */
     /* The `data` of the latest query, if the kind has one. Set before plan() and verify() run. */
     const void *queried;
 };
@@ -113,14 +113,14 @@ void action_spec_init(struct action_spec *spec, const struct action_ops *ops);
 /* Makes a spec from the arguments after NOUN VERB. `journal` may be NULL if the kind does not use
  * it. On failure, sets `text` and leaves nothing to free; ERR_INVALID is a usage error. */
 enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
-                      const char *const args[], int count, int64_t now_ms, struct journal *journal,
-                      struct err_text *text);
+                      const char *const args[], int count, int64_t now_ms,
+                      struct change_journal *journal, struct err_text *text);
 void action_spec_free(struct action_spec *spec);
 
 /* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
  * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then
  * still owns `entry`. */
-enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
+enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry, bool undo,
                             struct err_text *text);
 
 enum action_state {
@@ -509,7 +509,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text);
 /* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
  * action is open. Always takes ownership of `entry`. */
-void action_offer_resume(struct action *a, struct journal_entry *entry, const struct model *m);
+void action_offer_resume(struct action *a, struct change_entry *entry, const struct model *m);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */

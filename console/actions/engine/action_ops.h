@@ -48,7 +48,7 @@ struct action_ops {
     const char *awaited_node;
     bool reads_reassignments; /* "Nothing to do" is true only if they could be listed. */
     int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
-    bool reads_store; /* Each request of its query or validation may take RECOVERY_TIMEOUT_MS. */
+    bool reads_store; /* Each request of its query or validation may take RESTORE_TIMEOUT_MS. */
 
     /* Computes the action's changes from cluster state `m` and stores them in `plan`. Returns
      * false, with an error in `text`, if the topic, group or broker does not exist. Sets

@@ -59,7 +59,7 @@ static void on_response(void *ctx, const struct client_result *result)
     struct query_call *call = ctx;
     struct action_query *q = call->query;
     if (result->error != ERR_NONE) {
-        recovery_explain_failure(call->api_key, result, &q->error);
+        restore_api_explain_failure(call->api_key, result, &q->error);
     } else if (q->action != NULL) {
         call->read(q, result->response, call->item);
     }
@@ -73,7 +73,7 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
     struct query_call call = {q, read, item, api_key};
     struct client_request request = client_request_of(
         api_key, body,
-        q->action->spec.ops->reads_store ? RECOVERY_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
+        q->action->spec.ops->reads_store ? RESTORE_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
         on_response, arena_dup(&q->arena, &call, sizeof call));
     request.max_version = max_version;
     q->pending++;

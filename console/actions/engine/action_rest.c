@@ -4,7 +4,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/model/text/command.h"
 
 enum { REST_CHANGE_TIMEOUT_MS = 30000 };
@@ -20,7 +20,7 @@ static struct rest_client *open_service(const struct action *a, int64_t timeout_
                                         struct arena *arena, const char **server,
                                         struct err_text *text)
 {
-    const struct journal_entry *entry = a->spec.entry;
+    const struct change_entry *entry = a->spec.entry;
     struct rest_options o = {.settings = a->host->settings, .timeout_ms = timeout_ms};
     if (a->spec.ops->rest_service(&a->spec, &o, text) != ERR_NONE) {
         return NULL;

@@ -1,7 +1,7 @@
 /* Builds the specs of actions from command arguments. */
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 
 static const struct action_registration *kinds;
 
@@ -37,14 +37,14 @@ void action_spec_init(struct action_spec *spec, const struct action_ops *ops)
 
 void action_spec_free(struct action_spec *spec)
 {
-    journal_entry_free(spec->entry);
+    change_entry_free(spec->entry);
     arena_free(&spec->arena);
     memset(spec, 0, sizeof *spec);
 }
 
 enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
-                      const char *const args[], int count, int64_t now_ms, struct journal *journal,
-                      struct err_text *text)
+                      const char *const args[], int count, int64_t now_ms,
+                      struct change_journal *journal, struct err_text *text)
 {
     action_spec_init(spec, ops);
     spec->now_ms = now_ms;

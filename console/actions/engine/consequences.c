@@ -237,7 +237,7 @@ static void describe_recovery(const struct review *r)
 {
     static const char *const losses[] = {
         [RETENTION_HOLD_MS] = "a deleted topic is erased sooner",
-        [RETENTION_HISTORY_MS] = "older restore points are erased once the former time has passed",
+        [RETENTION_BACKUP_MS] = "older restore points are erased once the former time has passed",
         [RETENTION_BACKUP] = "backups end, and unless a topic is tiered, its backup is erased"};
     char *line = NULL;
     for (int id = RETENTION_HOLD_MS; id <= RETENTION_BACKUP; id++) {

@@ -14,7 +14,7 @@ enum retention_setting {
     RETENTION_COMPACTION_LAG,
     RETENTION_TIERING,
     RETENTION_HOLD_MS,
-    RETENTION_HISTORY_MS,
+    RETENTION_BACKUP_MS,
     RETENTION_BACKUP,
     /* From here on, a stricter value keeps a copy of every record. */
     RETENTION_LOCAL_MS,

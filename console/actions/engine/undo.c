@@ -2,7 +2,7 @@
 
 #include "common/base/runbooks.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/base/config_value.h"
 
 void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
@@ -163,7 +163,7 @@ const char *action_irreversible_reason(const struct action *a)
                                         : NULL;
 }
 
-const char *undo_irreversible_reason(const struct journal_entry *entry)
+const char *undo_irreversible_reason(const struct change_entry *entry)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
     return entry->irreversible[0] != '\0' ? entry->irreversible
@@ -172,13 +172,13 @@ const char *undo_irreversible_reason(const struct journal_entry *entry)
                : "the change journal does not have an earlier state to restore";
 }
 
-bool undo_changed_nothing(const struct journal_entry *entry)
+bool undo_changed_nothing(const struct change_entry *entry)
 {
     return (entry->phases & (1u << ACTION_PHASE_RESOURCE | 1u << ACTION_PHASE_OFFSETS)) != 0 &&
-           strcmp(entry->status, JOURNAL_CHANGED_NOTHING) == 0;
+           strcmp(entry->status, CHANGE_HAD_NO_EFFECT) == 0;
 }
 
-enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
+enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry, bool undo,
                             struct err_text *text)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);

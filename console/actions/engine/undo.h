@@ -24,12 +24,12 @@ void action_leave_out(struct action_plan *plan, const char *name, int32_t partit
 /* Returns why the action cannot be undone, or NULL if it can. */
 const char *action_irreversible_reason(const struct action *a);
 /* Returns why an entry that is not `reversible` cannot be undone. */
-const char *undo_irreversible_reason(const struct journal_entry *entry);
+const char *undo_irreversible_reason(const struct change_entry *entry);
 /* Returns the number of objects that the plan omits and of partitions that it skips. */
 int action_left_out_count(const struct action *a);
 /* Returns true if the cluster rejected the whole change. Returns false for changes of leaders and
  * replicas, whose undo is computed from the metadata. */
-bool undo_changed_nothing(const struct journal_entry *entry);
+bool undo_changed_nothing(const struct change_entry *entry);
 
 /* The engine calls these after a kind's plan(), and after its done(). */
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec);

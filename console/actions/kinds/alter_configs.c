@@ -9,7 +9,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/node_conditions.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/marked.h"
 #include "console/actions/engine/record_loss.h"

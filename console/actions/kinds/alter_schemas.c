@@ -2,7 +2,7 @@
  * because a registry can report success without making it. */
 
 #include "console/actions/engine/action_rest.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/registry_api.h"

@@ -103,7 +103,7 @@ static bool topics_are_fresh(const struct action_spec *spec, const struct model 
 static void read_hold(struct action_query *q, const void *response, void *report)
 {
     *(hold_report *)report =
-        recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
+        restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
 }
 
 /* The controller decides the hold time of each topic separately. */

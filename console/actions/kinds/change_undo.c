@@ -1,16 +1,17 @@
 /* `change undo` and `change continue`, which become an action of the change entry's kind. */
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/kinds/kinds.h"
 
 static enum err load_entry(struct action_spec *spec, struct err_text *text)
 {
     bool undo = spec->ops == &action_undo;
-    struct journal_entry *entry = NULL;
-    const char *id = undo ? spec->args[0]
-                          : journal_resolve_unfinished(spec->journal, spec->args[0], TEXT_BUFFER);
-    enum err e = journal_load(spec->journal, id, &entry, text);
+    struct change_entry *entry = NULL;
+    const char *id =
+        undo ? spec->args[0]
+             : change_journal_resolve_unfinished(spec->journal, spec->args[0], TEXT_BUFFER);
+    enum err e = change_journal_load(spec->journal, id, &entry, text);
     bool undoes_last = undo && strcmp(id, "last") == 0;
     /* Repeating the command must neither apply the change again nor undo an older one unasked. */
     if (e == ERR_NONE && undoes_last && entry->undoes[0] != '\0') {
@@ -22,7 +23,7 @@ static enum err load_entry(struct action_spec *spec, struct err_text *text)
         e = action_spec_replay(spec, entry, undo, text);
     }
     if (e != ERR_NONE) {
-        journal_entry_free(entry);
+        change_entry_free(entry);
     }
     if (e != ERR_NONE && e != ERR_NOT_FOUND && undoes_last) {
         text_add(text->text,

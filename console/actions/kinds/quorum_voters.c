@@ -7,7 +7,7 @@
 #include "common/wire/messages/remove_raft_voter.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"

@@ -4,7 +4,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/update_features.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"

@@ -21,10 +21,10 @@ static void on_listed(void *ctx, const struct client_result *result)
     struct backup_listing *l = ctx;
     l->continues = false;
     if (result->response == NULL) {
-        recovery_explain_failure(l->api_key, result, &l->catalog.error);
+        restore_api_explain_failure(l->api_key, result, &l->catalog.error);
     } else if (l->api_key != WIRE_DESCRIBE_BACKUP) {
         l->response =
-            recovery_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
+            restore_api_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
     } else {
         l->continues = catalog_advance(&l->catalog, result->response);
     }
@@ -43,7 +43,7 @@ static bool read_listing(struct backup_listing *l, const struct options *o, cons
         while (l->continues) {
             session_call(&session, cluster_any(),
                          client_request_of(l->api_key, &l->catalog.request,
-                                           o->has_timeout ? o->timeout_ms : RECOVERY_TIMEOUT_MS,
+                                           o->has_timeout ? o->timeout_ms : RESTORE_TIMEOUT_MS,
                                            on_listed, l));
         }
         error = l->catalog.error;
@@ -129,7 +129,7 @@ int backup_list_run(const struct options *o)
 {
     struct backup_listing l = {.api_key = WIRE_DESCRIBE_BACKUP};
     struct catalog *c = &l.catalog;
-    *c = (struct catalog){&l.arena, o->recovery, .patterns = o->words, o->word_count};
+    *c = (struct catalog){&l.arena, o->restore, .patterns = o->words, o->word_count};
     if ((c->options.verifies || c->options.lists_points) && c->pattern_count == 0) {
         static const char *const everything = "*";
         c->patterns = &everything;

@@ -15,7 +15,7 @@
 #include "console/model/health/voters.h"
 #include "console/restart/node_watch.h"
 #include "console/restart/restart_command.h"
-#include "console/restart/restart_journal.h"
+#include "console/restart/restart_entry.h"
 
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000, ELECTION_MS = 30000, REPORT_INTERVAL_MS = 30000 };
 
@@ -150,7 +150,7 @@ static bool run_stop_command(struct retirement *r)
     restart_command_text(command, &r->node, shown);
     fprintf(action_steps_output(r->options), "Running: %s\n", TEXT_SAFE(shown));
     fflush(stdout);
-    enum err e = restart_journal_lock(r->cluster_id, RESTART_LOCK_COMMAND, &lock_fd, &text);
+    enum err e = restart_entry_lock(r->cluster_id, RESTART_LOCK_COMMAND, &lock_fd, &text);
     if (e == ERR_NONE) {
         e = restart_command_start(command, &r->node, lock_fd, &pid, &text);
         close(lock_fd);

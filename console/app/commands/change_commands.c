@@ -1,5 +1,5 @@
-#include "console/actions/journal/change_history.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_list.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
 #include "console/app/output/csv_output.h"
@@ -9,16 +9,16 @@
 
 void change_commands_print_json(const struct view *v, FILE *to)
 {
-    json_auto_t *value = change_history_json(v->history, v->ops->object == OBJECT_CHANGE);
+    json_auto_t *value = change_list_json(v->changes, v->ops->object == OBJECT_CHANGE);
     json_dumpf(value, to, JSON_INDENT(2) | JSON_ENSURE_ASCII | JSON_ENCODE_ANY);
     fputc('\n', to);
 }
 
-static void print_list(const struct change_history *h)
+static void print_list(const struct change_list *h)
 {
     char status[TEXT_MAX];
     for (const struct change *c = h->changes; c < h->changes + h->count; c++) {
-        const struct journal_entry *r = c->entry;
+        const struct change_entry *r = c->entry;
         bool undone = r->undone_by[0] != '\0';
         text_sanitize(undone ? r->undone_by : change_status(c), status);
         if (c->listed) {
@@ -36,7 +36,7 @@ static int print_changes(const struct options *o, const char *id)
 {
     struct view *v = view_new(&VIEW_TARGET(id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id));
     view_read_changes(v);
-    bool complete = v->history->error.text[0] == '\0';
+    bool complete = v->changes->error.text[0] == '\0';
     bool has_options = list_options_are_given(o);
     if (has_options && !list_options_apply(o, &v->table)) {
         view_free(v);
@@ -47,14 +47,14 @@ static int print_changes(const struct options *o, const char *id)
     } else if (o->format == FORMAT_JSON) {
         change_commands_print_json(v, stdout);
     } else if (id == NULL && !has_options) {
-        print_list(v->history);
+        print_list(v->changes);
     } else {
         print_view_table(v, stdout);
     }
     if (!complete) {
-        PRINT_ERROR("%s", TEXT_SAFE(v->history->error.text));
-    } else if (v->history->older_count > 0) {
-        PRINT_ERROR("%d older entries are not listed", v->history->older_count);
+        PRINT_ERROR("%s", TEXT_SAFE(v->changes->error.text));
+    } else if (v->changes->older_count > 0) {
+        PRINT_ERROR("%d older entries are not listed", v->changes->older_count);
     }
     view_free(v);
     return fflush(stdout) != 0 ? RUN_ACTION_UNKNOWN
@@ -69,24 +69,24 @@ int change_commands_list(const struct options *o)
 
 int change_commands_describe(const struct options *o)
 {
-    struct journal_entry *entry = NULL;
+    struct change_entry *entry = NULL;
     struct err_text text;
-    struct journal *journal = journal_new();
-    int status = journal_load(journal, o->words[0], &entry, &text) == ERR_NONE
+    struct change_journal *journal = change_journal_new();
+    int status = change_journal_load(journal, o->words[0], &entry, &text) == ERR_NONE
                      ? print_changes(o, entry->id)
                      : run_action_fail(o, RUN_ACTION_FAILED, text.text);
-    journal_entry_free(entry);
-    journal_free(journal);
+    change_entry_free(entry);
+    change_journal_free(journal);
     return status;
 }
 
 int change_commands_forget(const struct options *o)
 {
     struct err_text text;
-    struct journal *journal = journal_new();
-    const char *id = journal_resolve_unfinished(journal, o->words[0], TEXT_BUFFER);
-    enum err e = journal_forget(journal, id, &text);
-    journal_free(journal);
+    struct change_journal *journal = change_journal_new();
+    const char *id = change_journal_resolve_unfinished(journal, o->words[0], TEXT_BUFFER);
+    enum err e = change_journal_forget(journal, id, &text);
+    change_journal_free(journal);
     if (e == ERR_NONE) {
         cluster_restart_report_forgotten(o, id);
     }

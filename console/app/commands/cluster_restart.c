@@ -7,7 +7,7 @@
 
 #include <unistd.h>
 
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/action_steps.h"
 #include "console/app/commands.h"
@@ -18,7 +18,7 @@
 #include "console/model/health/voters.h"
 #include "console/model/prediction/outage.h"
 #include "console/restart/restart_command.h"
-#include "console/restart/restart_journal.h"
+#include "console/restart/restart_entry.h"
 
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000, MAX_OBSTACLES = 10 };
 
@@ -72,7 +72,8 @@ static void report_evacuations(const struct restart_run *run, const char *id,
 {
     const struct restart_node *node = restart_plan_next(&run->plan, MODEL_NO_BROKER);
     char step[ACTION_ENTRY_ID_BYTES] = "";
-    if (node == NULL || !journal_previous_step(run->journal, id, "evacuate", node->id, step)) {
+    if (node == NULL ||
+        !change_journal_previous_step(run->journal, id, "evacuate", node->id, step)) {
         return;
     }
     PRINT_ERROR("broker %d is still evacuated; %s", (int)node->id,
@@ -81,7 +82,7 @@ static void report_evacuations(const struct restart_run *run, const char *id,
     if (!can_resume) {
         do {
             print_change_command("undo", step, &o->target, stderr);
-        } while (journal_previous_step(run->journal, id, "evacuate", node->id, step));
+        } while (change_journal_previous_step(run->journal, id, "evacuate", node->id, step));
     }
 }
 
@@ -90,7 +91,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
                   const char *message)
 {
     static const char *const results[] = {"done", "refused", "invalid", "unknown"};
-    const char *id = journal_procedure_id(run->journal);
+    const char *id = change_journal_procedure_id(run->journal);
     bool is_unfinished = id != NULL && restart_plan_count_done(&run->plan) < run->plan.node_count;
     const char *result = is_unfinished                             ? "stopped"
                          : id != NULL && status != RUN_ACTION_DONE ? "partial"
@@ -158,7 +159,7 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
     struct err_text text;
     char message[TEXT_MAX] = "";
     struct restart_node *node;
-    print_change_command("continue", journal_procedure_id(run->journal), &o->target, stderr);
+    print_change_command("continue", change_journal_procedure_id(run->journal), &o->target, stderr);
     while ((node = restart_plan_next(&run->plan, run->active_controller)) != NULL) {
         if (!restart_node(run, node, o)) {
             text_add(message, "stopped at %s %d, with %d of %d nodes done: %s",
@@ -167,7 +168,7 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
             return finish(run, o, RUN_ACTION_FAILED, message);
         }
     }
-    return journal_end_procedure(run->journal, "done", &text) == ERR_NONE
+    return change_journal_end_procedure(run->journal, "done", &text) == ERR_NONE
                ? finish_complete_run(run, o)
                : finish(run, o, RUN_ACTION_FAILED, text.text);
 }
@@ -176,21 +177,21 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
  * which may have left a broker evacuated or stopped. */
 static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text *text)
 {
-    enum err e = restart_journal_lock(run->plan.cluster_id, RESTART_LOCK_RUN, &run->lock_fd, text);
+    enum err e = restart_entry_lock(run->plan.cluster_id, RESTART_LOCK_RUN, &run->lock_fd, text);
     if (e == ERR_BUSY) {
         err_set(text,
                 "another barnabas process is restarting this cluster; see `barnabas change list`");
     }
-    struct journal_entry *earlier =
+    struct change_entry *earlier =
         e == ERR_NONE && is_new
-            ? journal_find_unfinished_procedure(run->journal, run->plan.cluster_id)
+            ? change_journal_find_unfinished_procedure(run->journal, run->plan.cluster_id)
             : NULL;
     if (earlier != NULL) {
         err_set(text,
                 "rolling restart %s of this cluster is unfinished; run `barnabas change continue "
                 "%s`, or dismiss it with `barnabas change forget %s`",
                 earlier->id, earlier->id, earlier->id);
-        journal_entry_free(earlier);
+        change_entry_free(earlier);
         return false;
     }
     return e == ERR_NONE;
@@ -227,7 +228,7 @@ static void apply_options(struct restart_plan *plan, const struct options *o)
 
 /* Runs a new restart, which was planned from `m`, or else the one in `resumed`. */
 static int execute(struct restart_run *run, const struct options *o, const struct model *m,
-                   const struct journal_entry *resumed)
+                   const struct change_entry *resumed)
 {
     struct restart_plan *plan = &run->plan;
     struct err_text text;
@@ -246,12 +247,13 @@ static int execute(struct restart_run *run, const struct options *o, const struc
         return finish(run, o, RUN_ACTION_DONE, "Dry run: nothing was changed.");
     }
     const char *bootstrap = o->target.bootstrap;
-    struct journal_change change = {RESTART_JOURNAL_KIND, title, "a restart cannot be reversed",
-                                    plan->cluster_id, bootstrap};
-    enum err e = m != NULL ? journal_begin_procedure(run->journal, &change, &text)
-                           : journal_resume_procedure(run->journal, resumed, bootstrap, &text);
+    struct unplanned_change change = {RESTART_ENTRY_KIND, title, "a restart cannot be reversed",
+                                      plan->cluster_id, bootstrap};
+    enum err e = m != NULL
+                     ? change_journal_begin_procedure(run->journal, &change, &text)
+                     : change_journal_resume_procedure(run->journal, resumed, bootstrap, &text);
     if (e == ERR_NONE) {
-        e = restart_journal_write_plan(run->journal, plan, &text);
+        e = restart_entry_write_plan(run->journal, plan, &text);
     }
     return e == ERR_NONE ? restart_nodes(run, o) : finish(run, o, RUN_ACTION_FAILED, text.text);
 }
@@ -291,7 +293,7 @@ static struct restart_run new_run(const struct options *o)
 {
     return (struct restart_run){.target = &o->target,
                                 .request_ms = o->timeout_ms,
-                                .journal = journal_new(),
+                                .journal = change_journal_new(),
                                 .lock_fd = -1,
                                 .active_controller = MODEL_NO_BROKER};
 }
@@ -299,7 +301,7 @@ static struct restart_run new_run(const struct options *o)
 static void free_run(struct restart_run *run)
 {
     restart_plan_free(&run->plan);
-    journal_free(run->journal);
+    change_journal_free(run->journal);
     if (run->lock_fd >= 0) {
         close(run->lock_fd);
     }
@@ -323,7 +325,7 @@ int cluster_restart_run(const struct options *o)
 }
 
 static int resume(struct restart_run *run, const struct options *o,
-                  const struct journal_entry *entry)
+                  const struct change_entry *entry)
 {
     struct err_text text;
     if (entry->status[0] != '\0') {
@@ -333,7 +335,7 @@ static int resume(struct restart_run *run, const struct options *o,
             entry->id, entry->status);
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }
-    if (restart_journal_read(entry, &run->plan, &text) != ERR_NONE) {
+    if (restart_entry_read(entry, &run->plan, &text) != ERR_NONE) {
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }
     return execute(run, o, NULL, entry);
@@ -342,24 +344,24 @@ static int resume(struct restart_run *run, const struct options *o,
 void cluster_restart_report_forgotten(const struct options *o, const char *id)
 {
     struct restart_run run = new_run(o);
-    struct journal_entry *entry = NULL;
-    if (journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
-        strcmp(entry->kind, RESTART_JOURNAL_KIND) == 0 &&
-        restart_journal_read(entry, &run.plan, NULL) == ERR_NONE) {
+    struct change_entry *entry = NULL;
+    if (change_journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
+        strcmp(entry->kind, RESTART_ENTRY_KIND) == 0 &&
+        restart_entry_read(entry, &run.plan, NULL) == ERR_NONE) {
         report_evacuations(&run, entry->id, o, false);
     }
-    journal_entry_free(entry);
+    change_entry_free(entry);
     free_run(&run);
 }
 
 int cluster_restart_resume(const struct options *o)
 {
     struct restart_run run = new_run(o);
-    struct journal_entry *entry = NULL;
+    struct change_entry *entry = NULL;
     int status;
-    const char *id = journal_resolve_unfinished(run.journal, o->words[0], TEXT_BUFFER);
-    if (journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
-        strcmp(entry->kind, RESTART_JOURNAL_KIND) == 0) {
+    const char *id = change_journal_resolve_unfinished(run.journal, o->words[0], TEXT_BUFFER);
+    if (change_journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
+        strcmp(entry->kind, RESTART_ENTRY_KIND) == 0) {
         status = resume(&run, o, entry);
     } else if (entry != NULL && (o->restart.command != NULL || o->restart.timeout_ms != 0 ||
                                  o->restart.allows_outage)) {
@@ -369,7 +371,7 @@ int cluster_restart_resume(const struct options *o)
     } else {
         status = run_action(o);
     }
-    journal_entry_free(entry);
+    change_entry_free(entry);
     free_run(&run);
     return status;
 }

@@ -1,6 +1,6 @@
 #include "console/app/commands.h"
 
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/output/print_view_once.h"
 #include "console/cluster/muted_groups.h"
 #include "console/base/json_strings.h"
@@ -10,19 +10,19 @@ enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
 static enum err save(const struct model *m, const char *group, bool muted, bool *changed,
                      struct err_text *why)
 {
-    struct journal_change change = {
+    struct unplanned_change change = {
         .kind = muted ? "group-mute" : "group-unmute",
         .title = TEXT_FORMAT("%s group %s", muted ? "Mute" : "Unmute", group),
         .irreversible = muted ? "use `group unmute` instead" : "use `group mute` instead",
         .cluster_id = m->cluster_id};
-    struct journal *journal = journal_begin_direct(&change, why);
+    struct change_journal *journal = change_journal_begin_direct(&change, why);
     enum err e =
         journal == NULL ? ERR_IO : muted_groups_set(m->cluster_id, group, muted, changed, why);
-    journal_end_direct(journal,
-                       !*changed       ? ACTION_NOT_SENT
-                       : e == ERR_NONE ? ACTION_DONE
-                                       : ACTION_UNKNOWN,
-                       change.title);
+    change_journal_end_direct(journal,
+                              !*changed       ? ACTION_NOT_SENT
+                              : e == ERR_NONE ? ACTION_DONE
+                                              : ACTION_UNKNOWN,
+                              change.title);
     return e;
 }
 

@@ -1,7 +1,7 @@
 #include "console/app/commands/restart_leaders.h"
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/command_table.h"
 #include "console/base/clock.h"
@@ -96,8 +96,8 @@ bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
     struct move move = {"change undo", id, "restore its leaders",
                         .wait = restart_wait_until_rejoined};
     node->unrestored = 0;
-    while (journal_previous_step(run->journal, journal_procedure_id(run->journal), "evacuate",
-                                 node->id, id)) {
+    while (change_journal_previous_step(run->journal, change_journal_procedure_id(run->journal),
+                                        "evacuate", node->id, id)) {
         if (!run_move(run, node, o, &move)) {
             return false;
         }

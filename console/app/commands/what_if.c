@@ -1,5 +1,5 @@
 #include "console/actions/engine/kafka_command.h"
-#include "console/actions/journal/journal_files.h"
+#include "console/actions/change_journal/change_file.h"
 #include "console/app/commands.h"
 #include "console/app/output/print_action.h"
 #include "console/app/output/print_view_once.h"
@@ -123,17 +123,17 @@ static json_t *json_partitions(const struct outage_report *r, const char *option
         json_t *move =
             risk->replica_count == 0
                 ? json_null()
-                : json_pack(
-                      "{so so}", "replicas",
-                      journal_brokers((struct action_brokers){risk->replicas, risk->replica_count}),
-                      "command", json_text_encode(move_command(risk, options, arena)));
+                : json_pack("{so so}", "replicas",
+                            change_file_brokers(
+                                (struct action_brokers){risk->replicas, risk->replica_count}),
+                            "command", json_text_encode(move_command(risk, options, arena)));
         json_array_append_new(list,
                               json_pack("{so si ss si so so so}", "topic",
                                         json_text_encode(risk->partition->topic->name), "partition",
                                         (int)risk->partition->partition, "effect",
                                         outage_effect_name(risk->predicted.effect), "in_sync_left",
                                         risk->predicted.in_sync_left, "min_isr",
-                                        journal_number(risk->predicted.min_isr), "move", move,
+                                        change_file_number(risk->predicted.min_isr), "move", move,
                                         "advice", json_text_encode(risk->advice)));
     }
     return list;
@@ -171,7 +171,7 @@ static json_t *json_report(const struct outage_report *r, const char *options, s
     json_t *notes = JSON_ARRAY_OF(item, r->notes, r->note_count, json_text_encode(*item));
     return json_pack(
         "{so so so sb so so so so so}", "nodes",
-        journal_brokers((struct action_brokers){r->outage.nodes, r->outage.node_count}), "safe",
+        change_file_brokers((struct action_brokers){r->outage.nodes, r->outage.node_count}), "safe",
         r->verdict.safety == OUTAGE_UNKNOWN ? json_null()
                                             : json_boolean(r->verdict.safety == OUTAGE_SAFE),
         "summary", json_text_encode(summary), "complete", r->is_complete, "notes", notes, "quorum",

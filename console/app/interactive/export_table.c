@@ -35,7 +35,7 @@ static void print_rows(struct ui *ui, enum output_format format, FILE *to)
         registry_session_print(v, format, to);
     } else if (v->ops->source == SOURCE_CONTEXTS && format == FORMAT_JSON) {
         json_text_print_new(json_of_contexts(v->contexts), to);
-    } else if (v->history != NULL && format == FORMAT_JSON) {
+    } else if (v->changes != NULL && format == FORMAT_JSON) {
         change_commands_print_json(v, to);
     } else if (format == FORMAT_CSV) {
         csv_print(v, &gaps, to);
@@ -57,7 +57,7 @@ static void write_rows(struct ui *ui, const char *path)
                                                       : ui_displayed_model(ui) == NULL;
     bool csv = ends_with(path, ".csv");
     if ((json || csv) && (v->ops->source == SOURCE_GRAMMAR || unread ||
-                          (v->ops->source == SOURCE_JOURNAL && v->history == NULL))) {
+                          (v->ops->source == SOURCE_CHANGES && v->changes == NULL))) {
         UI_INFORM(ui, "this screen has no data to export as %s", json ? "JSON" : "CSV");
         return;
     }

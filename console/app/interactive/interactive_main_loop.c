@@ -9,8 +9,8 @@
 #include <signal.h>
 
 #include "console/actions/action_executor.h"
-#include "console/actions/journal/journal.h"
-#include "console/actions/journal/journal_notices.h"
+#include "console/actions/change_journal/change_journal.h"
+#include "console/actions/change_journal/change_notices.h"
 #include "console/app/command_table.h"
 #include "console/app/commands.h"
 #include "console/app/interactive/export_table.h"
@@ -50,8 +50,8 @@ struct app {
     const struct app_driver *driver;
     const char *bootstrap; /* The bootstrap servers. */
     struct target target;
-    struct journal_notices notices;
-    struct journal *journal;
+    struct change_notices notices;
+    struct change_journal *journal;
     /* True once the console has checked for an interrupted admin action to resume. */
     bool resume_offered;
     /* True once the terminal's window title has been set. title_health is the cluster health that
@@ -119,7 +119,7 @@ static void process_ui_output(struct app *app)
      * change journal. */
     if (app->shutting_down) {
         if (app->journal != NULL) {
-            journal_write_outcome(app->journal, &app->ui.action);
+            change_journal_write_outcome(app->journal, &app->ui.action);
         }
         return;
     }
@@ -138,7 +138,7 @@ static void process_ui_output(struct app *app)
     executor_advance(&app->executor);
     record_session_update(&app->records);
     update_context_monitor(app);
-    if (ui_view(&app->ui)->ops->source == SOURCE_JOURNAL) {
+    if (ui_view(&app->ui)->ops->source == SOURCE_CHANGES) {
         view_read_changes(ui_view(&app->ui));
     }
     poll_set_interval(app->session.poll, app->ui.interval_ms);
@@ -459,8 +459,8 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         e = session_connect(&app->session, &o->target, text);
         /* This cannot fail, because the poller accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
-        app->journal = journal_new();
-        poll_set_annotator(app->session.poll, journal_notices_apply, &app->notices);
+        app->journal = change_journal_new();
+        poll_set_annotator(app->session.poll, change_notices_apply, &app->notices);
         executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
                       on_action_response, app);
         app->executor.host =
@@ -485,8 +485,8 @@ static void close_cluster(struct app *app)
     if (app->session.poll != NULL) {
         executor_free(&app->executor);
         record_session_stop(&app->records);
-        journal_notices_free(&app->notices);
-        journal_free(app->journal);
+        change_notices_free(&app->notices);
+        change_journal_free(app->journal);
     }
 }
 

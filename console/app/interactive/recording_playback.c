@@ -1,6 +1,6 @@
 #include "console/app/interactive/recording_playback.h"
 
-#include "console/actions/journal/journal_files.h"
+#include "console/actions/change_journal/change_file.h"
 #include "console/model/recording/recording.h"
 #include "console/base/time_format.h"
 
@@ -8,9 +8,9 @@ enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };
 
 char *playback_folder(void)
 {
-    char root[JOURNAL_PATH_BYTES];
-    char path[JOURNAL_PATH_BYTES + sizeof "/history"];
-    if (journal_root(root, NULL) != ERR_NONE) {
+    char root[STATE_PATH_BYTES];
+    char path[STATE_PATH_BYTES + sizeof "/history"];
+    if (change_file_root(root, NULL) != ERR_NONE) {
         return NULL;
     }
     snprintf(path, sizeof path, "%s/history", root);

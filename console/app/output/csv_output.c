@@ -1,6 +1,6 @@
 #include "console/app/output/csv_output.h"
 
-#include "console/actions/journal/change_history.h"
+#include "console/actions/change_journal/change_list.h"
 #include "console/app/output/json_output.h"
 #include "console/base/json_strings.h"
 #include "console/model/text/summary_fields.h"
@@ -46,8 +46,8 @@ json_t *json_of_view(const struct view *v)
         return rows;
     }
     json_auto_t *document = v->ops->source == SOURCE_CONTEXTS ? json_of_contexts(v->contexts)
-                            : v->history != NULL
-                                ? change_history_json(v->history, v->ops->object == OBJECT_CHANGE)
+                            : v->changes != NULL
+                                ? change_list_json(v->changes, v->ops->object == OBJECT_CHANGE)
                                 : json_document(v->model, &v->scope);
     json_t *object = json_is_array(document) ? json_array_get(document, 0) : document;
     if (lists[0] == NULL) {

@@ -6,7 +6,7 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/journal/journal_files.h"
+#include "console/actions/change_journal/change_file.h"
 #include "console/app/commands.h"
 #include "console/model/snapshot/groups/client_groups.h"
 #include "console/model/snapshot/connect.h"
@@ -21,9 +21,9 @@ static json_t *encode_entries(struct field_value value, bool is_map)
 {
     json_t *all = is_map ? json_object() : json_array();
     FOR_EACH(e, value.entries, value.number) {
-        json_t *one = e->text != NULL ? json_text_encode(e->text) : journal_number(e->number);
+        json_t *one = e->text != NULL ? json_text_encode(e->text) : change_file_number(e->number);
         if (is_map) {
-            journal_set(all, e->name, one);
+            change_file_set(all, e->name, one);
         } else {
             json_array_append_new(all, one);
         }
@@ -80,15 +80,15 @@ static json_t *encode_field(const struct field *f, const struct field_source *at
 static void annotate(json_t *object, const char *name, const char *key, json_t *number)
 {
     if (json_object_get(object, name) == NULL) {
-        journal_set(object, name, json_object());
+        change_file_set(object, name, json_object());
     }
-    journal_set(json_object_get(object, name), key, number);
+    change_file_set(json_object_get(object, name), key, number);
 }
 
 static void add_value(json_t *object, const char *key, const struct field *f,
                       const struct field_source *at, struct field_value value)
 {
-    journal_set(object, key, encode_value(f, at, value));
+    change_file_set(object, key, encode_value(f, at, value));
     if (model_known(value.number) && value.is_lower_bound) {
         annotate(object, "lower_bounds", key, encode_value(f, at, value_number(value.number)));
     }
@@ -232,7 +232,8 @@ static json_t *rows_of(const struct model *m, struct view_target to)
 static json_t *flow_of(const struct model *m, const struct view_target *target)
 {
     json_t *document = client_list_of(m, target);
-    journal_set(document, "groups", rows_of(m, VIEW_TARGET(VIEW_GROUPS, .topic = target->topic)));
+    change_file_set(document, "groups",
+                    rows_of(m, VIEW_TARGET(VIEW_GROUPS, .topic = target->topic)));
     return document;
 }
 
@@ -269,11 +270,11 @@ void json_add_gaps(json_t *object, const struct gaps *gaps)
     static const char *const keys[GAP_KINDS] = {"incomplete", "not_checked"};
     for (int kind = 0; kind < GAP_KINDS; kind++) {
         if (gaps->counts[kind] > 0) {
-            journal_set(object, keys[kind], json_text_encode(gaps->texts[kind]));
+            change_file_set(object, keys[kind], json_text_encode(gaps->texts[kind]));
         }
     }
     if (gaps->counts[GAP_INCOMPLETE] > 0 && json_object_get(object, "complete") != NULL) {
-        journal_set(object, "complete", json_false());
+        change_file_set(object, "complete", json_false());
     }
 }
 
@@ -305,12 +306,12 @@ json_t *json_of_contexts(const struct view_contexts *c)
     FOR_EACH(x, c->items, c->count) {
         bool has_data = model_known(x->age_ms);
         json_t *o = json_object();
-        journal_set(o, "context", json_text_encode(x->name));
-        journal_set(o, "verdict",
-                    has_data ? json_text_encode(model_health_name(x->health)) : json_null());
-        journal_set(o, "reachable", json_boolean(!x->unreachable));
-        journal_set(o, "problem", json_text_encode(x->problem));
-        journal_set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
+        change_file_set(o, "context", json_text_encode(x->name));
+        change_file_set(o, "verdict",
+                        has_data ? json_text_encode(model_health_name(x->health)) : json_null());
+        change_file_set(o, "reachable", json_boolean(!x->unreachable));
+        change_file_set(o, "problem", json_text_encode(x->problem));
+        change_file_set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
         json_array_append_new(list, o);
     }
     return list;
@@ -322,12 +323,12 @@ void json_print_check(const struct model *m, enum model_health health, const cha
     json_t *o = json_object();
     LOCAL_ARENA(arena);
     struct field_source at = {m, NULL, m, &arena};
-    journal_set(o, "cluster_id", json_text_encode(m->cluster_id));
-    journal_set(o, "verdict", json_text_encode(model_health_name(health)));
-    journal_set(o, "summary", json_text_encode(summary));
-    journal_set(o, "causes", encode_field(field_find(&cluster_fields, "causes"), &at));
-    journal_set(o, "reasons", encode_field(field_find(&cluster_fields, "reasons"), &at));
-    journal_set(o, "taken_ms", encode_field(field_find(&cluster_fields, "taken_ms"), &at));
+    change_file_set(o, "cluster_id", json_text_encode(m->cluster_id));
+    change_file_set(o, "verdict", json_text_encode(model_health_name(health)));
+    change_file_set(o, "summary", json_text_encode(summary));
+    change_file_set(o, "causes", encode_field(field_find(&cluster_fields, "causes"), &at));
+    change_file_set(o, "reasons", encode_field(field_find(&cluster_fields, "reasons"), &at));
+    change_file_set(o, "taken_ms", encode_field(field_find(&cluster_fields, "taken_ms"), &at));
     json_text_print_new(o, to);
 }
 
@@ -358,24 +359,24 @@ static json_t *changes_of(const struct action *a)
             continue;
         }
         json_t *o = json_object();
-        journal_set(o, "topic", json_text_encode(plan->rows[i].topic));
-        journal_set(o, "partition", json_integer(plan->rows[i].partition));
-        journal_set_group_and_dirs(o, &plan->rows[i]);
+        change_file_set(o, "topic", json_text_encode(plan->rows[i].topic));
+        change_file_set(o, "partition", json_integer(plan->rows[i].partition));
+        change_file_set_group_and_dirs(o, &plan->rows[i]);
         if (action_copies_locally(a)) {
-            journal_set(o, "before", json_text_encode(plan->rows[i].from_text));
-            journal_set(o, "after", json_text_encode(plan->rows[i].to_text));
+            change_file_set(o, "before", json_text_encode(plan->rows[i].from_text));
+            change_file_set(o, "after", json_text_encode(plan->rows[i].to_text));
         } else {
-            journal_set(o, "before", journal_number(plan->rows[i].before));
-            journal_set(o, "after", journal_number(leader_after(&plan->rows[i])));
+            change_file_set(o, "before", change_file_number(plan->rows[i].before));
+            change_file_set(o, "after", change_file_number(leader_after(&plan->rows[i])));
         }
         if (plan->rows[i].replicas.count > 0) {
-            journal_set(o, "replicas_before", journal_brokers(plan->rows[i].replicas));
-            journal_set(o, "replicas_after", journal_brokers(plan->rows[i].to_replicas));
+            change_file_set(o, "replicas_before", change_file_brokers(plan->rows[i].replicas));
+            change_file_set(o, "replicas_after", change_file_brokers(plan->rows[i].to_replicas));
         }
         if (plan->unclean) {
-            journal_set(o, "logs", json_text_encode(plan->rows[i].detail));
+            change_file_set(o, "logs", json_text_encode(plan->rows[i].detail));
         }
-        journal_set(o, "skip_reason", json_text_encode(plan->rows[i].skip_reason));
+        change_file_set(o, "skip_reason", json_text_encode(plan->rows[i].skip_reason));
         json_array_append_new(list, o);
     }
     return list;
@@ -408,37 +409,38 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     json_t *plan = json_object();
     char *kafka = planned ? action_kafka_command(a) : NULL;
     for (int i = 0; i < a->plan.detail_count; i++) {
-        journal_set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
+        change_file_set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
     }
     json_t *figures = json_object();
     FOR_EACH(line, a->plan.consequences, a->plan.consequence_count) {
-        journal_set(plan, line->label, json_text_encode(line->text));
+        change_file_set(plan, line->label, json_text_encode(line->text));
     }
     FOR_EACH(figure, a->plan.figures, a->plan.figure_count) {
-        journal_set(figures, figure->name, journal_number(figure->value));
+        change_file_set(figures, figure->name, change_file_number(figure->value));
     }
-    journal_set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
-    journal_set(o, "plan", plan);
-    journal_set(o, "changes", changes_of(a));
-    journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
-    journal_set(o, "consequences", figures);
-    journal_set(o, "irreversible_reason",
-                json_text_encode(planned ? action_irreversible_reason(a) : NULL));
-    journal_set(o, "brokers", loads_of(&a->plan));
-    journal_set(o, "eta_ms",
-                copy_progress_applies(a) ? json_integer(a->moves.eta_ms) : json_null());
-    journal_set(o, "possible", json_boolean(a->plan.possible));
-    journal_set(o, "notice", json_text_encode(a->plan.notice));
-    journal_set(o, "kafka_command", json_text_encode(kafka));
+    change_file_set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
+    change_file_set(o, "plan", plan);
+    change_file_set(o, "changes", changes_of(a));
+    change_file_set(o, "left_out",
+                    change_file_omissions(a->plan.omissions, a->plan.omission_count));
+    change_file_set(o, "consequences", figures);
+    change_file_set(o, "irreversible_reason",
+                    json_text_encode(planned ? action_irreversible_reason(a) : NULL));
+    change_file_set(o, "brokers", loads_of(&a->plan));
+    change_file_set(o, "eta_ms",
+                    copy_progress_applies(a) ? json_integer(a->moves.eta_ms) : json_null());
+    change_file_set(o, "possible", json_boolean(a->plan.possible));
+    change_file_set(o, "notice", json_text_encode(a->plan.notice));
+    change_file_set(o, "kafka_command", json_text_encode(kafka));
     mem_free(kafka);
-    journal_set(o, "result", json_text_encode(results[status]));
-    journal_set(o, "message", json_text_encode(ended ? a->headline : ending));
-    journal_set(o, "advice", json_text_encode(ended ? a->advice : ""));
-    journal_set(o, "current_state", json_text_encode(ended ? a->observed : ""));
+    change_file_set(o, "result", json_text_encode(results[status]));
+    change_file_set(o, "message", json_text_encode(ended ? a->headline : ending));
+    change_file_set(o, "advice", json_text_encode(ended ? a->advice : ""));
+    change_file_set(o, "current_state", json_text_encode(ended ? a->observed : ""));
     struct action_progress t = action_progress(a);
-    journal_set(o, "done", json_integer(t.done));
-    journal_set(o, "failed", json_integer(t.failed));
-    journal_set(o, "not_attempted", json_integer(t.left));
-    journal_set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
+    change_file_set(o, "done", json_integer(t.done));
+    change_file_set(o, "failed", json_integer(t.failed));
+    change_file_set(o, "not_attempted", json_integer(t.left));
+    change_file_set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
     json_text_print_new(o, to);
 }

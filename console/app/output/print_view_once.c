@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "common/base/runbooks.h"
-#include "console/actions/journal/journal_notices.h"
+#include "console/actions/change_journal/change_notices.h"
 #include "console/app/output/csv_output.h"
 #include "console/app/output/json_output.h"
 #include "console/app/interactive/key_session.h"
@@ -465,8 +465,8 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
     bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
     scope->connect = connect_config_list(scope->connect, endpoints) > 0 ? scope->connect : NULL;
     poll_set_scope(o->session.poll, scope);
-    struct journal_notices notices = {0};
-    poll_set_annotator(o->session.poll, reports_health ? journal_notices_apply : NULL, &notices);
+    struct change_notices notices = {0};
+    poll_set_annotator(o->session.poll, reports_health ? change_notices_apply : NULL, &notices);
     session_run(&o->session);
     format_poll_error(o, options, why);
     *m = o->session.model == NULL ? NULL : model_ref(o->session.model);
@@ -476,7 +476,7 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
                                      (options->check && options->check_group == NULL &&
                                       model_evaluate_health(*m) != MODEL_HEALTH_CRITICAL));
     }
-    journal_notices_free(&notices);
+    change_notices_free(&notices);
     session_close(&o->session);
     identify_contexts_remember(&options->target, *m == NULL ? NULL : (*m)->cluster_id);
     return 0;

@@ -73,7 +73,7 @@ static bool read_page(struct item_consumer *c, struct item_cursor *at)
         return false;
     }
     uv_update_time(&c->session.loop); /* The output may have blocked on a pipe. */
-    int64_t timeout_ms = c->options->has_timeout ? c->options->timeout_ms : RECOVERY_TIMEOUT_MS;
+    int64_t timeout_ms = c->options->has_timeout ? c->options->timeout_ms : RESTORE_TIMEOUT_MS;
     session_call(&c->session, cluster_broker(c->item->broker),
                  client_request_of(WIRE_READ_SET_ASIDE, &at->request, timeout_ms, on_page, at));
     if (at->error.text[0] != '\0') {

@@ -15,7 +15,7 @@
 #include "console/actions/record_producer.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
-#include "console/app/records/copy_checkpoint.h"
+#include "console/app/records/copy_state.h"
 #include "console/app/records/destination.h"
 #include "console/app/records/record_output.h"
 #include "console/cluster/config/connection_options.h"
@@ -53,7 +53,7 @@ struct copy {
     struct scan_report report;
     struct record_producer *producer;
     struct destination destination;
-    struct copy_checkpoint checkpoint;
+    struct copy_state state;
     struct partitioner_choice choice;
     struct chunk chunk;
     struct record_output preview;
@@ -137,14 +137,14 @@ static void on_record(void *ctx, const struct message *m)
     struct copy *c = ctx;
     struct chunk *chunk = &c->chunk;
     const struct record_options *r = &c->options->records;
-    if (m->is_marker || copy_checkpoint_contains(&c->checkpoint, position_of(c, m))) {
+    if (m->is_marker || copy_state_contains(&c->state, position_of(c, m))) {
         return;
     }
     struct message outgoing = outgoing_record(c, *m);
     struct err_text error;
     if (m->projection.size > 0) {
         fail(c, "records are copied unchanged, so --jq must only filter them, as select(...) does");
-    } else if (c->checkpoint.is_undecided && m->key.raw.size >= 0) {
+    } else if (c->state.is_undecided && m->key.raw.size >= 0) {
         fail(c, TEXT_FORMAT("a record has a key, but %.400s; choose with --partitioner",
                             c->choice.text));
     } else if (!destination_accepts(&c->destination, &outgoing, &error)) {
@@ -200,7 +200,7 @@ static void wait_for_rate(struct copy *c)
 /* Produces the chunk unless the copy has failed, and saves what remains. */
 static void write_chunk(struct copy *c)
 {
-    struct copy_checkpoint *k = &c->checkpoint;
+    struct copy_state *k = &c->state;
     struct err_text error;
     size_t count = c->chunk.count;
     AUTO_FREE struct message *outgoing = mem_alloc((count + 1) * sizeof *outgoing);
@@ -222,7 +222,7 @@ static void write_chunk(struct copy *c)
             *MEM_PUSH(k->copied, k->copied_count, k->copied_capacity) = p;
         }
     }
-    if (!copy_checkpoint_save(k, &c->source, &error)) {
+    if (!copy_state_save(k, &c->source, &error)) {
         err_set(&c->error, "%s; continuing may repeat %zu records", error.text, count);
     }
 }
@@ -254,8 +254,8 @@ static bool start_scan(struct copy *c)
 static void copy_records(struct copy *c)
 {
     c->source.only_resolves_ranges = false;
-    c->source.ranges = c->checkpoint.ranges;
-    c->source.range_count = c->checkpoint.range_count;
+    c->source.ranges = c->state.ranges;
+    c->source.range_count = c->state.range_count;
     c->next_progress_ms = uv_now(&c->session.loop) + LOG_PROGRESS_MS;
     start_scan(c);
     while (!has_failed(c) && !c->report.finished && !has_reached_limit(c)) {
@@ -307,11 +307,10 @@ static uint32_t compute_identity(const struct copy *c)
  * to the dead-letter topic, therefore cannot make the copy read its own records. */
 static bool resolve_ranges(struct copy *c)
 {
-    struct copy_checkpoint *k = &c->checkpoint;
+    struct copy_state *k = &c->state;
     const char *resume = c->options->records.resume;
     c->source.only_resolves_ranges = true;
-    if ((resume != NULL && !copy_checkpoint_load(k, resume, &c->source, &c->error)) ||
-        !start_scan(c)) {
+    if ((resume != NULL && !copy_state_load(k, resume, &c->source, &c->error)) || !start_scan(c)) {
         return false;
     }
     /* A resumed copy needs only the topic's id. */
@@ -354,13 +353,13 @@ static bool choose_partitioner(struct copy *c)
 {
     const struct record_options *r = &c->options->records;
     bool source_has_keys = false;
-    if (r->resume != NULL && !r->keep_partitions && !c->checkpoint.is_undecided) {
-        const char *name = partitioner_name(c->checkpoint.partitioner);
-        if (r->partitioner != NULL && c->choice.partitioner != c->checkpoint.partitioner) {
+    if (r->resume != NULL && !r->keep_partitions && !c->state.is_undecided) {
+        const char *name = partitioner_name(c->state.partitioner);
+        if (r->partitioner != NULL && c->choice.partitioner != c->state.partitioner) {
             return fail(
                 c, TEXT_FORMAT("the copy began with the partitioner %s; omit --partitioner", name));
         }
-        c->choice.partitioner = c->checkpoint.partitioner;
+        c->choice.partitioner = c->state.partitioner;
         text_format(c->choice.text, "partitioner: %s, as in the state file", name);
     } else if (c->choice.text[0] == '\0' && c->to.partition == ANY_PARTITION &&
                c->destination.client->partition_count > 1) {
@@ -371,14 +370,14 @@ static bool choose_partitioner(struct copy *c)
         key_scan_free(to);
         key_scan_free(from);
     }
-    c->checkpoint.is_undecided = c->choice.verdict == PARTITIONER_CONTRADICTED;
-    if (!c->checkpoint.is_undecided) {
+    c->state.is_undecided = c->choice.verdict == PARTITIONER_CONTRADICTED;
+    if (!c->state.is_undecided) {
         destination_print_partitioner(c->options, &c->choice);
     } else if (source_has_keys) { /* Otherwise on_record() stops at the first key. */
         return fail(c, TEXT_FORMAT("%.400s; choose with --partitioner or --keep-partitions",
                                    c->choice.text));
     }
-    c->checkpoint.partitioner = c->choice.partitioner;
+    c->state.partitioner = c->choice.partitioner;
     record_producer_set_partitioner(c->producer, c->choice.partitioner);
     return !has_failed(c);
 }
@@ -390,9 +389,9 @@ static bool begin_copy(struct copy *c)
     const struct topic_client *from = scanner_client(c->scanner);
     const struct topic_client *to = c->destination.client;
     const char *confirmed = o->confirm[o->confirm[1] != NULL];
-    if (o->records.keep_partitions && c->checkpoint.range_count > to->partition_count) {
+    if (o->records.keep_partitions && c->state.range_count > to->partition_count) {
         return ERR_FAIL(&c->error, false, "--keep-partitions requires %d partitions, but %s has %d",
-                        c->checkpoint.range_count, to->topic, (int)to->partition_count);
+                        c->state.range_count, to->topic, (int)to->partition_count);
     }
     if (o->dry_run) {
         return true;
@@ -407,17 +406,17 @@ static bool begin_copy(struct copy *c)
     }
     record_producer_set_source(c->producer,
                                TEXT_FORMAT("%s of cluster %s", from->topic, from->cluster_id));
-    if (!copy_checkpoint_save(&c->checkpoint, &c->source, &c->error)) {
+    if (!copy_state_save(&c->state, &c->source, &c->error)) {
         return false;
     }
-    PRINT_ERROR("copying; the state file for --continue is %s", c->checkpoint.path);
+    PRINT_ERROR("copying; the state file for --continue is %s", c->state.path);
     return true;
 }
 
 /* Prints the offsets that remain and the command that copies them. Returns false if none remain. */
 static bool print_remainder(const struct copy *c)
 {
-    const struct copy_checkpoint *k = &c->checkpoint;
+    const struct copy_state *k = &c->state;
     int count = 0;
     for (int i = 0; i < k->range_count; i++) {
         if (k->ranges[i].next < k->ranges[i].end && count++ < MAX_RANGE_LINES) {
@@ -481,10 +480,10 @@ static void print_json(const struct copy *c, const struct produce_result *r, boo
                   (json_int_t)r->produced, "unknown", (json_int_t)r->unknown, "aborted",
                   (json_int_t)c->report.counts.aborted, "expired",
                   (json_int_t)c->destination.expired, "partitioner",
-                  json_text_encode(c->choice.text[0] == '\0' || c->checkpoint.is_undecided
+                  json_text_encode(c->choice.text[0] == '\0' || c->state.is_undecided
                                        ? NULL
                                        : partitioner_name(c->choice.partitioner)),
-                  "state_file", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
+                  "state_file", json_text_encode(has_rest ? c->state.path : NULL), "error",
                   json_text_encode(has_failed(c) ? c->error.text : NULL));
     json_text_print(object, stdout);
 }
@@ -509,7 +508,7 @@ static int run_copy(struct copy *c)
     }
     bool has_rest = has_begun && !o->dry_run && print_remainder(c);
     if (has_begun && !o->dry_run && !has_rest) {
-        unlink(c->checkpoint.path);
+        unlink(c->state.path);
     }
     if (has_begun && has_failed(c)) {
         record_producer_mark_partial(c->producer);
@@ -586,7 +585,7 @@ int topic_copy_run(const struct options *o)
         context_free(&context);
     }
     record_output_finish(&c.preview);
-    copy_checkpoint_free(&c.checkpoint);
+    copy_state_free(&c.state);
     query_free(&c.source);
     query_free(&c.to);
     return status;

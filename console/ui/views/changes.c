@@ -1,7 +1,7 @@
 /* The past changes of this cluster that the change journal holds, and the objects of one change. */
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/journal/change_history.h"
+#include "console/actions/change_journal/change_list.h"
 #include "console/base/time_format.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
@@ -15,7 +15,7 @@ static bool is_incomplete(const struct change *c)
 
 static void time_value(const struct row *row, struct cell *c)
 {
-    const struct journal_entry *entry = row->owner;
+    const struct change_entry *entry = row->owner;
     text_add(c->text, "%.16s",
              time_format_local(entry->started_ms, TEXT_BUFFER)); /* Up to the minute. */
 }
@@ -34,18 +34,18 @@ static void undo_value(const struct row *row, struct cell *c)
 
 static const struct column list_columns[] = {
     {"started", 16, 16, TEXT_LEFT, 0, .value = time_value},
-    {"change", 20, 0, TEXT_LEFT, 0, .item = view_row_owner, SHOW(journal_entry, title, TEXT)},
+    {"change", 20, 0, TEXT_LEFT, 0, .item = view_row_owner, SHOW(change_entry, title, TEXT)},
     {"status", 11, 0, TEXT_LEFT, 0, .value = status_value},
     {"undo", 4, 0, TEXT_LEFT, 1, .value = undo_value},
     {"objects", 7, 0, TEXT_RIGHT, 4, SHOW(change, object_count, COUNT)},
-    {"user", 6, 20, TEXT_LEFT, 5, .item = view_row_owner, SHOW(journal_entry, user, TEXT)},
+    {"user", 6, 20, TEXT_LEFT, 5, .item = view_row_owner, SHOW(change_entry, user, TEXT)},
     {"id", 18, 19, TEXT_LEFT, 6, .value = view_show_name},
 };
 
 static void load_list(struct view *v)
 {
-    for (int i = 0; v->history != NULL && i < v->history->count; i++) {
-        const struct change *c = &v->history->changes[i];
+    for (int i = 0; v->changes != NULL && i < v->changes->count; i++) {
+        const struct change *c = &v->changes->changes[i];
         if (c->listed) {
             table_add(&v->table, (struct row){{c->entry->id, 0}, c, c->entry});
         }
@@ -56,10 +56,10 @@ DEFINE_ROW_TEST(has_problem, void, is_incomplete(it))
 
 static void list_head(const struct view *v, struct view_head *h)
 {
-    if (v->history != NULL && v->history->error.text[0] != '\0') {
-        view_head_text(h, STYLE_WARNING, v->history->error.text);
-    } else if (v->history != NULL) {
-        int older = v->history->older_count;
+    if (v->changes != NULL && v->changes->error.text[0] != '\0') {
+        view_head_text(h, STYLE_WARNING, v->changes->error.text);
+    } else if (v->changes != NULL) {
+        int older = v->changes->older_count;
         HEAD_LINE(h, STYLE_DIM, "Changes made by this user on this machine, newest first.%s",
                   older > 0 ? TEXT_FORMAT(" %d older entries are not listed.", older) : "");
     }
@@ -69,7 +69,7 @@ const struct view_ops view_changes = {
     .name = "changes",
     .rows = OBJECT_CHANGE,
     VIEW_COLUMNS(list_columns),
-    .source = SOURCE_JOURNAL,
+    .source = SOURCE_CHANGES,
     .load = load_list,
     .has_problem = has_problem,
     .opens = VIEW_CHANGE,
@@ -94,7 +94,7 @@ static void object_value(const struct row *row, struct cell *c)
 static void describe_state(const struct row *row, bool after, struct cell *c)
 {
     const struct action_row *r = row->item;
-    const struct journal_entry *entry = row->owner;
+    const struct change_entry *entry = row->owner;
     if (r == NULL) {
         return;
     }
@@ -150,10 +150,10 @@ static const struct column detail_columns[] = {
 
 static void load_details(struct view *v)
 {
-    if (v->history == NULL || v->history->count == 0) {
+    if (v->changes == NULL || v->changes->count == 0) {
         return;
     }
-    const struct journal_entry *r = v->history->changes[0].entry;
+    const struct change_entry *r = v->changes->changes[0].entry;
     for (int i = 0; i < r->omission_count; i++) {
         table_add(&v->table,
                   (struct row){{r->omissions[i].name, r->row_count + i}, NULL, &r->omissions[i]});
@@ -167,12 +167,12 @@ DEFINE_ROW_TEST(is_not_applied, struct action_row, it == NULL || it->state == AC
 
 static void details_head(const struct view *v, struct view_head *h)
 {
-    if (v->history == NULL || v->history->count == 0) {
+    if (v->changes == NULL || v->changes->count == 0) {
         list_head(v, h);
         return;
     }
-    const struct change *c = &v->history->changes[0];
-    const struct journal_entry *r = c->entry;
+    const struct change *c = &v->changes->changes[0];
+    const struct change_entry *r = c->entry;
     const char *obstacle = change_undo_obstacle(c);
     HEAD_LINE(h, STYLE_TITLE, "%s", r->title);
     HEAD_LINE(h, STYLE_NORMAL, "started %s by %s on cluster %s",
@@ -193,7 +193,7 @@ const struct view_ops view_change = {
     .object = OBJECT_CHANGE,
     .tab = VIEW_CHANGES,
     VIEW_COLUMNS(detail_columns),
-    .source = SOURCE_JOURNAL,
+    .source = SOURCE_CHANGES,
     .load = load_details,
     .has_problem = is_not_applied,
     .head = details_head,

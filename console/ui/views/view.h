@@ -141,7 +141,7 @@ struct view_contexts {
     int count;
 };
 
-struct change_history;
+struct change_list;
 
 struct view {
     enum view_id id;
@@ -183,8 +183,8 @@ struct view {
     struct registry_reader *registry; /* Borrowed; NULL until registry_session.h sets it. */
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
-    struct change_history *history; /* Owned; NULL until view_read_changes() has run. */
-    const struct grammar *grammar;  /* The commands that the help view lists; borrowed. */
+    struct change_list *changes;   /* Owned; NULL until view_read_changes() has run. */
+    const struct grammar *grammar; /* The commands that the help view lists; borrowed. */
 };
 
 /* Where the rows of a view come from. The application supplies each source. */
@@ -193,7 +193,7 @@ enum view_source {
     SOURCE_HISTORY,  /* The snapshot's events, for the range in view_target.events. */
     SOURCE_RECORDS,  /* view.records or view.message */
     SOURCE_REGISTRY, /* view.registry */
-    SOURCE_JOURNAL,  /* view.history */
+    SOURCE_CHANGES,  /* view.changes */
     SOURCE_CONTEXTS, /* view.contexts */
     SOURCE_GRAMMAR   /* view.grammar and the key table; the rows depend on the filter. */
 };

@@ -1,7 +1,7 @@
 /* An open view: its rows and its title, and the functions that the views share. */
 #include "console/ui/views/view.h"
 
-#include "console/actions/journal/change_history.h"
+#include "console/actions/change_journal/change_list.h"
 #include "console/cluster/registry_api.h"
 #include "console/model/text/causes.h"
 #include "console/model/health/health.h"
@@ -115,10 +115,10 @@ void view_free(struct view *v)
     model_unref(v->model);
     free_row_data(v);
     mem_free(v->keys);
-    if (v->history != NULL) {
-        change_history_free(v->history);
+    if (v->changes != NULL) {
+        change_list_free(v->changes);
     }
-    mem_free(v->history);
+    mem_free(v->changes);
     record_list_unref(v->records);
     mem_free(v->message);
     mem_free(v->partitioner);
@@ -194,8 +194,8 @@ void view_read_changes(struct view *v)
 {
     const char *cluster_id = v->model == NULL ? NULL : v->model->cluster_id;
     table_release_rows(&v->table);
-    v->history = v->history != NULL ? v->history : mem_zalloc(sizeof *v->history);
-    change_history_update(v->history, cluster_id, v->scope.change);
+    v->changes = v->changes != NULL ? v->changes : mem_zalloc(sizeof *v->changes);
+    change_list_update(v->changes, cluster_id, v->scope.change);
     view_reload(v);
 }
 

@@ -16,7 +16,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/derive.h"
@@ -579,7 +579,7 @@ static void test_config_undo(void **state)
         {.topic = "retention.ms", .from_text = "5", .to_text = "1000"},
         {.topic = "fixed", .from_text = "3", .to_text = "3", .skip_reason = "unchanged"},
         {.topic = "cleanup.policy", .to_text = "compact"}};
-    struct journal_entry *r = journal_entry_new();
+    struct change_entry *r = change_entry_new();
     r->kind = "config";
     r->topic = "orders";
     r->reversible = true;

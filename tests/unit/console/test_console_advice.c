@@ -5,8 +5,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/journal/journal.h"
-#include "console/actions/journal/journal_notices.h"
+#include "console/actions/change_journal/change_journal.h"
+#include "console/actions/change_journal/change_notices.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/base/advice.h"
 #include "console/model/derive.h"
@@ -18,7 +18,7 @@
 
 static struct cluster_state cluster;
 static struct action action;
-static struct journal *journal;
+static struct change_journal *journal;
 static struct err_text why;
 
 /* Twelve partitions are on brokers 2 and 1, and broker 4 is empty. */
@@ -26,7 +26,7 @@ static int setup(void **state)
 {
     (void)state;
     state_dir_create();
-    journal = journal_new();
+    journal = change_journal_new();
     bulk_init(&cluster, 12);
     cluster.absent = 3;
     cluster.min_isr = 1;
@@ -40,19 +40,19 @@ static int teardown(void **state)
 {
     (void)state;
     action_free(&action);
-    journal_free(journal);
+    change_journal_free(journal);
     return state_dir_remove();
 }
 
 static void poll_cluster(void)
 {
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
-    journal_write_outcome(journal, &action);
+    change_journal_write_outcome(journal, &action);
 }
 
 static void send_batch(void)
 {
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     bulk_apply_batch(&cluster, &action);
     action_on_response(&action, &(struct action_response){.why = ""}, RESPONSE_MS);
 }
@@ -85,16 +85,16 @@ static void start(const struct action_ops *ops, const char *argument)
 static bool health_says(const char *text)
 {
     static struct model_cause causes[MODEL_MAX_CAUSES];
-    struct journal_notices notices = {0};
+    struct change_notices notices = {0};
     const struct model *polled = bulk_snapshot(&cluster);
     struct model *m = model_copy(polled);
     bool found = false;
-    journal_notices_apply(&notices, m);
+    change_notices_apply(&notices, m);
     model_freeze(m);
     for (int i = model_causes(m, causes) - 1; i >= 0; i--) {
         found |= strstr(TEXT_FORMAT("%s; %s", causes[i].what, causes[i].remedy), text) != NULL;
     }
-    journal_notices_free(&notices);
+    change_notices_free(&notices);
     model_unref(m);
     model_unref(polled);
     return found;
@@ -152,8 +152,8 @@ static void test_interrupted_drain(void **state)
     run_until_done(ACTION_BATCH_COPIES);
     const char *id = TEXT_FORMAT("%s", action.entry_id);
     assert_false(health_says("interrupted"));
-    journal_free(journal);
-    journal = journal_new();
+    change_journal_free(journal);
+    journal = change_journal_new();
     assert_true(health_says(
         TEXT_FORMAT("at 10 of 12 partitions; to continue: barnabas change continue %s;", id)));
 

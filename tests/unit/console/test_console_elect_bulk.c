@@ -9,7 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/elect_leaders.h"
 #include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
@@ -289,9 +289,9 @@ static void test_election_not_needed_is_success(void **state)
 
 /* Builds the saved record of a leader election for two partitions, as the console would load it to
  * resume the election. */
-static struct journal_entry *written(const char *kind)
+static struct change_entry *written(const char *kind)
 {
-    struct journal_entry *r = journal_entry_new();
+    struct change_entry *r = change_entry_new();
     r->kind = kind;
     r->phases = 1u << ACTION_PHASE_LEADERS;
     r->rows = arena_array(&r->arena, 2, sizeof *r->rows);
@@ -316,7 +316,7 @@ static void test_elections_are_resumed(void **state)
     assert_true(panel_contains(&a, "a-1  leader 1 -> 2"));
     assert_true(a.plan.possible);
     action_free(&a);
-    struct journal_entry *r = written("elect-many");
+    struct change_entry *r = written("elect-many");
     /* Edit the saved election so that it names broker 3, which is not the partition's preferred
      * leader. Resuming the election must then skip that partition. */
     r->rows[0].after = 3;
@@ -327,7 +327,7 @@ static void test_elections_are_resumed(void **state)
     action_free(&a);
     r = written("unclean-elect"); /* An unclean election is never resumed. */
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
-    journal_entry_free(r);
+    change_entry_free(r);
     model_unref(m);
 }
 

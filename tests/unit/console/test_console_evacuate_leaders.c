@@ -11,7 +11,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/metadata.h"
 #include "console/actions/action_executor.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/replica_logs.h"
 #include "console/app/command_table.h"
@@ -452,7 +452,7 @@ static void respond_with_cluster_id(const char *cluster_id)
 static void test_request_is_journaled_before_sending(void **state)
 {
     (void)state;
-    struct journal *journal = journal_new();
+    struct change_journal *journal = change_journal_new();
     state_dir_create();
     setenv("XDG_STATE_HOME", "/dev/null/nowhere", 1);
     sent_count = 0;
@@ -471,7 +471,7 @@ static void test_request_is_journaled_before_sending(void **state)
     assert_int_equal(sent_count, 1);
     assert_int_equal(action.result, ACTION_NOT_SENT);
     assert_true(panel_contains(&action, "now points to a different cluster"));
-    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    assert_null(change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     action_free(&action);
     evacuate(1);
     executor_advance(&executor);
@@ -485,10 +485,10 @@ static void test_request_is_journaled_before_sending(void **state)
     sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     executor_advance(&executor);
     assert_int_equal(action.result, ACTION_UNKNOWN);
-    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct change_entry *r = change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r); /* The evacuation is saved as unfinished, so the user can resume it. */
     assert_string_equal(r->id, action.entry_id);
-    journal_entry_free(r);
+    change_entry_free(r);
     action_free(&action);
     evacuate(1);
     executor_advance(&executor);
@@ -497,7 +497,7 @@ static void test_request_is_journaled_before_sending(void **state)
     respond_with_cluster_id("5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(sent_count, 4);
     executor_free(&executor);
-    journal_free(journal);
+    change_journal_free(journal);
     assert_int_equal(state_dir_remove(), 0);
 }
 

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/draft.h"
@@ -263,7 +263,7 @@ static void show_every_kind(void)
     model_unref(m);
     keys(":topic create new 1 1\n");
     ui.action.state = ACTION_READY;
-    assert_int_equal(journal_write_request(ui.journal, &ui.action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(ui.journal, &ui.action, &why), ERR_NONE);
     action_free(&ui.action);
 }
 
@@ -300,7 +300,7 @@ static void test_every_view_is_reached(UNUSED void **state)
     char directory[] = "/tmp/barnabas-finder-XXXXXX";
     assert_non_null(mkdtemp(directory));
     setenv("XDG_STATE_HOME", directory, 1);
-    ui.journal = journal_new();
+    ui.journal = change_journal_new();
     show_every_kind();
     for (enum view_id id = 0; id < VIEW_COUNT; id++) {
         keys(id == VIEW_QUORUM ? ":tokens\n" : ":quorum\n");
@@ -317,7 +317,7 @@ static void test_every_view_is_reached(UNUSED void **state)
             fail_msg(":%s did not open %s: %s", ui.prompt.text, view_ops_of(id)->name, ui.message);
         }
     }
-    journal_free(ui.journal);
+    change_journal_free(ui.journal);
     assert_int_equal(system(TEXT_FORMAT("rm -r %s", directory)), 0);
 }
 

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/app/command_table.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/storage/backup.h"
@@ -25,7 +25,7 @@
 enum { MAX_ROWS = 512 };
 #define CHANGE_ID "20260101-000000-1"
 
-static struct journal *journal;
+static struct change_journal *journal;
 static bool has_stopped_broker;
 
 static void press(int key)
@@ -411,7 +411,7 @@ TEST_MAIN()
         TEST(test_the_menu_scrolls_and_takes_clicks_and_shortcuts),
     };
     setenv("XDG_STATE_HOME", "/nonexistent", 1);
-    journal = journal_new();
+    journal = change_journal_new();
     screen = screen_open_headless(THEME_MONO, 24, 80);
     int failed = cmocka_run_group_tests(tables, NULL, NULL);
     failed += cmocka_run_group_tests(screens, NULL, NULL);
@@ -419,6 +419,6 @@ TEST_MAIN()
     screen = screen_open_headless(THEME_MONO, UI_MIN_ROWS, UI_MIN_COLUMNS);
     failed += cmocka_run_group_tests(screens, NULL, NULL);
     screen_close(screen);
-    journal_free(journal);
+    change_journal_free(journal);
     return failed;
 }

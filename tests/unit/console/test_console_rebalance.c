@@ -8,7 +8,7 @@
 
 #include "common/base/mem.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/kinds/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
@@ -270,12 +270,12 @@ static void test_restore_without_a_journal_entry(void **state)
     preview(&action_spread, "4"); /* Other plans leave an evacuated broker without leaders. */
     assert_int_equal(action.plan.loads[1].after.leaders, 0);
     action_free(&action);
-    struct journal *journal = journal_new();
+    struct change_journal *journal = change_journal_new();
     state_dir_create();
     spec = spec_of(&action_restore, "2");
     spec.journal = journal;
     bulk_confirm(&cluster, &action, &spec);
-    journal_free(journal);
+    change_journal_free(journal);
     state_dir_remove();
     assert_true(panel_contains(&action, "No active evacuation of broker 2 is recorded"));
     assert_int_equal(action.plan.change_count, 4);

@@ -12,7 +12,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/offset_delete.h"
 #include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/groups/offsets_csv.h"
 #include "tests/support/test_main.h"
@@ -124,7 +124,7 @@ static void test_reset_cannot_be_resumed(void **state)
     (void)state;
     struct action_spec spec;
     struct err_text why;
-    struct journal_entry *r = journal_entry_new();
+    struct change_entry *r = change_entry_new();
     r->kind = "reset";
     r->group = "readers";
     r->reversible = true;
@@ -140,7 +140,7 @@ static void open_undo(struct action *a, uint64_t topic_id, int64_t old_offset)
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(defaults);
-    struct journal_entry *r = journal_entry_new();
+    struct change_entry *r = change_entry_new();
     r->kind = "reset";
     r->group = "readers";
     r->cluster_id = "5L6g3nShT-eMCtK--X86sw";

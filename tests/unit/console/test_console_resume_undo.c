@@ -11,7 +11,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/app/command_table.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/ui/commands.h"
@@ -24,7 +24,7 @@ static const char fake_cluster_id[] = "5L6g3nShT-eMCtK--X86sw";
 static const struct action_response success = {.why = ""};
 static struct cluster_state cluster;
 static struct action action;
-static struct journal *journal;
+static struct change_journal *journal;
 static struct err_text why;
 
 static int setup(void **state)
@@ -33,7 +33,7 @@ static int setup(void **state)
     state_dir_create();
     bulk_init(&cluster, 9);
     memset(&action, 0, sizeof action);
-    journal = journal_new();
+    journal = change_journal_new();
     return 0;
 }
 
@@ -41,7 +41,7 @@ static int teardown(void **state)
 {
     (void)state;
     action_free(&action);
-    journal_free(journal);
+    change_journal_free(journal);
     return state_dir_remove();
 }
 
@@ -54,18 +54,18 @@ static void evacuate(void)
 
 static void reply(const struct action_response *with)
 {
-    journal_write_response(journal, &action, with);
+    change_journal_write_response(journal, &action, with);
     action_on_response(&action, with, RESPONSE_MS);
-    journal_write_outcome(journal, &action);
+    change_journal_write_outcome(journal, &action);
 }
 
 static void step(void)
 {
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     bulk_apply_batch(&cluster, &action);
     reply(&success);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
-    journal_write_outcome(journal, &action);
+    change_journal_write_outcome(journal, &action);
 }
 
 static void run(void)
@@ -76,7 +76,7 @@ static void run(void)
     assert_int_equal(action.result, ACTION_DONE);
 }
 
-static struct action_spec parse_spec(struct journal_entry *entry, bool back)
+static struct action_spec parse_spec(struct change_entry *entry, bool back)
 {
     struct action_spec spec;
     assert_non_null(entry);
@@ -86,8 +86,8 @@ static struct action_spec parse_spec(struct journal_entry *entry, bool back)
 
 static void replay(const char *id, bool back)
 {
-    struct journal_entry *entry = NULL;
-    assert_int_equal(journal_load(journal, id, &entry, &why), ERR_NONE);
+    struct change_entry *entry = NULL;
+    assert_int_equal(change_journal_load(journal, id, &entry, &why), ERR_NONE);
     struct action_spec spec = parse_spec(entry, back);
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
@@ -103,19 +103,19 @@ static void test_failed_resume_stays_resumable(void **state)
     evacuate();
     step();
     step();
-    journal_free(journal); /* Simulate a console crash. */
-    journal = journal_new();
+    change_journal_free(journal); /* Simulate a console crash. */
+    journal = change_journal_new();
     replay("last", false);
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
     reply(&refused);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    struct journal_entry *r = journal_find_unfinished(journal, fake_cluster_id);
+    struct change_entry *r = change_journal_find_unfinished(journal, fake_cluster_id);
     assert_non_null(r);
-    journal_entry_free(r);
-    r = journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1);
+    change_entry_free(r);
+    r = change_journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1);
     assert_non_null(r);
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* An evacuation that was undone and then run again can be undone a second time. */
@@ -128,12 +128,12 @@ static void test_undo_after_redo(void **state)
     snprintf(id, sizeof id, "%s", action.entry_id);
     replay(id, true);
     run();
-    assert_null(journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1));
+    assert_null(change_journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1));
     replay(id, false);
     run();
-    struct journal_entry *r = journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1);
+    struct change_entry *r = change_journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1);
     assert_non_null(r);
-    journal_entry_free(r);
+    change_entry_free(r);
     replay(id, true);
     run();
     assert_int_equal(cluster.p[0].leader, 1);
@@ -144,7 +144,7 @@ static void test_undo_after_redo(void **state)
 static void test_running_action_cannot_be_undone(void **state)
 {
     char id[ACTION_ENTRY_ID_BYTES];
-    struct journal *other = journal;
+    struct change_journal *other = journal;
     struct action running;
     (void)state;
     bulk_init(&cluster, 180);
@@ -154,12 +154,12 @@ static void test_running_action_cannot_be_undone(void **state)
     running = action;
     memset(&action, 0, sizeof action);
     snprintf(id, sizeof id, "%s", running.entry_id);
-    journal = journal_new();
+    journal = change_journal_new();
     replay(id, true);
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_BUSY);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_BUSY);
     assert_non_null(strstr(why.text, "is running in another barnabas process"));
-    journal_free(other);
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    change_journal_free(other);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_free(&running);
 }
 
@@ -198,7 +198,7 @@ static void test_obsolete_evacuation_is_ignored(void **state)
  * first. Undoing it now copies data, so the user must confirm again. */
 static void test_completed_reassignment_changes_undo_plan(void **state)
 {
-    struct journal_entry *entry = NULL;
+    struct change_entry *entry = NULL;
     struct action_spec spec;
     (void)state;
     cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {1, 2}};
@@ -206,7 +206,7 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
     bulk_confirm(&cluster, &action, &spec);
     step();
     action_free(&action);
-    assert_int_equal(journal_load(journal, "last", &entry, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &entry, &why), ERR_NONE);
     spec = parse_spec(entry, true);
     cluster.p[0] =
         (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1, .joining = 4};
@@ -224,25 +224,25 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
 /* A new action must not append to the plan file of the previous one. */
 static void test_each_action_gets_own_entry(void **state)
 {
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     char id[ACTION_ENTRY_ID_BYTES];
     (void)state;
     evacuate();
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     snprintf(id, sizeof id, "%s", action.entry_id);
     /* Close the evacuation before its outcome has been written to the change journal. */
     action.state = ACTION_CLOSED;
-    action_offer_resume(&action, journal_entry_new(), NULL);
-    journal_write_outcome(journal, &action);
+    action_offer_resume(&action, change_entry_new(), NULL);
+    change_journal_write_outcome(journal, &action);
     action_free(&action);
-    journal_write_outcome(journal, &action);
+    change_journal_write_outcome(journal, &action);
     evacuate();
     run();
     assert_string_not_equal(action.entry_id, "");
     assert_string_not_equal(action.entry_id, id);
-    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, id, &r, &why), ERR_NONE);
     assert_string_equal(r->status, "");
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* A broker config inherited from the properties file must be saved as "not set". Otherwise undo
@@ -277,9 +277,9 @@ static void test_resume_keeps_batch_size(void **state)
     bulk_confirm(&cluster, &action, &spec);
     int batch_size = action.batch.to;
     assert_true(batch_size < ACTION_BATCH_ROWS);
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    journal_free(journal);
-    journal = journal_new();
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
+    change_journal_free(journal);
+    journal = change_journal_new();
     replay("last", false);
     assert_int_equal(action.batch.to, batch_size);
 }
@@ -291,26 +291,26 @@ static void test_last_skips_unsent_actions(void **state)
     static const struct action_response refused = {
         .error = ERR_REFUSED, .why = "refused", .not_sent = true};
     char id[ACTION_ENTRY_ID_BYTES];
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     (void)state;
     evacuate();
     run();
     snprintf(id, sizeof id, "%s", action.entry_id);
     replay("last", true);
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
     reply(&refused);
     assert_string_not_equal(action.entry_id, id);
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_string_equal(r->id, id);
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* An offset reset that the broker rejected cannot be undone: restoring the saved offsets would
  * rewind a group that has consumed more since. */
 static void test_rejected_reset_cannot_be_undone(void **state)
 {
-    struct journal_entry *entry = journal_entry_new();
+    struct change_entry *entry = change_entry_new();
     struct action_row row = {.topic = "orders", .before = 100, .after = 0};
     struct action_spec spec;
     (void)state;
@@ -327,7 +327,7 @@ static void test_rejected_reset_cannot_be_undone(void **state)
     entry->status = "nothing was changed";
     assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "changed nothing"));
-    journal_entry_free(entry);
+    change_entry_free(entry);
 }
 
 static void assert_partition(int index, int32_t leader, const int32_t replicas[3])
@@ -352,8 +352,8 @@ static void test_undo_restores_a_leader_that_was_not_preferred(void **state)
             step();
         }
         if (action.state != ACTION_OUTCOME) {
-            journal_free(journal);
-            journal = journal_new();
+            change_journal_free(journal);
+            journal = change_journal_new();
             replay("last", false);
         }
         run();
@@ -378,19 +378,19 @@ static void test_a_partly_failed_deletion_records_its_failed_rows(UNUSED void **
     ops.plan = plan_backed_up_topics;
     ops.is_fresh = NULL;
     bulk_confirm(&cluster, &action, &(struct action_spec){.ops = &ops, .broker = MODEL_NO_BROKER});
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
     reply(&(struct action_response){.why = "",
                                     .code = KAFKA_TOPIC_AUTHORIZATION_FAILED,
                                     .done = 1,
                                     .failed = (bool[]){false, true}});
     assert_false(action_resumable(&action));
-    struct journal_entry *entry = NULL;
-    assert_int_equal(journal_load(journal, "last", &entry, &why), ERR_NONE);
+    struct change_entry *entry = NULL;
+    assert_int_equal(change_journal_load(journal, "last", &entry, &why), ERR_NONE);
     assert_string_equal(entry->status, "partly done");
     assert_int_not_equal(entry->rows[0].state, ACTION_ROW_FAILED);
     assert_int_equal(entry->rows[1].state, ACTION_ROW_FAILED);
-    journal_entry_free(entry);
+    change_entry_free(entry);
 }
 
 static void test_partial_undo_can_be_repeated(void **state)
@@ -410,7 +410,7 @@ static void test_partial_undo_can_be_repeated(void **state)
     assert_string_equal(action.advice,
                         "orders-3  left out: the target leader is not in the ISR (broker 1).");
     assert_false(action_resumable(&action));
-    assert_null(journal_find_unfinished(journal, fake_cluster_id));
+    assert_null(change_journal_find_unfinished(journal, fake_cluster_id));
     cluster.p[3].out_of_sync = 0;
     replay(id, true);
     run();

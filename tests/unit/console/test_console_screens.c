@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/term/screen.h"
@@ -44,7 +44,7 @@ static void test_progress_names_the_topic(void **state)
 
 static void offer_resume(void)
 {
-    struct journal_entry *record = journal_entry_new();
+    struct change_entry *record = change_entry_new();
     snprintf(record->id, sizeof record->id, "20261123-065131-00");
     record->title = "Evacuate the leaders of broker 1";
     record->user = "anna";
@@ -441,7 +441,7 @@ static void test_interrupted_change_is_offered(void **state)
 {
     (void)state;
     setenv("XDG_STATE_HOME", "/nonexistent", 1);
-    ui.journal = journal_new();
+    ui.journal = change_journal_new();
     ui_show(&ui, model);
     offer_resume();
     keys("c");
@@ -457,7 +457,7 @@ static void test_interrupted_change_is_offered(void **state)
     keys(":broker return-leaders 2\n");
     assert_string_equal(ui.action.plan.title, "Restore an even share of leaders to broker 2");
     keys("n");
-    journal_free(ui.journal);
+    change_journal_free(ui.journal);
     keys(":broker evacuate x\n4:broker evacuate\n");
     assert_true(shows("broker evacuate needs BROKER"));
 }

@@ -49,8 +49,8 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     scope->parts |= 1u << MODEL_RESTORES |
                     (unsigned)(spec->ops == &action_backup_restore) << MODEL_ACLS |
-                    (unsigned)spec->recovery.with_policies << MODEL_POLICIES |
-                    (unsigned)spec->recovery.with_quotas << MODEL_QUOTAS;
+                    (unsigned)spec->restore.with_policies << MODEL_POLICIES |
+                    (unsigned)spec->restore.with_quotas << MODEL_QUOTAS;
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
@@ -108,7 +108,7 @@ static void query_catalog(struct action_query *q, const struct action_spec *spec
         return;
     }
     c->arena = &q->action->spec.arena;
-    c->options = spec->recovery;
+    c->options = spec->restore;
     c->previews_restore = true;
     ITEMS_NEW(c->arena, c->request.configs, s->configs.count);
     for (int i = 0; i < s->configs.count; i++) {
@@ -155,7 +155,7 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
 }
 
 /* Returns true if a partition has a problem that the options do not accept. */
-static bool leave_out_if_unusable(struct action_plan *plan, const struct recovery_options *o,
+static bool leave_out_if_unusable(struct action_plan *plan, const struct restore_options *o,
                                   const struct catalog_topic *t, const char *name)
 {
     FOR_EACH_ITEM(p, t->partitions) {
@@ -176,7 +176,7 @@ static bool leave_out_if_unusable(struct action_plan *plan, const struct recover
 static bool plan_topic(struct action_plan *plan, const struct catalog *c, const struct model *m,
                        const struct catalog_topic *t)
 {
-    const struct recovery_options *o = &c->options;
+    const struct restore_options *o = &c->options;
     const char *name = o->new_name != NULL ? o->new_name : t->name;
     const struct model_restore *earlier = backup_find_restore(m, name);
     const struct model_topic *live = model_find_topic(m, name);
@@ -330,7 +330,7 @@ static void send_step(struct admin_request *r, struct step *s)
         admin_request_prepare(r, s->api_key,
                               restores ? build_restore(r, s->spec->data, &rows[from])
                                        : arena_dup(&r->arena, &take_over, sizeof take_over));
-    request.timeout_ms = RECOVERY_TIMEOUT_MS;
+    request.timeout_ms = RESTORE_TIMEOUT_MS;
     request.min_version = restores; /* A broker that has only version 0 ignores the options. */
     admin_client_send(r->client, cluster_any(), &request);
 }
@@ -436,7 +436,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
             text_add(now, "topic %s is not restored yet", TEXT_SAFE(row->detail));
             return true;
         }
-        if (r != NULL && r->has_omission && a->spec.recovery.on_gap != RESTORE_GAP_FAIL &&
+        if (r != NULL && r->has_omission && a->spec.restore.on_gap != RESTORE_GAP_FAIL &&
             now[0] == '\0') {
             text_add(now, "--on-gap has left out records; ");
         }
@@ -509,7 +509,7 @@ static void read_owner(struct action_query *q, const void *response, void *item)
 {
     struct describe_backup_request *body = item;
     const struct describe_backup_response *page =
-        recovery_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
+        restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
     for (int i = 0; page != NULL && i < page->clusters.count; i++) {
         q->data = page->clusters.items[i].is_owner ? &page->clusters.items[i] : q->data;
     }

@@ -25,7 +25,7 @@ struct purge_progress {
 
 static int64_t purge_before_ms(const struct action_spec *spec)
 {
-    return spec->recovery.before_ms > 0 ? spec->recovery.before_ms : INT64_MAX;
+    return spec->restore.before_ms > 0 ? spec->restore.before_ms : INT64_MAX;
 }
 
 static void read_points(struct action_query *q, const void *response, void *item)
@@ -40,7 +40,7 @@ static void read_points(struct action_query *q, const void *response, void *item
 static void read_validation(struct action_query *q, const void *response, void *item)
 {
     struct purge_query *p = item;
-    p->response = recovery_copy_response(WIRE_PURGE_BACKUP, response, &q->arena, &q->error);
+    p->response = restore_api_copy_response(WIRE_PURGE_BACKUP, response, &q->arena, &q->error);
     if (p->response != NULL) {
         read_points(q, NULL, &p->catalog);
     }
@@ -141,8 +141,8 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
         row->data = arena_strdup(&plan->arena, points);
     }
     PLAN_DETAIL(plan, "before", "%s",
-                spec->recovery.before_ms > 0
-                    ? time_format_local(spec->recovery.before_ms, TEXT_BUFFER)
+                spec->restore.before_ms > 0
+                    ? time_format_local(spec->restore.before_ms, TEXT_BUFFER)
                     : "now");
     PLAN_DETAIL(plan, "keeps", "the newest point, with every segment that the log still uses");
     if (p->response->borrowers.size > 0) {

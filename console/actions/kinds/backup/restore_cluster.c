@@ -25,7 +25,7 @@ static void read_blocks(struct action_query *q, const void *response, void *item
 {
     struct cluster_state *state = item;
     state->blocks =
-        recovery_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
+        restore_api_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
 }
 
 static void read_defaults(struct action_query *q, const void *response, void *item)

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "console/actions/kinds/resource_requests.h"
-#include "console/cluster/recovery_api.h"
+#include "console/cluster/restore_api.h"
 
 struct action_query;
 struct action_row;

@@ -2,7 +2,7 @@
  * overrides, new readers and writers, expired records and borrowed objects. */
 #pragma once
 
-#include "console/cluster/recovery_api.h"
+#include "console/cluster/restore_api.h"
 
 struct action_plan;
 

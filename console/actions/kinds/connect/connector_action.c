@@ -9,7 +9,7 @@
 #include "common/secrets/read_file.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_rest.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"

@@ -3,7 +3,7 @@
 #include "common/regex/java_regex.h"
 #include "console/actions/engine/action_rest.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connect/connector_action.h"
 #include "console/actions/kinds/kinds.h"

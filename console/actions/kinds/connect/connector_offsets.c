@@ -5,7 +5,7 @@
  * so requests and the change journal keep the key order in which the worker lists it. */
 #include "console/actions/engine/action_rest.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connect/connector_action.h"
 #include "console/actions/kinds/kinds.h"

@@ -13,7 +13,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_rest.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connect/connector_action.h"
 #include "console/cluster/config/connect_config.h"

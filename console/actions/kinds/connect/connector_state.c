@@ -1,5 +1,5 @@
 /* Restarts (KIP-745), pauses, stops (KIP-875) and resumes a connector. */
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connect/connector_action.h"
 #include "console/actions/kinds/connect/connector_set.h"

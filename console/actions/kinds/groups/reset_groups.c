@@ -6,7 +6,7 @@
 #include <fnmatch.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/groups/offsets_csv.h"
@@ -81,7 +81,7 @@ static bool narrow_spec(struct action_spec *one, const struct action_spec *spec,
     one->data = reset;
     reset->list = offset_list_of_group(reset->list, group);
     if (spec->undo) {
-        struct journal_entry *entry = one->entry = arena_dup(arena, spec->entry, sizeof *entry);
+        struct change_entry *entry = one->entry = arena_dup(arena, spec->entry, sizeof *entry);
         entry->row_count = 0;
         for (int i = spec->entry->row_count - 1; i >= 0; i--) {
             if (str_equal(spec->entry->rows[i].group, group)) {

@@ -12,7 +12,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_groups.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/groups/committed_offsets.h"
@@ -343,7 +343,7 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
 
 static void add_undo_rows(struct planner *pl)
 {
-    const struct journal_entry *entry = pl->spec->entry;
+    const struct change_entry *entry = pl->spec->entry;
     pl->plan->rows =
         arena_array(&pl->plan->arena, (size_t)entry->row_count + 1, sizeof *pl->plan->rows);
     FOR_EACH(row, entry->rows, entry->row_count) {

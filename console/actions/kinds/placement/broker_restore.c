@@ -1,23 +1,23 @@
 /* Moves leaderships back to a broker by undoing its evacuation. If the change journal has none, as
  * when another operator evacuated the broker, the broker gets an even share of leaders instead. */
 #include "console/actions/engine/intent.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/rebalance.h"
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
     const char *cluster_id = text_or(m->cluster_id, "");
-    struct journal_entry *entry =
-        journal_find_in_effect(spec->journal, cluster_id, "evacuate", spec->broker);
+    struct change_entry *entry =
+        change_journal_find_in_effect(spec->journal, cluster_id, "evacuate", spec->broker);
     if (entry == NULL || entry->row_count == 0) {
-        journal_entry_free(entry);
+        change_entry_free(entry);
         return ERR_NONE;
     }
     action_spec_free(spec);
     enum err e = action_spec_replay(spec, entry, true, text);
     if (e != ERR_NONE) {
-        journal_entry_free(entry);
+        change_entry_free(entry);
     }
     spec->ends_maintenance = true;
     return e;

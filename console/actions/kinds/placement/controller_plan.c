@@ -22,7 +22,7 @@ static void read_response(struct action_query *q, const void *body, void *item)
     if (code == KAFKA_INVALID_REQUEST || code == KAFKA_INVALID_REPLICATION_FACTOR) {
         out->refusal = wire_str_dup(arena, response->error_message);
     } else if (code == KAFKA_NONE && response->preview.state == HEALING_PREVIEW_READY) {
-        response = recovery_copy_response(WIRE_ALTER_SELF_HEALING, body, arena, &q->error);
+        response = restore_api_copy_response(WIRE_ALTER_SELF_HEALING, body, arena, &q->error);
         out->preview = &response->preview;
     }
 }

@@ -9,7 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_replica_log_dirs.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/snapshot/storage/dir_contents.h"
@@ -135,7 +135,7 @@ static bool plan_emptying(struct planner *p, const struct action_spec *spec, str
     return true;
 }
 
-static void plan_replay(struct planner *p, const struct journal_entry *entry, bool undo)
+static void plan_replay(struct planner *p, const struct change_entry *entry, bool undo)
 {
     action_resource_begin(p->plan, entry->row_count + 1);
     FOR_EACH(old, entry->rows, entry->row_count) {

@@ -7,7 +7,7 @@
 
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/intent.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/undo.h"
 #include "console/model/snapshot/healing.h"
@@ -49,7 +49,7 @@ static int64_t target_leader(const struct action_spec *spec, const struct action
 
 /* Returns true if the partition has the assignment from before, during or after the change. A
  * reassignment in progress must be that of the change itself. */
-static bool has_expected_replicas(struct action_plan *plan, const struct journal_entry *entry,
+static bool has_expected_replicas(struct action_plan *plan, const struct change_entry *entry,
                                   const struct action_row *original,
                                   const struct model_partition *p)
 {
@@ -135,7 +135,7 @@ static bool was_elected_since(const struct action_row *original, const struct ac
            row->before == original->to_replicas.ids[0] && row->before != row->to_replicas.ids[0];
 }
 
-static bool has_dirs(const struct journal_entry *entry)
+static bool has_dirs(const struct change_entry *entry)
 {
     return ARRAY_ANY(row, entry->rows, entry->row_count, row->dir_count > 0);
 }
@@ -239,7 +239,7 @@ static void validate(struct action_plan *plan, int total)
     }
 }
 
-static void undo_intent(struct action_plan *plan, const struct journal_entry *entry,
+static void undo_intent(struct action_plan *plan, const struct change_entry *entry,
                         const struct model *m)
 {
     const struct model_goal *g = model_find_goal(m, entry->healing.trigger, entry->broker);
@@ -263,7 +263,7 @@ static void undo_intent(struct action_plan *plan, const struct journal_entry *en
 static void replay_healing(struct action_plan *plan, const struct action_spec *spec,
                            const struct model *m)
 {
-    const struct journal_entry *entry = spec->entry;
+    const struct change_entry *entry = spec->entry;
     const struct model_broker *b = model_find_broker(m, spec->broker);
     enum healing_operation operation =
         spec->ends_maintenance ? HEALING_BEGIN_MAINTENANCE : entry->healing.operation;
@@ -282,7 +282,7 @@ static void replay_healing(struct action_plan *plan, const struct action_spec *s
 bool partition_replay_plan(struct action_plan *plan, const struct action_spec *spec,
                            const struct model *m, UNUSED struct err_text *text)
 {
-    const struct journal_entry *entry = spec->entry;
+    const struct change_entry *entry = spec->entry;
     text_add(plan->title, "%s", TEXT_SAFE(entry->title));
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
     if (moves->state == MODEL_UNREAD && moves->error == NULL) {

@@ -15,7 +15,7 @@
 #include "common/wire/messages/delete_acls.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/security/policy_preview.h"

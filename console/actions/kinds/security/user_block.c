@@ -4,7 +4,7 @@
 #include "common/wire/messages/list_blocked_principals.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/text/security_syntax.h"
 
@@ -20,7 +20,8 @@ static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
 
 static void read_blocks(struct action_query *q, const void *response, UNUSED void *item)
 {
-    q->data = recovery_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
+    q->data =
+        restore_api_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
 }
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)

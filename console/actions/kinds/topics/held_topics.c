@@ -9,7 +9,7 @@ enum { STRANDED_NAMES_BYTES = 120 };
 
 static void read_listing(struct action_query *q, const void *response, UNUSED void *item)
 {
-    q->data = recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
+    q->data = restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
 }
 
 void held_topics_query(struct action_query *q, const struct action_spec *spec,

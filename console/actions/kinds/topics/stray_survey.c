@@ -77,7 +77,7 @@ static void select_among(struct stray_topic *topics, int count, const struct act
 {
     const struct stray_names *names = spec->data;
     if (topics->role == STRAY_ROLE_REMOTE ||
-        (topics->role == STRAY_ROLE_GROUPS && spec->recovery.skips_groups)) {
+        (topics->role == STRAY_ROLE_GROUPS && spec->restore.skips_groups)) {
         return;
     }
     int selected = 0;
@@ -186,7 +186,7 @@ static void read_inspection(struct action_query *q, const void *response, void *
     struct stray_survey *s = q->data;
     struct stray_broker *broker = item;
     const struct inspect_stray_response *log =
-        recovery_copy_response(WIRE_INSPECT_STRAY, response, &q->arena, &q->error);
+        restore_api_copy_response(WIRE_INSPECT_STRAY, response, &q->arena, &q->error);
     if (log == NULL) {
         err_wrap(&q->error, "broker %d", (int)broker->id);
         return;
@@ -211,7 +211,8 @@ static void read_listing(struct action_query *q, const void *response, void *ite
 {
     struct stray_survey *s = q->data;
     struct stray_broker *broker = item;
-    broker->listing = recovery_copy_response(WIRE_LIST_ADOPTABLE, response, &q->arena, &q->error);
+    broker->listing =
+        restore_api_copy_response(WIRE_LIST_ADOPTABLE, response, &q->arena, &q->error);
     if (broker->listing == NULL || !broker->listing->is_measured || --s->busy_brokers > 0) {
         return;
     }

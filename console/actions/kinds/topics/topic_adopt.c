@@ -189,7 +189,7 @@ static bool review_brokers(struct action_plan *plan, const struct action_spec *s
     text_add(searched, "start any that is missing, since it may have the best copy; searched:");
     FOR_EACH_ITEM(broker, s->brokers) {
         const struct list_adoptable_response *listing = broker->listing;
-        if ((listing == NULL || listing->has_offline_dir) && !spec->recovery.allows_loss) {
+        if ((listing == NULL || listing->has_offline_dir) && !spec->restore.allows_loss) {
             REFUSE(plan,
                    "Broker %d %s, and may have the best copy of a partition. Bring it back, or "
                    "add --allow-loss.",
@@ -207,7 +207,7 @@ static bool review_brokers(struct action_plan *plan, const struct action_spec *s
                     "could be taken for duplicates; stop the producers now, and give transactional "
                     "ones new ids");
     }
-    if (s->has_damaged_outcomes && !spec->recovery.allows_loss) {
+    if (s->has_damaged_outcomes && !spec->restore.allows_loss) {
         REFUSE(plan, "The old __transaction_state is damaged, so a committed transaction may be "
                      "aborted. Review the transactions, and add --allow-loss.");
     }

@@ -2,7 +2,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/bulk_delete.h"
@@ -33,7 +33,7 @@ static bool is_held(const struct list_deleted_topics_response *held, const struc
 static void read_held_topics(struct action_query *q, const void *response, UNUSED void *item)
 {
     struct action *a = q->action;
-    q->data = recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
+    q->data = restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
     if (q->data != NULL && a->touched && q->started_ms >= a->response_ms &&
         !is_held(q->data, a->plan.rows)) {
         a->plan.irreversible = text_or(a->plan.irreversible, "deleted records cannot be restored");

@@ -83,7 +83,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
             add_deleted(plan, t);
         }
     }
-    if (plan->row_count == 0 && spec->recovery.purges_unheld) {
+    if (plan->row_count == 0 && spec->restore.purges_unheld) {
         struct uuid id;
         action_resource_row(plan, spec->topic, "whatever the brokers have left of it", NULL)
             ->topic_id = uuid_parse(spec->topic, &id) ? id : uuid_zero();

@@ -6,7 +6,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/topics/held_topics.h"
 #include "console/actions/kinds/kinds.h"
@@ -57,11 +57,11 @@ static void describe_new_readers(struct action_plan *plan, const struct model *m
 static const char *find_obstacle(const struct action_spec *spec, const deleted_topic *t,
                                  bool is_taken)
 {
-    if (is_taken && !spec->recovery.replaces) {
+    if (is_taken && !spec->restore.replaces) {
         return "another topic has taken the name; use `topic undelete` with --as NAME to keep "
                "both, or with --replace to delete it";
     }
-    return t->lost_partition_count > 0 && !spec->recovery.allows_loss
+    return t->lost_partition_count > 0 && !spec->restore.allows_loss
                ? "to do without the lost partitions, use `topic undelete` with --allow-loss"
                : NULL;
 }
@@ -70,7 +70,7 @@ static void add_topic(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, const deleted_topic *t, bool is_only_topic)
 {
     const char *old_name = wire_str_dup(&plan->arena, t->name);
-    const char *name = text_or(spec->recovery.new_name, old_name);
+    const char *name = text_or(spec->restore.new_name, old_name);
     bool is_taken = model_find_topic(m, name) != NULL;
     const char *obstacle = find_obstacle(spec, t, is_taken);
     if (obstacle != NULL && !is_only_topic) {
@@ -161,7 +161,7 @@ static void conclude(struct action_plan *plan, const struct action_spec *spec,
         PLAN_NOTE(plan, "A topic that has taken the name will be deleted and held. To keep both, "
                         "use --as NAME instead.");
     }
-    if (spec->recovery.allows_loss &&
+    if (spec->restore.allows_loss &&
         ARRAY_ANY(t, chosen->items, chosen->count, t->lost_partition_count > 0)) {
         PLAN_NOTE(plan,
                   "The lost partitions stay offline until you run `partition elect-unclean`.");
@@ -188,7 +188,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
     if (chosen.count == 1) {
         text_add(plan->title, "Undelete topic %s",
                  TEXT_SAFE(wire_str_dup(&plan->arena, chosen.items->name)));
-    } else if (spec->recovery.new_name == NULL) {
+    } else if (spec->restore.new_name == NULL) {
         text_add(plan->title, "Undelete %d topics", chosen.count);
     } else {
         return ERR_FAIL(text, false, "--as needs one topic, but %d match; name one", chosen.count);
@@ -203,7 +203,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
 
 static void send_undeletes(struct admin_request *r, const struct action *a)
 {
-    const struct recovery_options *options = &a->spec.recovery;
+    const struct restore_options *options = &a->spec.restore;
     struct alter_deleted_topic_request body = {.replace = options->replaces,
                                                .allow_lost = options->allows_loss,
                                                .validate_only = r->validate_only,

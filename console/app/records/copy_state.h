@@ -11,7 +11,7 @@ struct record_position {
     int64_t offset;
 };
 
-struct copy_checkpoint {
+struct copy_state {
     char path[STATE_PATH_BYTES]; /* "" until the file exists. */
     uint32_t identity; /* A checksum of the topics' ids and of the options that select records. */
     struct offset_range *ranges; /* One for each selected partition. */
@@ -27,9 +27,9 @@ struct copy_checkpoint {
 
 /* Replaces the file, or creates one in the state directory. The file also holds q->from and q->to,
  * so that a time such as 2h keeps its meaning. Returns false with a message on failure. */
-bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, struct err_text *error);
-bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct query *q,
-                          struct err_text *error);
+bool copy_state_save(struct copy_state *c, const struct query *q, struct err_text *error);
+bool copy_state_load(struct copy_state *c, const char *path, struct query *q,
+                     struct err_text *error);
 /* Searches `copied` as it was loaded. */
-bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position);
-void copy_checkpoint_free(struct copy_checkpoint *c);
+bool copy_state_contains(const struct copy_state *c, struct record_position position);
+void copy_state_free(struct copy_state *c);

@@ -1,4 +1,4 @@
-#include "console/actions/journal/journal_files.h"
+#include "console/actions/change_journal/change_file.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -13,18 +13,18 @@
 enum { IDS_PER_SECOND = 100 };
 enum { MAX_FILE_BYTES = 256 << 20, MAX_ROWS = 10000000, TRIES = 100 };
 
-void journal_set(json_t *o, const char *name, json_t *value)
+void change_file_set(json_t *o, const char *name, json_t *value)
 {
     int failed = json_object_set_new(o, name, value);
     ASSERT(failed == 0);
 }
 
-json_t *journal_number(int64_t n)
+json_t *change_file_number(int64_t n)
 {
     return model_known(n) ? json_integer(n) : json_null();
 }
 
-json_t *journal_omissions(const struct action_omission *omissions, int count)
+json_t *change_file_omissions(const struct action_omission *omissions, int count)
 {
     return JSON_ARRAY_OF(
         omission, omissions, count,
@@ -33,26 +33,26 @@ json_t *journal_omissions(const struct action_omission *omissions, int count)
                   "reason", json_text_encode(omission->reason)));
 }
 
-void journal_set_group_and_dirs(json_t *o, const struct action_row *row)
+void change_file_set_group_and_dirs(json_t *o, const struct action_row *row)
 {
     if (row->group != NULL) {
-        journal_set(o, "group", json_text_encode(row->group));
+        change_file_set(o, "group", json_text_encode(row->group));
     }
     if (row->dir_count > 0) {
         json_t *list = JSON_ARRAY_OF(move, row->dirs, row->dir_count,
                                      json_pack("{si so so}", "broker", (int)move->broker, "before",
                                                json_text_encode(move->from), "after",
                                                json_text_encode(move->to)));
-        journal_set(o, "log_dirs", list);
+        change_file_set(o, "log_dirs", list);
     }
 }
 
-json_t *journal_brokers(struct action_brokers b)
+json_t *change_file_brokers(struct action_brokers b)
 {
     return JSON_ARRAY_OF(item, b.ids, b.count, json_integer(*item));
 }
 
-const char *journal_phase_name(enum action_phase phase)
+const char *change_file_phase_name(enum action_phase phase)
 {
     static const char *const names[ACTION_PHASE_COUNT] = {
         [ACTION_PHASE_REPLICAS] = "replicas",  [ACTION_PHASE_LEADERS] = "leaders",
@@ -74,7 +74,7 @@ static enum err fail(struct err_text *text, const char *what, const char *path)
         what, path, strerror(errno));
 }
 
-enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
+enum err change_file_root(char out[STATE_PATH_BYTES], struct err_text *text)
 {
     if (!state_directory(out)) {
         return ERR_FAIL(
@@ -84,18 +84,18 @@ enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
     return ERR_NONE;
 }
 
-enum err journal_create_dirs(const char *root, struct err_text *text)
+enum err change_file_create_dirs(const char *root, struct err_text *text)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     snprintf(path, sizeof path, "%s/plans", root);
     size_t failed_bytes = state_directory_create(path);
     path[failed_bytes] = '\0';
     return failed_bytes == 0 ? ERR_NONE : fail(text, "mkdir", path);
 }
 
-static void plan_path(const char *root, const char *id, char out[JOURNAL_PATH_BYTES])
+static void plan_path(const char *root, const char *id, char out[STATE_PATH_BYTES])
 {
-    snprintf(out, JOURNAL_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
+    snprintf(out, STATE_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
 }
 
 /* Returns true if the file ends in a partial line, for example after the disk was full. */
@@ -106,7 +106,7 @@ static bool is_torn(int fd)
     return end > 0 && pread(fd, &last, 1, end - 1) == 1 && last != '\n';
 }
 
-enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
+enum err change_file_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
 {
     char *json = json_dumps(line, JSON_COMPACT | JSON_ENSURE_ASCII);
     ASSERT(json != NULL);
@@ -126,9 +126,9 @@ enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct 
     return e;
 }
 
-enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text)
+enum err change_file_append(int fd, json_t *line, const char *path, struct err_text *text)
 {
-    enum err e = journal_append_unsynced(fd, line, path, text);
+    enum err e = change_file_append_unsynced(fd, line, path, text);
     if (e == ERR_NONE && fsync(fd) != 0 && errno != EINVAL && errno != EROFS) {
         e = fail(text, "sync", path);
     }
@@ -147,7 +147,7 @@ static int64_t next_id_number(const char *newest)
     return MAX(now, last + 1);
 }
 
-bool journal_is_direct(const char *id)
+bool change_file_is_direct(const char *id)
 {
     return strstr(id, DIRECT_SUFFIX) != NULL;
 }
@@ -156,11 +156,11 @@ bool journal_is_direct(const char *id)
  * loop does not displace the changes that can be undone. */
 static void prune(const char *root, char **ids, int count)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     int seen[2] = {0};
     for (int i = 0; i < count; i++) {
-        if (seen[journal_is_direct(ids[i])]++ >= JOURNAL_MAX_PLANS &&
-            !journal_is_locked(root, ids[i])) {
+        if (seen[change_file_is_direct(ids[i])]++ >= CHANGE_FILES_MAX &&
+            !change_file_is_locked(root, ids[i])) {
             plan_path(root, ids[i], path);
             unlink(path);
         }
@@ -169,7 +169,7 @@ static void prune(const char *root, char **ids, int count)
 
 static enum err sync_folder(const char *root, struct err_text *text)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     snprintf(path, sizeof path, "%.4000s/plans", root);
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum err e =
@@ -180,13 +180,13 @@ static enum err sync_folder(const char *root, struct err_text *text)
     return e;
 }
 
-enum err journal_create(const char *root, bool is_direct, char id[ACTION_ENTRY_ID_BYTES], int *fd,
-                        struct err_text *text)
+enum err change_file_create(const char *root, bool is_direct, char id[ACTION_ENTRY_ID_BYTES],
+                            int *fd, struct err_text *text)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     LOCAL_ARENA(arena);
     char **ids = NULL;
-    int count = journal_list(root, &arena, &ids);
+    int count = change_file_list(root, &arena, &ids);
     int64_t first = next_id_number(count == 0 ? "" : ids[0]);
     prune(root, ids, count);
     for (int64_t number = first; number < first + TRIES; number++) {
@@ -222,15 +222,15 @@ static bool upgrade_lock(int fd)
     return false;
 }
 
-enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text)
+enum err change_file_reopen(const char *root, const char *id, int *fd, struct err_text *text)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     plan_path(root, id, path);
     *fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
     if (*fd < 0) {
         return fail(text, "open", path);
     }
-    /* Another console's journal_is_locked() holds a shared lock for a moment. */
+    /* Another console's change_file_is_locked() holds a shared lock for a moment. */
     if (flock(*fd, LOCK_SH | LOCK_NB) != 0 || !upgrade_lock(*fd)) {
         close(*fd);
         *fd = -1;
@@ -239,9 +239,9 @@ enum err journal_reopen(const char *root, const char *id, int *fd, struct err_te
     return ERR_NONE;
 }
 
-bool journal_is_locked(const char *root, const char *id)
+bool change_file_is_locked(const char *root, const char *id)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     plan_path(root, id, path);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
@@ -251,15 +251,15 @@ bool journal_is_locked(const char *root, const char *id)
     return locked;
 }
 
-int64_t journal_file_bytes(const char *root, const char *id)
+int64_t change_file_bytes(const char *root, const char *id)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     struct stat st;
     plan_path(root, id, path);
     return stat(path, &st) == 0 ? st.st_size : -1;
 }
 
-int journal_list(const char *root, struct arena *arena, char ***ids)
+int change_file_list(const char *root, struct arena *arena, char ***ids)
 {
     char **names = state_directory_list(arena, arena_printf(arena, "%s/plans", root), ".jsonl");
     int count = 0;
@@ -325,7 +325,7 @@ static struct action_brokers brokers_of(struct arena *a, const json_t *o, const 
     return (struct action_brokers){ids, (int)count};
 }
 
-static void read_row(struct journal_entry *r, const json_t *o)
+static void read_row(struct change_entry *r, const json_t *o)
 {
     struct action_row *row = &r->rows[r->row_count++];
     *row = (struct action_row){
@@ -358,7 +358,7 @@ static void read_row(struct journal_entry *r, const json_t *o)
 
 /* Parses the header line of a journal file into `r`. Returns the number of planned changes that the
  * header declares, or -1 if that number is invalid. */
-static int64_t read_head(struct journal_entry *r, const json_t *o)
+static int64_t read_head(struct change_entry *r, const json_t *o)
 {
     r->kind = string_of(&r->arena, o, "action");
     r->title = string_of(&r->arena, o, "title");
@@ -381,8 +381,9 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *name = json_string_value(json_array_get(changes, i));
         for (int phase = 0; name != NULL && phase < ACTION_PHASE_COUNT; phase++) {
-            r->phases |=
-                strcmp(name, journal_phase_name((enum action_phase)phase)) == 0 ? 1u << phase : 0;
+            r->phases |= strcmp(name, change_file_phase_name((enum action_phase)phase)) == 0
+                             ? 1u << phase
+                             : 0;
         }
     }
     r->has_healing = json_is_integer(json_object_get(o, "healing_operation"));
@@ -395,7 +396,7 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     return valid ? rows : -1;
 }
 
-static void mark_failed_rows(struct journal_entry *r, const json_t *indexes)
+static void mark_failed_rows(struct change_entry *r, const json_t *indexes)
 {
     for (size_t i = 0; i < json_array_size(indexes); i++) {
         json_int_t row = json_integer_value(json_array_get(indexes, i));
@@ -406,7 +407,7 @@ static void mark_failed_rows(struct journal_entry *r, const json_t *indexes)
 }
 
 /* The plan lists the objects that are left out, and its end lists them again with any more. */
-static void read_omissions(struct journal_entry *r, const json_t *left_out)
+static void read_omissions(struct change_entry *r, const json_t *left_out)
 {
     r->omission_count = 0;
     r->omissions = arena_array(&r->arena, json_array_size(left_out) + 1, sizeof *r->omissions);
@@ -417,7 +418,7 @@ static void read_omissions(struct journal_entry *r, const json_t *left_out)
     }
 }
 
-static void read_line(struct journal_entry *r, const json_t *o, int64_t *expected_rows,
+static void read_line(struct change_entry *r, const json_t *o, int64_t *expected_rows,
                       bool *planned)
 {
     const json_t *end = json_object_get(o, "end");
@@ -452,16 +453,16 @@ static void read_line(struct journal_entry *r, const json_t *o, int64_t *expecte
     }
 }
 
-enum err journal_read(const char *root, const char *id, struct journal_entry **out,
-                      struct err_text *text)
+enum err change_file_read(const char *root, const char *id, struct change_entry **out,
+                          struct err_text *text)
 {
-    char path[JOURNAL_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     int64_t expected_rows = 0;
     bool planned = false;
     plan_path(root, id, path);
     char *data =
         strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES ? NULL : read_file(path);
-    if (data == NULL && strchr(id, '/') == NULL && journal_file_bytes(root, id) >= 0) {
+    if (data == NULL && strchr(id, '/') == NULL && change_file_bytes(root, id) >= 0) {
         return ERR_FAIL(text, ERR_IO, "cannot read the change entry %.300s", path);
     }
     if (data == NULL) {
@@ -470,7 +471,7 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
             "action %.60s is not in the change journal; list actions with `barnabas change list`",
             id);
     }
-    struct journal_entry *r = journal_entry_new();
+    struct change_entry *r = change_entry_new();
     snprintf(r->id, sizeof r->id, "%s", id);
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
         json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
@@ -485,19 +486,19 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
                 "the change entry for action %s is incomplete: either the file is damaged, or "
                 "nothing was sent to the cluster",
                 id);
-        journal_entry_free(r);
+        change_entry_free(r);
         return ERR_CORRUPT;
     }
     *out = r;
     return ERR_NONE;
 }
 
-json_t *journal_read_notes(const char *id)
+json_t *change_file_read_notes(const char *id)
 {
-    char root[JOURNAL_PATH_BYTES];
-    char path[JOURNAL_PATH_BYTES];
+    char root[STATE_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
     json_t *notes = json_array();
-    if (journal_root(root, NULL) != ERR_NONE) {
+    if (change_file_root(root, NULL) != ERR_NONE) {
         return notes;
     }
     plan_path(root, id, path);

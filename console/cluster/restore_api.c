@@ -1,4 +1,4 @@
-#include "console/cluster/recovery_api.h"
+#include "console/cluster/restore_api.h"
 
 #include <fnmatch.h>
 
@@ -13,8 +13,8 @@
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
 
-void *recovery_copy_response(int16_t api_key, const void *response, struct arena *arena,
-                             struct err_text *error)
+void *restore_api_copy_response(int16_t api_key, const void *response, struct arena *arena,
+                                struct err_text *error)
 {
     const struct wire_api *api = wire_api_of(api_key);
     struct wire_value copy =
@@ -29,8 +29,8 @@ void *recovery_copy_response(int16_t api_key, const void *response, struct arena
     return code == KAFKA_NONE ? copy.at : NULL;
 }
 
-void recovery_explain_failure(int16_t api_key, const struct client_result *result,
-                              struct err_text *error)
+void restore_api_explain_failure(int16_t api_key, const struct client_result *result,
+                                 struct err_text *error)
 {
     bool lacks_api = result->error == ERR_UNSUPPORTED && api_key >= WIRE_DESCRIBE_BACKUP;
     const char *remedy =
@@ -327,7 +327,7 @@ bool catalog_advance(struct catalog *c, const void *response)
         return true;
     }
     const struct describe_backup_response *page =
-        recovery_copy_response(WIRE_DESCRIBE_BACKUP, response, c->arena, &c->error);
+        restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, c->arena, &c->error);
     if (page == NULL) {
         return false;
     }

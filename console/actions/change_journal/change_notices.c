@@ -1,23 +1,23 @@
-#include "console/actions/journal/journal_notices.h"
+#include "console/actions/change_journal/change_notices.h"
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/snapshot/healing.h"
 
 enum { READ_EVERY_MS = 1000 };
 
-static void read_journal(struct journal_notices *n, const char *cluster_id)
+static void read_journal(struct change_notices *n, const char *cluster_id)
 {
-    change_history_update(&n->list, cluster_id, NULL);
+    change_list_update(&n->list, cluster_id, NULL);
     FOR_EACH(c, n->list.changes, n->list.count) {
         if (c->listed && !c->running && c->entry->status[0] == '\0') {
-            change_history_update(&n->interrupted, cluster_id, c->entry->id);
+            change_list_update(&n->interrupted, cluster_id, c->entry->id);
             return;
         }
     }
-    change_history_free(&n->interrupted);
+    change_list_free(&n->interrupted);
 }
 
-static bool is_drained(const struct change_history *list, int32_t broker)
+static bool is_drained(const struct change_list *list, int32_t broker)
 {
     FOR_EACH(c, list->changes, list->count) {
         if (c->listed && c->entry->broker == broker) {
@@ -28,11 +28,11 @@ static bool is_drained(const struct change_history *list, int32_t broker)
     return false;
 }
 
-static void describe_interrupted(const struct journal_entry *entry, struct model *draft)
+static void describe_interrupted(const struct change_entry *entry, struct model *draft)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
     bool can_resume = entry->is_procedure || (ops != NULL && ops->resume != NULL);
-    char *progress = journal_entry_format_progress(entry, draft, TEXT_BUFFER);
+    char *progress = change_entry_format_progress(entry, draft, TEXT_BUFFER);
     draft->interrupted = arena_printf(&draft->arena, "\"%s\" was interrupted%s%s", entry->title,
                                       progress[0] == '\0' ? "" : " at ", progress);
     draft->interrupted_advice = arena_printf(
@@ -41,9 +41,9 @@ static void describe_interrupted(const struct journal_entry *entry, struct model
         entry->id, entry->id);
 }
 
-void journal_notices_apply(void *ctx, struct model *draft)
+void change_notices_apply(void *ctx, struct model *draft)
 {
-    struct journal_notices *n = ctx;
+    struct change_notices *n = ctx;
     if (draft->cluster_id != NULL && llabs(draft->taken_ms - n->read_ms) >= READ_EVERY_MS) {
         n->read_ms = draft->taken_ms;
         read_journal(n, draft->cluster_id);
@@ -59,8 +59,8 @@ void journal_notices_apply(void *ctx, struct model *draft)
     }
 }
 
-void journal_notices_free(struct journal_notices *n)
+void change_notices_free(struct change_notices *n)
 {
-    change_history_free(&n->list);
-    change_history_free(&n->interrupted);
+    change_list_free(&n->list);
+    change_list_free(&n->interrupted);
 }

@@ -9,35 +9,36 @@
  *   while the action runs, so an unlocked file without `end` belongs to an interrupted action.
  *
  * A request is not sent unless it has been recorded. The caller frees returned entries with
- * journal_entry_free(). */
+ * change_entry_free(). */
 #pragma once
 
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 
-struct journal;
+struct change_journal;
 struct json_t;
 
 /* Creates the journal handle without accessing any file. */
-struct journal *journal_new(void);
+struct change_journal *change_journal_new(void);
 /* Frees `l`, which may be NULL. An action that is still running will appear in the journal as
  * interrupted. */
-void journal_free(struct journal *l);
+void change_journal_free(struct change_journal *l);
 
 /* Records the admin request that action `a` is about to send. The first call for an action also
  * saves its whole plan and sets a->entry_id. On failure, `text` holds the error and the caller must
  * not send the request. */
-enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text);
+enum err change_journal_write_request(struct change_journal *l, struct action *a,
+                                      struct err_text *text);
 /* Records the response to an admin request in the journal. Call this before
  * action_on_response(). */
-void journal_write_response(struct journal *l, const struct action *a,
-                            const struct action_response *response);
+void change_journal_write_response(struct change_journal *l, const struct action *a,
+                                   const struct action_response *response);
 /* Records the action's final status in the journal if it has finished or needed no changes. */
-void journal_write_outcome(struct journal *l, const struct action *a);
+void change_journal_write_outcome(struct change_journal *l, const struct action *a);
 /* Ends the interrupted entries with the cluster and title of `a`, which has reached their goal. */
-void journal_supersede(struct journal *l, const struct action *a);
+void change_journal_supersede(struct change_journal *l, const struct action *a);
 
 /* A change that has no plan, and so cannot be undone. No text may contain record contents. */
-struct journal_change {
+struct unplanned_change {
     const char *kind;
     const char *title;
     const char *irreversible; /* Why it cannot be undone. */
@@ -47,47 +48,54 @@ struct journal_change {
 
 /* Journals and audits a direct write, such as producing records, before it starts. Its status is
  * "unknown" until it ends. Returns NULL and sets `text` on failure; the write must not be made. */
-struct journal *journal_begin_direct(const struct journal_change *change, struct err_text *text);
+struct change_journal *change_journal_begin_direct(const struct unplanned_change *change,
+                                                   struct err_text *text);
 /* Records the outcome and frees `l`, which may be NULL. An error goes to syslog. */
-void journal_end_direct(struct journal *l, enum action_result result, const char *summary);
+void change_journal_end_direct(struct change_journal *l, enum action_result result,
+                               const char *summary);
 
 /* A procedure, such as a rolling restart, is an entry without planned changes. Its owner keeps its
  * state in notes. Until `l` is freed, each action written through `l` is one of its steps, and is
  * neither listed nor offered for resuming by itself. These functions set `text` on failure. */
-enum err journal_begin_procedure(struct journal *l, const struct journal_change *change,
-                                 struct err_text *text);
+enum err change_journal_begin_procedure(struct change_journal *l,
+                                        const struct unplanned_change *change,
+                                        struct err_text *text);
 /* Returns ERR_BUSY if another process is running it. */
-enum err journal_resume_procedure(struct journal *l, const struct journal_entry *entry,
-                                  const char *bootstrap, struct err_text *text);
+enum err change_journal_resume_procedure(struct change_journal *l, const struct change_entry *entry,
+                                         const char *bootstrap, struct err_text *text);
 /* Returns NULL if no procedure has been begun or resumed. */
-const char *journal_procedure_id(const struct journal *l);
+const char *change_journal_procedure_id(const struct change_journal *l);
 /* Appends and syncs `note`, and takes ownership of it. */
-enum err journal_write_note(struct journal *l, struct json_t *note, struct err_text *text);
+enum err change_journal_write_note(struct change_journal *l, struct json_t *note,
+                                   struct err_text *text);
 /* Writes an audit line for a step that is not an action. `result` is NULL before the step. */
-enum err journal_audit_step(struct journal *l, const char *title, const char *result,
-                            struct err_text *text);
-enum err journal_end_procedure(struct journal *l, const char *status, struct err_text *text);
+enum err change_journal_audit_step(struct change_journal *l, const char *title, const char *result,
+                                   struct err_text *text);
+enum err change_journal_end_procedure(struct change_journal *l, const char *status,
+                                      struct err_text *text);
 /* Replaces `id` with that of the next older step of `procedure` that is of `kind`, is for `broker`,
  * and has not been undone. An empty `id` starts at the newest. Returns false if there is none. */
-bool journal_previous_step(struct journal *l, const char *procedure, const char *kind,
-                           int32_t broker, char id[ACTION_ENTRY_ID_BYTES]);
+bool change_journal_previous_step(struct change_journal *l, const char *procedure, const char *kind,
+                                  int32_t broker, char id[ACTION_ENTRY_ID_BYTES]);
 /* Returns the cluster's newest interrupted procedure, or NULL. */
-struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const char *cluster_id);
+struct change_entry *change_journal_find_unfinished_procedure(struct change_journal *l,
+                                                              const char *cluster_id);
 
 /* Loads the past action `id` from the journal. The id "last" selects the change that was started or
  * resumed last, even if it is unreadable, unless it is known to have changed nothing. On failure,
  * sets `text` and returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT. */
-enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
-                      struct err_text *text);
+enum err change_journal_load(struct change_journal *l, const char *id, struct change_entry **out,
+                             struct err_text *text);
 /* For resuming and forgetting: resolves "last" to the newest unfinished action, if there is one.
  * Returns `id` or `out`. */
-const char *journal_resolve_unfinished(struct journal *l, const char *id,
-                                       char out[ACTION_ENTRY_ID_BYTES]);
+const char *change_journal_resolve_unfinished(struct change_journal *l, const char *id,
+                                              char out[ACTION_ENTRY_ID_BYTES]);
 /* Returns the cluster's newest interrupted action, or NULL. */
-struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id);
+struct change_entry *change_journal_find_unfinished(struct change_journal *l,
+                                                    const char *cluster_id);
 /* Returns the newest action of this kind for `broker` that has not been undone, or NULL. */
-struct journal_entry *journal_find_in_effect(struct journal *l, const char *cluster_id,
-                                             const char *kind, int32_t broker);
+struct change_entry *change_journal_find_in_effect(struct change_journal *l, const char *cluster_id,
+                                                   const char *kind, int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running, and ERR_UNSUPPORTED if it has ended. */
-enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
+enum err change_journal_forget(struct change_journal *l, const char *id, struct err_text *text);

@@ -15,9 +15,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/app/command_table.h"
-#include "console/actions/journal/change_history.h"
-#include "console/actions/journal/journal_files.h"
-#include "console/actions/journal/journal.h"
+#include "console/actions/change_journal/change_list.h"
+#include "console/actions/change_journal/change_file.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "tests/console/driver/simulated_clock.h"
 #include "console/ui/commands.h"
 #include "tests/support/test_main.h"
@@ -27,7 +27,7 @@
 
 static struct cluster_state cluster;
 static struct action action;
-static struct journal *journal;
+static struct change_journal *journal;
 static char root[128];
 static struct err_text why;
 
@@ -42,7 +42,7 @@ static int setup(void **state)
     setenv("SSH_CONNECTION", "192.0.2.1 50000 192.0.2.2 22", 1);
     bulk_init(&cluster, 9);
     memset(&action, 0, sizeof action);
-    journal = journal_new();
+    journal = change_journal_new();
     return 0;
 }
 
@@ -50,7 +50,7 @@ static int teardown(void **state)
 {
     (void)state;
     action_free(&action);
-    journal_free(journal);
+    change_journal_free(journal);
     return state_dir_remove();
 }
 
@@ -92,12 +92,12 @@ static const struct action_response success = {.why = ""};
  * and delivers the response and fresh metadata. */
 static void step(int64_t now_ms)
 {
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     bulk_apply_batch(&cluster, &action);
-    journal_write_response(journal, &action, &success);
+    change_journal_write_response(journal, &action, &success);
     action_on_response(&action, &success, now_ms);
     bulk_deliver_snapshot(&cluster, &action, now_ms);
-    journal_write_outcome(journal, &action);
+    change_journal_write_outcome(journal, &action);
 }
 
 static void run(void)
@@ -120,9 +120,9 @@ static void test_plan_is_written_before_sending(void **state)
 {
     (void)state;
     char name[80];
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     evacuate();
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     assert_true(action.entry_id[0] != '\0');
     json_t *line = line_of("audit.jsonl", true);
     assert_word(line, "event", "request");
@@ -137,7 +137,7 @@ static void test_plan_is_written_before_sending(void **state)
     assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "old"), 0)), 1);
     assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "new"), 0)), 2);
     json_decref(line);
-    assert_int_equal(journal_read(root, action.entry_id, &r, &why), ERR_NONE);
+    assert_int_equal(change_file_read(root, action.entry_id, &r, &why), ERR_NONE);
     assert_int_equal(r->row_count, 3);
     assert_int_equal(r->rows[1].partition, 3);
     assert_int_equal(r->rows[1].before, 1);
@@ -148,7 +148,7 @@ static void test_plan_is_written_before_sending(void **state)
     assert_string_equal(r->status, "");
     assert_string_equal(r->kind, "evacuate");
     assert_int_equal(r->broker, 1);
-    journal_entry_free(r);
+    change_entry_free(r);
     assert_int_equal(mode_of(""), 0700);
     assert_int_equal(mode_of("plans"), 0700);
     assert_int_equal(mode_of("audit.jsonl"), 0600);
@@ -167,9 +167,9 @@ static void test_response_is_journaled(void **state)
                                      .done = 2,
                                      .failed = failed};
     evacuate();
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
-    journal_write_response(journal, &action, &partly);
+    change_journal_write_response(journal, &action, &partly);
     json_t *line = line_of("audit.jsonl", true);
     assert_word(line, "event", "response");
     assert_word(line, "result", "partial");
@@ -180,7 +180,7 @@ static void test_response_is_journaled(void **state)
     assert_true(json_is_true(json_object_get(json_array_get(changes, 1), "failed")));
     json_decref(line);
     action_on_response(&action, &partly, RESPONSE_MS);
-    journal_write_outcome(journal, &action);
+    change_journal_write_outcome(journal, &action);
     snprintf(name, sizeof name, "plans/%s.jsonl", action.entry_id);
     /* A partly failed action must have no "end" record in its journal file, so that it can be
      * resumed. */
@@ -196,16 +196,16 @@ static void test_timeout_is_journaled_as_unknown(void **state)
     (void)state;
     struct action_response late = {.why = "", .code = KAFKA_REQUEST_TIMED_OUT};
     evacuate();
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
-    journal_write_response(journal, &action, &late);
+    change_journal_write_response(journal, &action, &late);
     json_t *line = line_of("audit.jsonl", true);
     assert_word(line, "result", "unknown");
     json_decref(line);
     for (int not_sent = 0; not_sent <= 1; not_sent++) {
         struct action_response lost = {
             .error = ERR_UNREACHABLE, .why = "lost", .not_sent = not_sent};
-        journal_write_response(journal, &action, &lost);
+        change_journal_write_response(journal, &action, &lost);
         line = line_of("audit.jsonl", true);
         assert_word(line, "result", not_sent ? "not sent" : "unknown");
         json_decref(line);
@@ -221,7 +221,7 @@ static void test_write_failure_blocks_request(void **state)
     /* A regular file blocks the creation of the directory. */
     int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
     close(fd);
-    assert_int_not_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_not_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     assert_non_null(strstr(why.text, "cannot write the change journal: mkdir"));
     assert_non_null(strstr(why.text, "Set XDG_STATE_HOME to a writable directory"));
     action_abort(&action, why.text);
@@ -231,7 +231,7 @@ static void test_write_failure_blocks_request(void **state)
     unsetenv("HOME");
     action_free(&action);
     evacuate();
-    assert_int_not_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_not_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     assert_non_null(strstr(why.text, "set XDG_STATE_HOME or HOME"));
 }
 
@@ -244,8 +244,8 @@ static void interrupt_evacuation(void)
     step(RESPONSE_MS);
     step(RESPONSE_MS);
     assert_int_equal(action_progress(&action).done, ACTION_BATCH_ROWS);
-    journal_free(journal);
-    journal = journal_new();
+    change_journal_free(journal);
+    journal = change_journal_new();
     action_free(&action);
 }
 
@@ -254,21 +254,21 @@ static void test_interrupted_action_is_found(void **state)
     (void)state;
     bulk_init(&cluster, 9);
     evacuate();
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     /* An action that is still running must not be reported as interrupted. */
-    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
-    journal_free(journal);
-    journal = journal_new();
-    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    assert_null(change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    change_journal_free(journal);
+    journal = change_journal_new();
+    struct change_entry *r = change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r);
     assert_string_equal(r->title, "Evacuate the leaders of broker 1");
-    assert_null(journal_find_unfinished(journal, "another"));
-    assert_int_equal(journal_forget(journal, r->id, &why), ERR_NONE);
-    journal_entry_free(r);
-    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_null(change_journal_find_unfinished(journal, "another"));
+    assert_int_equal(change_journal_forget(journal, r->id, &why), ERR_NONE);
+    change_entry_free(r);
+    assert_null(change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_string_equal(r->status, "forgotten");
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* The dialog that offers to resume an interrupted action must not open while the user is typing a
@@ -298,7 +298,7 @@ static void test_resume(void **state)
     (void)state;
     struct action_spec spec;
     interrupt_evacuation();
-    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct change_entry *r = change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r);
     char id[ACTION_ENTRY_ID_BYTES];
     snprintf(id, sizeof id, "%s", r->id);
@@ -309,13 +309,13 @@ static void test_resume(void **state)
     assert_int_equal(action.result, ACTION_DONE);
     /* The resumed action continues its original journal entry instead of creating a new one. */
     assert_string_equal(action.entry_id, id);
-    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    assert_null(change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     for (int i = 0; i < 180; i++) {
         assert_int_not_equal(cluster.p[i].leader, 1);
     }
-    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, id, &r, &why), ERR_NONE);
     assert_string_equal(r->status, "done");
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 static void assert_initial_state(void)
@@ -333,7 +333,7 @@ static void test_undo(void **state)
     (void)state;
     struct action_spec spec;
     interrupt_evacuation();
-    struct journal_entry *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    struct change_entry *r = change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
     assert_int_equal(action.plan.change_count, ACTION_BATCH_ROWS);
@@ -341,8 +341,8 @@ static void test_undo(void **state)
     assert_int_equal(action.result, ACTION_DONE);
     assert_true(panel_contains(&action, "Undone: 50 partitions."));
     assert_initial_state();
-    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
-    assert_null(journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1));
+    assert_null(change_journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    assert_null(change_journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1));
 }
 
 static void test_restore(void **state)
@@ -353,10 +353,10 @@ static void test_restore(void **state)
     run();
     assert_int_equal(action.result, ACTION_DONE);
     action_free(&action);
-    assert_null(journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 2));
-    assert_null(journal_find_in_effect(journal, "another", "evacuate", 1));
-    struct journal_entry *r =
-        journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1);
+    assert_null(change_journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 2));
+    assert_null(change_journal_find_in_effect(journal, "another", "evacuate", 1));
+    struct change_entry *r =
+        change_journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1);
     assert_non_null(r);
     char id[ACTION_ENTRY_ID_BYTES];
     snprintf(id, sizeof id, "%s", r->id);
@@ -364,14 +364,14 @@ static void test_restore(void **state)
     bulk_confirm(&cluster, &action, &spec);
     run();
     assert_initial_state();
-    assert_null(journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1));
-    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_null(change_journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1));
+    assert_int_equal(change_journal_load(journal, id, &r, &why), ERR_NONE);
     assert_string_equal(r->undone_by, action.entry_id);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "was already undone by"));
-    journal_entry_free(r);
+    change_entry_free(r);
     /* An undo can itself be undone. */
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     action_free(&action);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
@@ -382,9 +382,9 @@ static void test_restore(void **state)
 static void undo_last(void)
 {
     struct action_spec spec;
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     action_free(&action);
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     const struct model *m = bulk_snapshot(&cluster);
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
@@ -430,7 +430,7 @@ static void test_cancellation_cannot_be_undone(void **state)
 {
     (void)state;
     struct action_spec spec;
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     cluster.p[0].replicas[0] = 4;
     cluster.p[0].leaving = 3;
     spec = spec_of(&action_reassign, "orders-0 cancel");
@@ -438,9 +438,9 @@ static void test_cancellation_cannot_be_undone(void **state)
     step(RESPONSE_MS);
     assert_int_equal(action.result, ACTION_DONE);
     assert_false(panel_contains(&action, "barnabas change undo"));
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* Undo must skip the partitions that have changed since the original action. */
@@ -453,8 +453,8 @@ static void test_undo_skips_modified_partitions(void **state)
     action_free(&action);
     cluster.p[0].replicas[1] = 4; /* Another client reassigns partition 0 to brokers 2,4,1. */
     cluster.p[3].out_of_sync = 1; /* The original leader is out of the ISR. */
-    struct journal_entry *r = NULL;
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    struct change_entry *r = NULL;
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     const struct model *m = bulk_snapshot(&cluster);
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
@@ -465,7 +465,7 @@ static void test_undo_skips_modified_partitions(void **state)
     assert_true(panel_contains(&action, "3 in total: 1 to change, 0 already done, 2 left out"));
     action_free(&action);
     cluster.recreated = 8;
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     m = bulk_snapshot(&cluster);
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
@@ -485,20 +485,20 @@ static void test_incomplete_files(void **state)
         "{\"plan\":\"x\",\"rows\":-5}\n{\"row\":0}\n{\"planned\":1}\nnonsense\n",
         "{\"row\":0}\n{\"planned\":1}\n",
     };
-    struct journal_entry *r = NULL;
-    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
+    struct change_entry *r = NULL;
+    assert_int_equal(change_file_create_dirs(root, &why), ERR_NONE);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
-        assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
+        assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
         assert_int_equal(write(fd, lines[i], strlen(lines[i])), (int)strlen(lines[i]));
         close(fd);
-        assert_int_equal(journal_load(journal, id, &r, &why), ERR_CORRUPT);
+        assert_int_equal(change_journal_load(journal, id, &r, &why), ERR_CORRUPT);
         assert_non_null(strstr(why.text, "nothing was sent"));
     }
-    assert_null(journal_find_unfinished(journal, ""));
-    assert_int_equal(journal_load(journal, "../audit", &r, &why), ERR_NOT_FOUND);
-    assert_int_equal(journal_load(journal, "missing", &r, &why), ERR_NOT_FOUND);
+    assert_null(change_journal_find_unfinished(journal, ""));
+    assert_int_equal(change_journal_load(journal, "../audit", &r, &why), ERR_NOT_FOUND);
+    assert_int_equal(change_journal_load(journal, "missing", &r, &why), ERR_NOT_FOUND);
     assert_non_null(strstr(why.text, "action missing is not in the change journal"));
 }
 
@@ -507,15 +507,15 @@ static void test_excessive_row_count(void **state)
     (void)state;
     char id[ACTION_ENTRY_ID_BYTES];
     int fd = -1;
-    struct journal_entry *r = NULL;
-    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
-    assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
+    struct change_entry *r = NULL;
+    assert_int_equal(change_file_create_dirs(root, &why), ERR_NONE);
+    assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
     dprintf(fd, "{\"plan\":\"x\",\"rows\":10000001}\n");
     for (int i = 0; i < 20000; i++) {
         dprintf(fd, "{\"row\":%d}\n", i);
     }
     close(fd);
-    assert_int_equal(journal_read(root, id, &r, &why), ERR_CORRUPT);
+    assert_int_equal(change_file_read(root, id, &r, &why), ERR_CORRUPT);
 }
 
 /* A full disk can leave a partial line in the journal. Records appended after it must still be
@@ -526,15 +526,15 @@ static void test_append_after_torn_line(void **state)
     static const char torn[] = "{\"plan\":\"x\",\"rows\":0}\n{\"planned\":0}\n{\"answered\":\"";
     char id[ACTION_ENTRY_ID_BYTES];
     int fd = -1;
-    struct journal_entry *r = NULL;
-    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
-    assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
+    struct change_entry *r = NULL;
+    assert_int_equal(change_file_create_dirs(root, &why), ERR_NONE);
+    assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
     assert_int_equal(write(fd, torn, sizeof torn - 1), (int)sizeof torn - 1);
-    assert_int_equal(journal_append(fd, json_pack("{s:s}", "end", "done"), id, &why), ERR_NONE);
+    assert_int_equal(change_file_append(fd, json_pack("{s:s}", "end", "done"), id, &why), ERR_NONE);
     close(fd);
-    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, id, &r, &why), ERR_NONE);
     assert_string_equal(r->status, "done");
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* `barnabas change undo last` must find the newest entry even if the clock was set back. */
@@ -543,19 +543,20 @@ static void test_ids_increase_when_clock_goes_back(void **state)
     (void)state;
     static const int64_t clocks[] = {1900000000000, 1800000000000, 1800000001000, 1900000000500};
     char last[ACTION_ENTRY_ID_BYTES] = "";
-    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
+    assert_int_equal(change_file_create_dirs(root, &why), ERR_NONE);
     for (size_t i = 0; i < sizeof clocks / sizeof *clocks; i++) {
         char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
         clock_freeze(clocks[i]);
-        assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
+        assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
         close(fd);
         assert_true(strcmp(id, last) > 0);
         snprintf(last, sizeof last, "%s", id);
     }
 }
 
-static const struct journal_change produce = {"produce", "Produce", "it is final", "id", "host:1"};
+static const struct unplanned_change produce = {"produce", "Produce", "it is final", "id",
+                                                "host:1"};
 
 static void assert_undo_last_fails(const char *reason)
 {
@@ -571,56 +572,58 @@ static void test_last_passes_over_no_change(UNUSED void **state)
 {
     char id[ACTION_ENTRY_ID_BYTES];
     int fd = -1;
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     struct action_spec spec;
     clock_freeze(1900000000000);
     evacuate();
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    journal_free(journal);
-    journal = journal_new();
-    journal_end_direct(journal_begin_direct(&produce, &why), ACTION_REJECTED, "");
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
+    change_journal_free(journal);
+    journal = change_journal_new();
+    change_journal_end_direct(change_journal_begin_direct(&produce, &why), ACTION_REJECTED, "");
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_string_equal(r->id, action.entry_id);
 
-    journal_free(journal_begin_direct(&produce, &why)); /* As if the process were killed. */
+    change_journal_free(
+        change_journal_begin_direct(&produce, &why)); /* As if the process were killed. */
     assert_undo_last_fails("(Produce) cannot be undone: it is final");
-    assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
+    assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
     close(fd);
     assert_undo_last_fails("damaged");
 
-    assert_string_equal(journal_resolve_unfinished(journal, "last", id), r->id);
+    assert_string_equal(change_journal_resolve_unfinished(journal, "last", id), r->id);
     action_free(&action);
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
     bulk_confirm(&cluster, &action, &spec);
     run();
-    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_string_equal(r->id, id);
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 static void test_direct_writes_displace_no_action(UNUSED void **state)
 {
     LOCAL_ARENA(arena);
     char **ids = NULL;
-    struct change_history history = {0};
+    struct change_list history = {0};
     evacuate();
     run();
-    journal_end_direct(journal_begin_direct(&produce, &why), ACTION_DONE, "");
-    assert_int_equal(journal_list(root, &arena, &ids), 2);
-    for (int i = 0; i < JOURNAL_MAX_PLANS + 50; i++) {
+    change_journal_end_direct(change_journal_begin_direct(&produce, &why), ACTION_DONE, "");
+    assert_int_equal(change_file_list(root, &arena, &ids), 2);
+    for (int i = 0; i < CHANGE_FILES_MAX + 50; i++) {
         assert_int_equal(
             link(TEXT_FORMAT("%s/plans/%s.jsonl", root, ids[0]),
                  TEXT_FORMAT("%s/plans/20990101-0000%02d-%02dw.jsonl", root, i / 100, i % 100)),
             0);
     }
-    journal_end_direct(journal_begin_direct(&produce, &why), ACTION_DONE, "");
-    assert_int_equal(journal_list(root, &arena, &ids), JOURNAL_MAX_PLANS + 2);
-    change_history_update(&history, NULL, NULL);
-    assert_int_equal(history.count, CHANGE_HISTORY_MAX_DIRECT + 1);
-    change_history_free(&history);
-    struct journal_entry *r = journal_find_in_effect(journal, action.cluster_id, "evacuate", 1);
+    change_journal_end_direct(change_journal_begin_direct(&produce, &why), ACTION_DONE, "");
+    assert_int_equal(change_file_list(root, &arena, &ids), CHANGE_FILES_MAX + 2);
+    change_list_update(&history, NULL, NULL);
+    assert_int_equal(history.count, CHANGE_LIST_MAX_DIRECT + 1);
+    change_list_free(&history);
+    struct change_entry *r =
+        change_journal_find_in_effect(journal, action.cluster_id, "evacuate", 1);
     assert_non_null(r);
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 /* A group id that contains a NUL must be read back from the journal unchanged, or undo would act on
@@ -628,13 +631,13 @@ static void test_direct_writes_displace_no_action(UNUSED void **state)
 static void test_group_id_with_nul_round_trips(void **state)
 {
     (void)state;
-    struct journal_entry *r = NULL;
+    struct change_entry *r = NULL;
     evacuate();
     snprintf(action.spec.group, sizeof action.spec.group, "a" UTF8_INTERNAL_NUL "b");
-    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    assert_int_equal(journal_read(root, action.entry_id, &r, &why), ERR_NONE);
+    assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(change_file_read(root, action.entry_id, &r, &why), ERR_NONE);
     assert_string_equal(r->group, action.spec.group);
-    journal_entry_free(r);
+    change_entry_free(r);
 }
 
 TEST_MAIN()

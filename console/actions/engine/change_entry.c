@@ -1,17 +1,17 @@
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 
 #include "console/actions/engine/action_ops.h"
 
-struct journal_entry *journal_entry_new(void)
+struct change_entry *change_entry_new(void)
 {
-    struct journal_entry *r = mem_zalloc(sizeof *r);
+    struct change_entry *r = mem_zalloc(sizeof *r);
     r->irreversible = r->kind = r->title = r->cluster_id = r->user = r->group = r->topic =
         r->status = r->undone_by = r->undoes = r->parent = r->server = "";
     r->broker = MODEL_NO_BROKER;
     return r;
 }
 
-void journal_entry_free(struct journal_entry *r)
+void change_entry_free(struct change_entry *r)
 {
     if (r != NULL) {
         arena_free(&r->arena);
@@ -19,7 +19,7 @@ void journal_entry_free(struct journal_entry *r)
     }
 }
 
-bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m)
+bool change_entry_has_recreated_topic(const struct change_entry *r, const struct model *m)
 {
     for (int i = 0; i < r->row_count; i++) {
         /* Look up the topic that this change affects. A config change stores its topic in r->topic,
@@ -35,8 +35,8 @@ bool journal_entry_has_recreated_topic(const struct journal_entry *r, const stru
     return false;
 }
 
-char *journal_entry_format_progress(const struct journal_entry *r, const struct model *m,
-                                    char out[TEXT_MAX])
+char *change_entry_format_progress(const struct change_entry *r, const struct model *m,
+                                   char out[TEXT_MAX])
 {
     int done = 0;
     int total = 0;

@@ -1,8 +1,8 @@
-#include "console/app/records/copy_checkpoint.h"
+#include "console/app/records/copy_state.h"
 
 #include <unistd.h>
 
-#include "console/actions/journal/journal_files.h"
+#include "console/actions/change_journal/change_file.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 
@@ -12,12 +12,12 @@ enum { MAX_FILES = 1000 };
 DEFINE_ORDER(compare_positions, struct record_position, COMPARE(a->index, b->index),
              COMPARE(a->offset, b->offset));
 
-bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position)
+bool copy_state_contains(const struct copy_state *c, struct record_position position)
 {
     return ARRAY_SEARCH(&position, c->copied, c->copied_count, compare_positions) != NULL;
 }
 
-static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
+static json_t *encode(const struct copy_state *c, const struct query *q)
 {
     json_t *ranges = JSON_ARRAY_OF(r, c->ranges, c->range_count,
                                    json_pack("[II]", (json_int_t)r->next, (json_int_t)r->end));
@@ -38,7 +38,7 @@ static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
 static bool prepare_folder(char path[STATE_PATH_BYTES], struct err_text *error)
 {
     LOCAL_ARENA(arena);
-    if (journal_root(path, error) != ERR_NONE) {
+    if (change_file_root(path, error) != ERR_NONE) {
         return false;
     }
     char *folder = arena_printf(&arena, "%s/copies", path);
@@ -53,7 +53,7 @@ static bool prepare_folder(char path[STATE_PATH_BYTES], struct err_text *error)
     return true;
 }
 
-bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, struct err_text *error)
+bool copy_state_save(struct copy_state *c, const struct query *q, struct err_text *error)
 {
     char start[STATE_PATH_BYTES];
     char written[STATE_PATH_BYTES + 16];
@@ -63,7 +63,7 @@ bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, stru
     }
     snprintf(written, sizeof written, "%s-XXXXXX" SUFFIX, is_new ? start : c->path);
     int fd = mkstemps(written, (int)strlen(SUFFIX));
-    bool saved = fd >= 0 && journal_append(fd, encode(c, q), written, error) == ERR_NONE &&
+    bool saved = fd >= 0 && change_file_append(fd, encode(c, q), written, error) == ERR_NONE &&
                  (is_new || rename(written, c->path) == 0);
     if (!saved) {
         err_set(error, "cannot write the state file %s: %s", written, strerror(errno));
@@ -77,7 +77,7 @@ bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, stru
     return saved;
 }
 
-static bool decode(struct copy_checkpoint *c, json_t *document, struct query *q)
+static bool decode(struct copy_state *c, json_t *document, struct query *q)
 {
     json_t *ranges = NULL;
     json_t *copied = NULL;
@@ -116,8 +116,8 @@ static bool decode(struct copy_checkpoint *c, json_t *document, struct query *q)
     return true;
 }
 
-bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct query *q,
-                          struct err_text *error)
+bool copy_state_load(struct copy_state *c, const char *path, struct query *q,
+                     struct err_text *error)
 {
     json_error_t syntax;
     json_auto_t *document = json_load_file(path, 0, &syntax);
@@ -132,7 +132,7 @@ bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct qu
     return loaded;
 }
 
-void copy_checkpoint_free(struct copy_checkpoint *c)
+void copy_state_free(struct copy_state *c)
 {
     mem_free(c->ranges);
     mem_free(c->copied);

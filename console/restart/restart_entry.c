@@ -1,21 +1,21 @@
-#include "console/restart/restart_journal.h"
+#include "console/restart/restart_entry.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "common/base/utf8.h"
-#include "console/actions/journal/journal.h"
-#include "console/actions/journal/journal_files.h"
+#include "console/actions/change_journal/change_journal.h"
+#include "console/actions/change_journal/change_file.h"
 #include "console/base/json_strings.h"
 
-enum err restart_journal_lock(const char *cluster_id, enum restart_lock lock, int *fd,
-                              struct err_text *text)
+enum err restart_entry_lock(const char *cluster_id, enum restart_lock lock, int *fd,
+                            struct err_text *text)
 {
-    char root[JOURNAL_PATH_BYTES];
-    char path[JOURNAL_PATH_BYTES];
-    RETURN_IF_ERROR(journal_root(root, text));
-    RETURN_IF_ERROR(journal_create_dirs(root, text));
+    char root[STATE_PATH_BYTES];
+    char path[STATE_PATH_BYTES];
+    RETURN_IF_ERROR(change_file_root(root, text));
+    RETURN_IF_ERROR(change_file_create_dirs(root, text));
     /* The cluster chooses its id, so the id itself must not become a path. */
     snprintf(path, sizeof path, "%.4000s/restart-%08x%s.lock", root,
              (unsigned)utf8_java_hash_abs(cluster_id, strlen(cluster_id)),
@@ -69,21 +69,21 @@ static bool decode_node(struct arena *arena, const json_t *o, struct restart_nod
     return step != NULL && node->step < RESTART_STEP_COUNT;
 }
 
-enum err restart_journal_write_plan(struct journal *l, const struct restart_plan *plan,
-                                    struct err_text *text)
+enum err restart_entry_write_plan(struct change_journal *l, const struct restart_plan *plan,
+                                  struct err_text *text)
 {
     json_t *nodes = JSON_ARRAY_OF(item, plan->nodes, plan->node_count, encode_node(item));
-    return journal_write_note(l,
-                              json_pack("{so sb sI so}", "command", json_text_encode(plan->command),
-                                        "allows_outage", plan->allows_outage, "timeout_ms",
-                                        (json_int_t)plan->timeout_ms, "nodes", nodes),
-                              text);
+    return change_journal_write_note(
+        l,
+        json_pack("{so sb sI so}", "command", json_text_encode(plan->command), "allows_outage",
+                  plan->allows_outage, "timeout_ms", (json_int_t)plan->timeout_ms, "nodes", nodes),
+        text);
 }
 
-enum err restart_journal_write_node(struct journal *l, const struct restart_node *node,
-                                    struct err_text *text)
+enum err restart_entry_write_node(struct change_journal *l, const struct restart_node *node,
+                                  struct err_text *text)
 {
-    return journal_write_note(l, encode_node(node), text);
+    return change_journal_write_note(l, encode_node(node), text);
 }
 
 static bool apply_note(struct restart_plan *plan, const json_t *note)
@@ -112,10 +112,10 @@ static bool apply_note(struct restart_plan *plan, const json_t *note)
     return is_valid;
 }
 
-enum err restart_journal_read(const struct journal_entry *entry, struct restart_plan *plan,
-                              struct err_text *text)
+enum err restart_entry_read(const struct change_entry *entry, struct restart_plan *plan,
+                            struct err_text *text)
 {
-    json_auto_t *notes = journal_read_notes(entry->id);
+    json_auto_t *notes = change_file_read_notes(entry->id);
     bool is_valid = true;
     plan->cluster_id = arena_strdup(&plan->arena, entry->cluster_id);
     for (size_t i = 0; is_valid && i < json_array_size(notes); i++) {

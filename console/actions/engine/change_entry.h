@@ -5,9 +5,9 @@
 #include "console/actions/engine/action.h"
 
 /* The final status stored in the change journal for an action that was rejected or never sent. */
-#define JOURNAL_CHANGED_NOTHING "nothing was changed"
+#define CHANGE_HAD_NO_EFFECT "nothing was changed"
 
-struct journal_entry {
+struct change_entry {
     struct arena arena; /* Owns the memory of the entry's strings and planned changes. */
     char id[ACTION_ENTRY_ID_BYTES];
     const char *kind; /* The action's type, from action_ops.name. */
@@ -21,7 +21,7 @@ struct journal_entry {
     const char *undone_by; /* The id of the entry that undid this one, or empty. */
     const char *undoes;    /* The id of the entry that this one undoes, or empty. */
     const char *parent;    /* The id of the procedure of which this is a step, or empty. */
-    bool is_procedure;     /* See journal_begin_procedure(). */
+    bool is_procedure;     /* See change_journal_begin_procedure(). */
     int64_t started_ms;
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;
@@ -41,14 +41,14 @@ struct journal_entry {
 
 /* The marker stored in the change journal when the operator undoes an action whose changes were
  * already reverted by someone else. */
-#define JOURNAL_UNDONE_EXTERNALLY "another change"
+#define CHANGE_UNDONE_EXTERNALLY "another change"
 
-struct journal_entry *journal_entry_new(void);
-void journal_entry_free(struct journal_entry *r); /* Accepts NULL. */
+struct change_entry *change_entry_new(void);
+void change_entry_free(struct change_entry *r); /* Accepts NULL. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
-bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m);
+bool change_entry_has_recreated_topic(const struct change_entry *r, const struct model *m);
 
 /* Writes how many of the entry's partitions have their planned replicas or leader, as in "30 of 199
  * partitions", or "" for other kinds of change. Returns `out`. */
-char *journal_entry_format_progress(const struct journal_entry *r, const struct model *m,
-                                    char out[TEXT_MAX]);
+char *change_entry_format_progress(const struct change_entry *r, const struct model *m,
+                                   char out[TEXT_MAX]);

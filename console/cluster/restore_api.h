@@ -8,14 +8,14 @@
 #include "console/base/text_format.h"
 #include "console/model/text/topic_access.h"
 
-enum { RECOVERY_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
+enum { RESTORE_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
 
 /* Without a pattern, the catalog has the partitions of all topics if there are at most this many.
  */
 enum { CATALOG_SUMMED_PARTITIONS_MAX = 1000 };
 
 /* The options of the backup commands and of `topic undelete`. Strings are NULL unless given. */
-struct recovery_options {
+struct restore_options {
     const char *key_prefix;
     const char *cluster_id;
     const char *new_name;
@@ -38,11 +38,11 @@ struct recovery_options {
 
 /* Returns a copy in `arena` of a response that has error_code and error_message. If it reports an
  * error, returns NULL and sets `error`. */
-void *recovery_copy_response(int16_t api_key, const void *response, struct arena *arena,
-                             struct err_text *error);
+void *restore_api_copy_response(int16_t api_key, const void *response, struct arena *arena,
+                                struct err_text *error);
 /* Describes a request that got no response, with the remedy if the broker lacks a private API. */
-void recovery_explain_failure(int16_t api_key, const struct client_result *result,
-                              struct err_text *error);
+void restore_api_explain_failure(int16_t api_key, const struct client_result *result,
+                                 struct err_text *error);
 
 struct catalog_partition {
     struct describe_backup_response_partition is;
@@ -71,7 +71,7 @@ struct catalog_topic {
 struct catalog {
     /* The caller sets these, and zeroes the rest. */
     struct arena *arena; /* Holds the results. */
-    struct recovery_options options;
+    struct restore_options options;
     const char *const *patterns; /* Names, shell patterns or ids. Each must select a topic. */
     int pattern_count;
     bool previews_restore; /* The caller may then also set request.configs. */

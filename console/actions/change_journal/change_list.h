@@ -3,20 +3,20 @@
 
 #include <jansson.h>
 
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/change_entry.h"
 
-enum { CHANGE_HISTORY_MAX_LISTED = 100, CHANGE_HISTORY_MAX_DIRECT = 20 };
+enum { CHANGE_LIST_MAX_LISTED = 100, CHANGE_LIST_MAX_DIRECT = 20 };
 
 struct change {
-    struct journal_entry *entry; /* Without rows and omissions, unless one id was requested. */
-    int object_count;            /* The number of objects that it was to change. */
+    struct change_entry *entry; /* Without rows and omissions, unless one id was requested. */
+    int object_count;           /* The number of objects that it was to change. */
     int64_t file_bytes;
     bool running;
     bool listed; /* False for the steps of a procedure, and for changes of other clusters. */
 };
 
 /* Starts zeroed. */
-struct change_history {
+struct change_list {
     struct change *changes; /* Newest first. */
     int count;
     int older_count;       /* The entries that were not read, because the list is full. */
@@ -26,12 +26,12 @@ struct change_history {
 /* Reads the files that have changed since the last call. If `id` is not NULL, reads only that
  * entry, in full. Otherwise lists the changes of `cluster_id`, or all if it is NULL. Invalidates
  * all pointers into `h`. */
-void change_history_update(struct change_history *h, const char *cluster_id, const char *id);
-void change_history_free(struct change_history *h);
+void change_list_update(struct change_list *h, const char *cluster_id, const char *id);
+void change_list_free(struct change_list *h);
 
 /* Returns "running", "interrupted" or the final status, such as "done" or "partly undone". */
 const char *change_status(const struct change *c);
 /* Returns why the change cannot be undone now, or NULL if an undo can be planned. */
 const char *change_undo_obstacle(const struct change *c);
 /* Returns the listed changes as an array or, with `details`, the first one with its objects. */
-json_t *change_history_json(const struct change_history *h, bool details);
+json_t *change_list_json(const struct change_list *h, bool details);
