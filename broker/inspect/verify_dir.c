@@ -52,40 +52,42 @@ static bool verify_identity(struct verify *v)
 
 static enum err parse_checkpoint(const void *data, size_t size, void *out, struct err_text *text)
 {
-    enum err e = checkpoint_parse(data, size, out, text);
+    enum err e = offset_checkpoint_parse(data, size, out, text);
     if (e != ERR_NONE) {
-        checkpoint_free(out);
-        *(struct checkpoint *)out = (struct checkpoint){0};
+        offset_checkpoint_free(out);
+        *(struct offset_checkpoint *)out = (struct offset_checkpoint){0};
     }
     return e;
 }
 
-DEFINE_ORDER(compare_lines, struct checkpoint_line, COMPARE(a->partition, b->partition),
+DEFINE_ORDER(compare_lines, struct offset_checkpoint_line, COMPARE(a->partition, b->partition),
              strcmp(a->topic, b->topic))
 
-static struct checkpoint_line *find_line(const struct checkpoint *checkpoint, const char *partition)
+static struct offset_checkpoint_line *find_line(const struct offset_checkpoint *checkpoint,
+                                                const char *partition)
 {
     char topic[LOG_NAME_MAX];
-    struct checkpoint_line key = {.topic = topic};
+    struct offset_checkpoint_line key = {.topic = topic};
     return checkpoint->count > 0 &&
                    partition_name_parse(partition, topic, sizeof topic, &key.partition)
                ? bsearch(&key, checkpoint->lines, checkpoint->count, sizeof key, compare_lines)
                : NULL;
 }
 
-int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition)
+int64_t verify_checkpointed_offset(const struct offset_checkpoint *checkpoint,
+                                   const char *partition)
 {
-    const struct checkpoint_line *line = find_line(checkpoint, partition);
+    const struct offset_checkpoint_line *line = find_line(checkpoint, partition);
     return line != NULL ? line->offset : -1;
 }
 
 static void read_checkpoints(struct verify *v)
 {
-    struct checkpoint *checkpoints[CHECKPOINTS] = {&v->high_watermarks, &v->recovery_points,
-                                                   &v->log_starts, &v->first_dirty_offsets};
+    struct offset_checkpoint *checkpoints[OFFSET_CHECKPOINTS] = {
+        &v->high_watermarks, &v->recovery_points, &v->log_starts, &v->first_dirty_offsets};
     int lost_count = 0;
-    for (int i = 0; i < CHECKPOINTS; i++) {
-        struct verify_file file = {NULL, dir_checkpoint_names[i]};
+    for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
+        struct verify_file file = {NULL, offset_checkpoint_names[i]};
         struct text_file kind = {parse_checkpoint, checkpoints[i], NULL};
         if (checkpoints[i] == &v->recovery_points && lost_count > 0 && !v->clean) {
             kind.remedy = "the node needs the recovery points or the high watermarks after a "
@@ -162,7 +164,7 @@ static void verify_journal(struct verify *v)
     }
     /* Until the replay, a high watermark proves only the records before the first entry. */
     FOR_EACH(entry, content.entries, content.count) {
-        struct checkpoint_line *line = find_line(&v->high_watermarks, entry->partition);
+        struct offset_checkpoint_line *line = find_line(&v->high_watermarks, entry->partition);
         if (line != NULL) {
             struct batch first;
             bool is_valid = batch_parse(entry->data, entry->size, &first, NULL) == ERR_NONE;
@@ -262,11 +264,11 @@ static enum inspect_status verify_dir(struct env *env, struct env_fs *fs, const 
         verify_partitions(&v);
     }
     env_file_unref(lock);
-    checkpoint_free(&v.high_watermarks);
-    checkpoint_free(&v.recovery_points);
+    offset_checkpoint_free(&v.high_watermarks);
+    offset_checkpoint_free(&v.recovery_points);
     mem_free(v.commit_points.items);
-    checkpoint_free(&v.log_starts);
-    checkpoint_free(&v.first_dirty_offsets);
+    offset_checkpoint_free(&v.log_starts);
+    offset_checkpoint_free(&v.first_dirty_offsets);
     for (size_t i = 0; i < v.manifest_count; i++) {
         mem_free(v.manifest[i].partition);
     }

@@ -17,11 +17,11 @@ struct verify {
     struct env_fs *fs;
     const char *path;
     bool clean; /* The node was shut down cleanly. */
-    struct checkpoint high_watermarks;
-    struct checkpoint recovery_points;
+    struct offset_checkpoint high_watermarks;
+    struct offset_checkpoint recovery_points;
     struct commit_points commit_points;
-    struct checkpoint log_starts;
-    struct checkpoint first_dirty_offsets;
+    struct offset_checkpoint log_starts;
+    struct offset_checkpoint first_dirty_offsets;
     struct listed_segment *manifest; /* sorted by partition and base offset */
     size_t manifest_count;
     size_t manifest_capacity;
@@ -88,7 +88,8 @@ enum checked_state verify_text_file(struct verify *v, struct verify_file file,
 
 /* Returns the offset that one of the offset checkpoints in struct verify has for a partition, or
  * -1. */
-int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition);
+int64_t verify_checkpointed_offset(const struct offset_checkpoint *checkpoint,
+                                   const char *partition);
 
 /* verify_metadata.c */
 

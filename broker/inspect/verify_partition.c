@@ -72,7 +72,7 @@ static void verify_text_files(struct partition *p)
 static void begin_segment(void *ctx, int64_t base_offset, int64_t next_base)
 {
     struct partition *p = ctx;
-    const struct log_checkpoints *points = &p->facts.checkpoints;
+    const struct checkpointed_offsets *points = &p->facts.checkpoints;
     struct err_text text = {""};
     p->next_offset = base_offset;
     /* After a crash, recovery rebuilds the indexes above the recovery point in any case. */
@@ -274,7 +274,7 @@ static void verify_metadata_start(struct partition *p)
 static void read_checkpoints(struct partition *p)
 {
     struct verify *v = p->v;
-    struct log_checkpoints *points = &p->facts.checkpoints;
+    struct checkpointed_offsets *points = &p->facts.checkpoints;
     points->is_clean = v->clean;
     points->recovery_point = verify_checkpointed_offset(&v->recovery_points, p->name);
     points->high_watermark = MAX(verify_checkpointed_offset(&v->high_watermarks, p->name), 0);

@@ -80,8 +80,8 @@ struct log_cleaner_config log_cleaner_config_default(void); /* Returns Kafka's d
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner);
 /* Sets the offset checkpoint intervals, which must be positive. Log start offsets are written
  * together with the recovery points. */
-void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
-                                   int64_t recovery_point_ms);
+void log_dir_configure_offset_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
+                                          int64_t recovery_point_ms);
 enum { LOG_JOURNAL_MIN_BYTES = 64 << 10 };
 /* Lets small writes commit through a write-ahead journal of this size, up to 256 MiB. A smaller
  * size than the minimum is raised to it. The default is 0, for no journal. Call this before a log

@@ -112,8 +112,8 @@ struct log_commit {
     struct env_timer flush_timer; /* enforces flush.ms */
 };
 
-/* The next checkpoint of the active segment (write/checkpointer.c). */
-struct log_checkpointer {
+/* The next checkpoint of the active segment (write/segment_checkpointer.c). */
+struct segment_checkpointer {
     struct captured_checkpoint *captured; /* waits for its batches, or is NULL */
     int64_t since_ms;                     /* the monotonic time of the last capture */
     struct env_timer timer;
@@ -183,7 +183,7 @@ struct log_activity {
     struct log_arbiter arbiter;
     struct env_queue *queues[LOG_QUEUES]; /* open only while the log has tasks */
     struct log_commit commit;
-    struct log_checkpointer checkpointer;
+    struct segment_checkpointer checkpointer;
     struct journal_member journal;
     struct sync_member creation;    /* membership in a round that creates partition directories */
     struct sync_member epoch_write; /* membership in a round that writes leader-epoch-checkpoint */
@@ -305,7 +305,7 @@ void log_report_change(const struct log *log); /* Calls log_events.changed. */
 void log_resize(struct log *log, int64_t added_bytes);
 void log_deliver_events(struct env_post *post);
 struct log_view log_view_of(const struct log *log);
-struct checkpoint_owner log_checkpoint_owner(const struct log *log);
+struct segment_checkpoint_owner log_segment_checkpoint_owner(const struct log *log);
 /* Returns true while the files may still hold batches above the log end offset. */
 bool log_is_truncating(const struct log *log);
 /* Returns true during a truncation, and until later records have become durable. */

@@ -260,7 +260,7 @@ static void configure_checkpoints(const struct broker *broker, struct log_dir *d
     int64_t points_ms = settings_int(values, "log.flush.offset.checkpoint.interval.ms");
     int64_t starts_ms = settings_int(values, "log.flush.start.offset.checkpoint.interval.ms");
     int64_t recovery_ms = points_ms < starts_ms ? points_ms : starts_ms;
-    log_dir_configure_checkpoints(
+    log_dir_configure_offset_checkpoints(
         dir, settings_long(values, "replica.high.watermark.checkpoint.interval.ms"),
         recovery_ms > 0 ? recovery_ms : 1);
 }

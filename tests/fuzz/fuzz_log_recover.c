@@ -206,14 +206,14 @@ static void put_text(struct fixture *fx, const char *path, struct bytes *text)
 
 static void put_checkpoint(struct fixture *fx, const char *path, uint8_t offset)
 {
-    struct checkpoint c = {0};
+    struct offset_checkpoint c = {0};
     struct bytes out = {0};
     if (offset != UINT8_MAX) {
-        checkpoint_add(&c, "t", 0, offset);
+        offset_checkpoint_add(&c, "t", 0, offset);
     }
-    checkpoint_format(&c, &out);
+    offset_checkpoint_format(&c, &out);
     put_text(fx, path, &out);
-    checkpoint_free(&c);
+    offset_checkpoint_free(&c);
 }
 
 static void put_dir(struct fixture *fx, const struct plan *plan)

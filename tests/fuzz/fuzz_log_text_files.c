@@ -26,21 +26,21 @@ static void assert_error_has_message(enum err e, const struct err_text *text)
 /* Parses the format of recovery-point-offset-checkpoint and the other offset checkpoint files. */
 static void try_checkpoint(const uint8_t *data, size_t size)
 {
-    struct checkpoint first = {0};
-    struct checkpoint second = {0};
+    struct offset_checkpoint first = {0};
+    struct offset_checkpoint second = {0};
     struct bytes a = {0};
     struct bytes b = {0};
     struct err_text text = {""};
-    enum err e = checkpoint_parse(data, size, &first, &text);
+    enum err e = offset_checkpoint_parse(data, size, &first, &text);
     assert_error_has_message(e, &text);
     if (e == ERR_NONE) {
-        checkpoint_format(&first, &a);
-        ASSERT(checkpoint_parse(a.data, a.size, &second, NULL) == ERR_NONE);
+        offset_checkpoint_format(&first, &a);
+        ASSERT(offset_checkpoint_parse(a.data, a.size, &second, NULL) == ERR_NONE);
         ASSERT(second.count == first.count);
-        checkpoint_format(&second, &b);
+        offset_checkpoint_format(&second, &b);
         assert_equal_and_free(&a, &b);
-        checkpoint_free(&second);
-        checkpoint_free(&first);
+        offset_checkpoint_free(&second);
+        offset_checkpoint_free(&first);
     }
 }
 

@@ -112,7 +112,7 @@ static void fill_pauses(struct request *request, struct describe_statistics_resp
     out->reports_pauses = statistics->probe.is_permanent;
     for (int64_t i = count > LOOP_MAX_PAUSES ? count - LOOP_MAX_PAUSES : 0; i < count; i++) {
         const struct loop_pause *pause = &statistics->probe.pauses[i % LOOP_MAX_PAUSES];
-        if (env_now_ms(request->api->env) - pause->ended_ms <= LOOP_PAUSE_HISTORY_MS) {
+        if (env_now_ms(request->api->env) - pause->ended_ms <= LOOP_PAUSE_WINDOW_MS) {
             *API_APPEND(request, out->pauses) = (struct describe_statistics_response_pause){
                 .ended_ms = pause->ended_ms - statistics->started_ms,
                 .length_ms = pause->length_ms};

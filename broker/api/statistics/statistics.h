@@ -11,7 +11,7 @@
 struct api_context;
 
 /* Pauses end at least 200 ms apart, so the array holds all of them for the whole window. */
-enum { LOOP_PAUSE_HISTORY_MS = 30000, LOOP_MAX_PAUSES = LOOP_PAUSE_HISTORY_MS / 200 + 1 };
+enum { LOOP_PAUSE_WINDOW_MS = 30000, LOOP_MAX_PAUSES = LOOP_PAUSE_WINDOW_MS / 200 + 1 };
 
 /* A periodic timer that measures how late the event loop runs it. Without `is_permanent`, it stops
  * when no client has asked for the broker section for a while. */

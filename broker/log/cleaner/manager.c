@@ -265,7 +265,7 @@ static void begin_swap(struct log *log, size_t first)
      * the entry now, in case this compaction does not finish. */
     if (log->entry->first_dirty_offset < 0) {
         log->entry->first_dirty_offset = c->dirty_offset;
-        dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     struct log_claim *claim = &log_activate(log)->cleaning.swap_claim;
     claim->segment_count = c->group_end - c->group;
@@ -336,7 +336,7 @@ static void finish_compaction(struct log *log)
     }
     log_notify_owner(log, LOG_EVENT_COMPACTED);
     log->entry->first_dirty_offset = c->map_end;
-    dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
+    dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
     /* Look for the next log to compact without waiting for log.cleaner.backoff.ms, unless this
      * compaction made no progress and would just be repeated. */
     if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner.timer)) {
@@ -513,7 +513,7 @@ static void cleaner_due(struct env_timer *timer)
     }
     if (log != NULL && dir->cleaner.checkpoint == 0) {
         dir->cleaner.checkpoint =
-            dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
+            dir_request_offset_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
 }
 
@@ -540,7 +540,7 @@ static void roll_early(struct env_timer *timer)
     }
 }
 
-void cleaner_on_checkpoint(struct log_dir *dir)
+void cleaner_on_offset_checkpoint(struct log_dir *dir)
 {
     if (dir->cleaner.checkpoint == 0 || dir->checkpoints.completed < dir->cleaner.checkpoint) {
         return;

@@ -7,18 +7,19 @@
  * partition from its log. Does nothing if the log is not open. */
 void dir_entry_refresh(struct dir_entry *entry);
 /* Requests a checkpoint of the log start offset, unless that offset is durable. */
-void log_checkpoint_start(struct log *log);
-void dir_init_checkpoints(struct log_dir *dir);
-void dir_start_checkpoints(struct log_dir *dir);
-void dir_stop_checkpoints(struct log_dir *dir);
+void log_checkpoint_start_offset(struct log *log);
+void offset_checkpoints_init(struct log_dir *dir);
+void offset_checkpoints_start(struct log_dir *dir);
+void offset_checkpoints_stop(struct log_dir *dir);
 /* Collects the lines of the offset checkpoint files that `mask` selects, and remembers
  * which offsets are being written for each partition (the submitted_* fields of struct
  * dir_entry). */
-void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint lists[CHECKPOINTS]);
+void offset_checkpoints_collect(struct log_dir *dir, int mask,
+                                struct offset_checkpoint lists[OFFSET_CHECKPOINTS]);
 /* Replaces the offset checkpoint files in `mask`. Worker threads only. */
-enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
-                              const struct checkpoint lists[CHECKPOINTS], int mask,
-                              struct err_text *text);
+enum err offset_checkpoints_write(struct env_fs *fs, const char *dir_path,
+                                  const struct offset_checkpoint lists[OFFSET_CHECKPOINTS],
+                                  int mask, struct err_text *text);
 
 /* Records a new sample of the volume's free space. */
 void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);

@@ -11,9 +11,10 @@ static enum err limit_checkpoint(struct env_fs *fs, const char *dir_path, const 
     LOCAL_BYTES(content);
     enum checked_state state = CHECKED_ABSENT;
     RETURN_IF_ERROR(checked_file_read(fs, path, &content, &state, text));
-    struct checkpoint list = {0};
+    struct offset_checkpoint list = {0};
     bool is_changed = false;
-    if (content.size > 0 && checkpoint_parse(content.data, content.size, &list, NULL) == ERR_NONE) {
+    if (content.size > 0 &&
+        offset_checkpoint_parse(content.data, content.size, &list, NULL) == ERR_NONE) {
         FOR_EACH_MUTABLE(line, list.lines, list.count) {
             if (strcmp(line->topic, topic) == 0 && line->offset > end_offset) {
                 line->offset = end_offset;
@@ -21,9 +22,9 @@ static enum err limit_checkpoint(struct env_fs *fs, const char *dir_path, const 
             }
         }
         content.size = 0;
-        checkpoint_format(&list, &content);
+        offset_checkpoint_format(&list, &content);
     }
-    checkpoint_free(&list);
+    offset_checkpoint_free(&list);
     return is_changed ? checked_file_replace(fs, dir_path, name, &content, text) : ERR_NONE;
 }
 
@@ -51,9 +52,9 @@ static enum err limit_commit_points(struct env_fs *fs, const char *dir_path, con
 enum err replaced_log_limit_offsets(struct env_fs *fs, const char *dir_path, const char *topic,
                                     int64_t end_offset, struct err_text *text)
 {
-    for (int i = 0; i < CHECKPOINTS; i++) {
+    for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
         RETURN_IF_ERROR(
-            limit_checkpoint(fs, dir_path, dir_checkpoint_names[i], topic, end_offset, text));
+            limit_checkpoint(fs, dir_path, offset_checkpoint_names[i], topic, end_offset, text));
     }
     return limit_commit_points(fs, dir_path, topic, end_offset, text);
 }

@@ -23,26 +23,27 @@ enum {
 #define PARTITION_METADATA_FILE "partition.metadata"
 #define EPOCH_CHECKPOINT_FILE   "leader-epoch-checkpoint"
 
-struct checkpoint_line {
+struct offset_checkpoint_line {
     const char *topic; /* owned by the checkpoint */
     int32_t partition;
     int64_t offset;
 };
 
-struct checkpoint {
+struct offset_checkpoint {
     struct arena topics;
-    struct checkpoint_line *lines;
+    struct offset_checkpoint_line *lines;
     size_t count;
     size_t capacity;
 };
 
-void checkpoint_free(struct checkpoint *c);
-void checkpoint_add(struct checkpoint *c, const char *topic, int32_t partition, int64_t offset);
+void offset_checkpoint_free(struct offset_checkpoint *c);
+void offset_checkpoint_add(struct offset_checkpoint *c, const char *topic, int32_t partition,
+                           int64_t offset);
 /* Appends the content of the checkpoint file to `out`. */
-void checkpoint_format(const struct checkpoint *c, struct bytes *out);
+void offset_checkpoint_format(const struct offset_checkpoint *c, struct bytes *out);
 /* Parses a checkpoint file into the empty `out`. On ERR_CORRUPT, `text` names the line. */
-enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
-                          struct err_text *text);
+enum err offset_checkpoint_parse(const void *data, size_t size, struct offset_checkpoint *out,
+                                 struct err_text *text);
 
 void meta_format(const struct log_dir_meta *meta, struct bytes *out);
 enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta,

@@ -22,13 +22,13 @@ enum section {
 };
 
 struct entry {
-    struct checkpoint_owner owner;
+    struct segment_checkpoint_owner owner;
     struct segment_summary summary; /* without the index */
     int64_t log_start_offset;
     uint32_t last_batch_size;
     uint32_t last_batch_crc;
     struct env_iov sections[SECTIONS]; /* point into the file's content */
-    struct checkpoint_file_end end;
+    struct segment_checkpoint_tail end;
 };
 
 static void put_sections(const struct segment_checkpoint *checkpoint, struct wire_out *out)
@@ -47,7 +47,7 @@ static void put_sections(const struct segment_checkpoint *checkpoint, struct wir
 
 /* Returns the entry's CRC. */
 static uint32_t encode_entry(const struct segment_checkpoint *checkpoint,
-                             const struct checkpoint_owner *owner, uint32_t previous_crc,
+                             const struct segment_checkpoint_owner *owner, uint32_t previous_crc,
                              struct bytes *content)
 {
     const struct segment_summary *summary = &checkpoint->summary;
@@ -113,8 +113,8 @@ static bool next_entry(const struct bytes *content, int64_t max_end_offset, stru
 }
 
 enum err segment_checkpoint_write(const struct segment_checkpoint *checkpoint,
-                                  const struct checkpoint_owner *owner, struct env_fs *fs,
-                                  const char *log_path, struct checkpoint_file_end *end,
+                                  const struct segment_checkpoint_owner *owner, struct env_fs *fs,
+                                  const char *log_path, struct segment_checkpoint_tail *end,
                                   struct err_text *text)
 {
     ASSERT(batch_next_offset(&checkpoint->last_batch) == checkpoint->summary.end_offset);
@@ -136,11 +136,11 @@ enum err segment_checkpoint_write(const struct segment_checkpoint *checkpoint,
     } else {
         return ERR_FAIL(text, ERR_STALE, "%s has changed", path);
     }
-    *end = (struct checkpoint_file_end){end->size + (int64_t)content.size, crc};
+    *end = (struct segment_checkpoint_tail){end->size + (int64_t)content.size, crc};
     return ERR_NONE;
 }
 
-static bool answers_query(const struct entry *entry, const struct checkpoint_query *query)
+static bool answers_query(const struct entry *entry, const struct segment_checkpoint_query *query)
 {
     return entry->end.size > 0 && entry->summary.base_offset == query->base_offset &&
            uuid_equal(&entry->owner.directory_id, &query->owner->directory_id) &&
@@ -188,7 +188,7 @@ static bool confirm_last_batch(const struct entry *entry, struct env_fs *fs, con
            found.batch.partition_leader_epoch == epochs_last(&checkpoint->epochs);
 }
 
-bool segment_checkpoint_read(const struct checkpoint_query *query, struct env_fs *fs,
+bool segment_checkpoint_read(const struct segment_checkpoint_query *query, struct env_fs *fs,
                              struct segment_checkpoint *out)
 {
     LOCAL_BYTES(content);

@@ -14,7 +14,7 @@
 
 /* The replica to which a checkpoint belongs. Another replica of a compacted log can have the same
  * batch at the same position, and other batches before it. */
-struct checkpoint_owner {
+struct segment_checkpoint_owner {
     struct uuid directory_id;
     struct uuid topic_id;
     int32_t partition;
@@ -32,7 +32,7 @@ struct segment_checkpoint {
 };
 
 /* Where a file's last checkpoint ends. Zeroed if the file has to be replaced. */
-struct checkpoint_file_end {
+struct segment_checkpoint_tail {
     int64_t size; /* in bytes */
     uint32_t crc; /* of that checkpoint */
 };
@@ -41,13 +41,13 @@ struct checkpoint_file_end {
  * replaces the file. Otherwise it must have only the index entries and aborted transactions that
  * the file lacks. Returns ERR_STALE or ERR_NOT_FOUND if the file no longer ends there. */
 enum err segment_checkpoint_write(const struct segment_checkpoint *checkpoint,
-                                  const struct checkpoint_owner *owner, struct env_fs *fs,
-                                  const char *log_path, struct checkpoint_file_end *end,
+                                  const struct segment_checkpoint_owner *owner, struct env_fs *fs,
+                                  const char *log_path, struct segment_checkpoint_tail *end,
                                   struct err_text *text);
 
-struct checkpoint_query {
+struct segment_checkpoint_query {
     const char *log_path;
-    const struct checkpoint_owner *owner;
+    const struct segment_checkpoint_owner *owner;
     int64_t base_offset;
     int64_t log_start_offset; /* The checkpoint must omit nothing from this offset on. */
     int64_t max_end_offset;
@@ -56,7 +56,7 @@ struct checkpoint_query {
 /* Reads the last intact checkpoint that ends at or below max_end_offset into the zeroed `out`,
  * which the caller frees. Returns false and leaves `out` zeroed if there is none, if a read fails,
  * or if the segment does not have that checkpoint's last batch intact and in its place. */
-bool segment_checkpoint_read(const struct checkpoint_query *query, struct env_fs *fs,
+bool segment_checkpoint_read(const struct segment_checkpoint_query *query, struct env_fs *fs,
                              struct segment_checkpoint *out);
 void segment_checkpoint_free(struct segment_checkpoint *checkpoint);
 

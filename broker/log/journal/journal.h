@@ -67,7 +67,7 @@ struct journal {
     int64_t memory_bytes;  /* the limit for that and the running commit */
     struct journal_policy policy;
 
-    struct checkpoint_needs needs;
+    struct journal_checkpoint_needs needs;
     int64_t waiting_since_ms; /* when checkpoint_timer was armed for the next checkpoint */
     bool checkpoint_requested;
     bool checkpoint_running;

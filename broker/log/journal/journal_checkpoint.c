@@ -426,7 +426,7 @@ static void start_checkpoint(struct log_dir *dir)
     }
     journal->checkpoint_requested = false;
     journal->checkpoint_running = true;
-    journal->needs = (struct checkpoint_needs){0};
+    journal->needs = (struct journal_checkpoint_needs){0};
     env_timer_after(dir->env, &journal->checkpoint_timer, CHECKPOINT_MAX_MS);
     submit(&t->task);
 }

@@ -110,7 +110,7 @@ int64_t journal_policy_max_bytes(const struct journal_policy *policy, int64_t no
     return REQUEST_BYTES + SAVED_WAITS * MAX(wait_us * SPARE_BYTES_PER_MS / 1000, WAIT_MIN_BYTES);
 }
 
-int64_t journal_policy_checkpoint_delay_ms(struct checkpoint_needs needs,
+int64_t journal_policy_checkpoint_delay_ms(struct journal_checkpoint_needs needs,
                                            int64_t recovery_interval_ms)
 {
     bool is_needed = needs.has_rolled_segment || needs.lacks_files;

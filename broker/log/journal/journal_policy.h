@@ -47,14 +47,14 @@ struct journal_policy journal_policy_next(struct journal_policy policy, struct c
 int64_t journal_policy_max_bytes(const struct journal_policy *policy, int64_t now_ms);
 
 /* What unreleased entries have delayed since the last checkpoint started. */
-struct checkpoint_needs {
+struct journal_checkpoint_needs {
     bool has_rolled_segment; /* It cannot be compacted, and recovery would scan all of it. */
     bool lacks_files;        /* The journal has refused a log, because of its open files. */
 };
 
 /* Returns how long entries may stay unreleased while the ring has room and no job waits for them.
  * recovery_interval_ms is log.flush.offset.checkpoint.interval.ms. */
-int64_t journal_policy_checkpoint_delay_ms(struct checkpoint_needs needs,
+int64_t journal_policy_checkpoint_delay_ms(struct journal_checkpoint_needs needs,
                                            int64_t recovery_interval_ms);
 
 /* Returns the cost of writing `bytes` of one file, in bytes of the disk's bandwidth. */

@@ -2,7 +2,7 @@
  *
  * The state is freed only from a callback of its own, so pointers into it stay valid for the
  * duration of any other callback. */
-#include "broker/log/write/checkpointer.h"
+#include "broker/log/write/segment_checkpointer.h"
 
 /* A burst of work on many logs must not leave all of them active. Idle logs are therefore also
  * released whenever the number of active ones has doubled and grown by this much. */
@@ -47,7 +47,7 @@ void log_activity_free(struct log *log)
     log_close_queues(log);
     env_post_cancel(log->env, &activity->arbiter.post);
     producer_expiry_cancel(log);
-    checkpointer_cancel(log);
+    segment_checkpointer_cancel(log);
     journal_drop_batches(log);
     if (!list_empty(&activity->journal.node)) {
         log->dir->journal.has_abandoned_entries = true;

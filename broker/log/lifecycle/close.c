@@ -272,7 +272,7 @@ static void delete_finished(struct task *task)
     log_detach(log);
     if (task->error == ERR_NONE) {
         dir_entry_drop(dir, entry);
-        dir_purge_checkpoints(dir);
+        dir_purge_offset_checkpoints(dir);
     }
     /* Destroying the log does not free this finished task, so task->error stays valid below. */
     log_destroy(log);

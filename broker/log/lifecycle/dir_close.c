@@ -8,7 +8,7 @@
 
 struct close_task {
     struct task task;
-    struct checkpoint lists[CHECKPOINTS];
+    struct offset_checkpoint lists[OFFSET_CHECKPOINTS];
     struct bytes manifest;
     struct bytes tags;     /* the paths of the logs' tag files, each ending in NUL */
     struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
@@ -20,8 +20,8 @@ struct close_task {
 static void close_release(struct task *task)
 {
     struct close_task *t = CONTAINER_OF(task, struct close_task, task);
-    for (int i = 0; i < CHECKPOINTS; i++) {
-        checkpoint_free(&t->lists[i]);
+    for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
+        offset_checkpoint_free(&t->lists[i]);
     }
     bytes_free(&t->manifest);
     bytes_free(&t->tags);
@@ -38,7 +38,7 @@ static enum err write_closing_files(struct close_task *t, struct env_fs *fs)
         RETURN_IF_ERROR(file_remove_in(fs, task->path, JOURNAL_FILE, &task->text));
     }
     RETURN_IF_ERROR(
-        dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text));
+        offset_checkpoints_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text));
     for (size_t at = 0; at < t->tags.size;) {
         const char *path = (const char *)t->tags.data + at;
         RETURN_IF_ERROR(file_remove(fs, path, &task->text));
@@ -104,7 +104,7 @@ static void close_start(struct log_dir *dir)
     journal_stop(dir);
     list_tags(dir, &task->tags);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
-    dir_collect_checkpoints(dir, CHECKPOINT_ALL, task->lists);
+    offset_checkpoints_collect(dir, CHECKPOINT_ALL, task->lists);
     manifest_format(dir, dir->close.broker_epoch, &task->manifest);
     task_submit(&task->task, dir->checkpoint_queue);
 }
@@ -134,7 +134,7 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch, log_done_fn *done,
     dir->close.ctx = ctx;
     dir->close.broker_epoch = broker_epoch;
     file_cache_stop(dir);
-    dir_stop_checkpoints(dir);
+    offset_checkpoints_stop(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);
     scrubber_stop(dir);
@@ -149,7 +149,7 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch, log_done_fn *done,
 void log_dir_free(struct log_dir *dir)
 {
     file_cache_stop(dir);
-    dir_stop_checkpoints(dir);
+    offset_checkpoints_stop(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);
     ASSERT(list_empty(&dir->active.logs));

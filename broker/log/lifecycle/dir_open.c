@@ -28,7 +28,7 @@ struct open_task {
     bool must_be_formatted;
     struct env_file *lock;
     struct log_dir_open_result found;
-    struct checkpoint checkpoints[CHECKPOINTS];
+    struct offset_checkpoint checkpoints[OFFSET_CHECKPOINTS];
     struct commit_points found_points; /* also those of logs without a directory */
     int lost_checkpoints;              /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
@@ -56,8 +56,8 @@ static void open_release(struct task *task)
     env_file_unref(t->lock);
     env_file_unref(t->commits.file);
     mem_free(t->commits.recovered.items);
-    for (int i = 0; i < CHECKPOINTS; i++) {
-        checkpoint_free(&t->checkpoints[i]);
+    for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
+        offset_checkpoint_free(&t->checkpoints[i]);
     }
     mem_free(t->found_points.items);
     for (size_t i = 0; i < t->entry_count; i++) {
@@ -183,15 +183,16 @@ static enum err repair_checked(struct open_task *t, struct env_fs *fs, const cha
 static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
-        const char *name = dir_checkpoint_names[i];
+    for (int i = 0; e == ERR_NONE && i < OFFSET_CHECKPOINTS; i++) {
+        const char *name = offset_checkpoint_names[i];
         enum checked_state state = CHECKED_ABSENT;
         e = read_checked(t, fs, t->task.path, name, &state);
         if (e != ERR_NONE || state == CHECKED_ABSENT) {
             continue;
         }
-        if (state != CHECKED_LOST && checkpoint_parse(t->content.data, t->content.size,
-                                                      &t->checkpoints[i], NULL) == ERR_NONE) {
+        if (state != CHECKED_LOST &&
+            offset_checkpoint_parse(t->content.data, t->content.size, &t->checkpoints[i], NULL) ==
+                ERR_NONE) {
             e = repair_checked(t, fs, name, state);
             continue;
         }
@@ -200,7 +201,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
             err_set(&t->task.text,
                     "%s/%s and %s are both corrupt. Remove them to recover the logs without them, "
                     "which may truncate records, or replace the directory",
-                    t->task.path, name, dir_checkpoint_names[0]);
+                    t->task.path, name, offset_checkpoint_names[0]);
             return ERR_CORRUPT;
         }
         t->lost_checkpoints |= 1 << i;
@@ -349,7 +350,7 @@ static enum err take_earlier_write_error(struct open_task *t, struct env_fs *fs)
  * would then make their damage look like torn writes. */
 static enum err restore_recovery_points(struct open_task *t, struct env_fs *fs)
 {
-    struct checkpoint *points = &t->checkpoints[1];
+    struct offset_checkpoint *points = &t->checkpoints[1];
     if ((t->lost_checkpoints & CHECKPOINT_RECOVERY_POINT) == 0) {
         return ERR_NONE;
     }
@@ -358,14 +359,14 @@ static enum err restore_recovery_points(struct open_task *t, struct env_fs *fs)
         int32_t partition = 0;
         if (entry->manifest_count > 0 &&
             partition_name_parse(entry->name, topic, sizeof topic, &partition)) {
-            checkpoint_add(points, topic, partition,
-                           entry->manifest[entry->manifest_count - 1].end_offset);
+            offset_checkpoint_add(points, topic, partition,
+                                  entry->manifest[entry->manifest_count - 1].end_offset);
         }
     }
     enum err e = points->count == 0
                      ? ERR_NONE
-                     : dir_checkpoint_write(fs, t->task.path, t->checkpoints,
-                                            CHECKPOINT_RECOVERY_POINT, &t->task.text);
+                     : offset_checkpoints_write(fs, t->task.path, t->checkpoints,
+                                                CHECKPOINT_RECOVERY_POINT, &t->task.text);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
@@ -511,7 +512,7 @@ static void open_run(struct task *task, struct env_fs *fs)
     task->error = e;
 }
 
-static void apply_checkpoint(struct log_dir *dir, const struct checkpoint *from, int which)
+static void apply_checkpoint(struct log_dir *dir, const struct offset_checkpoint *from, int which)
 {
     FOR_EACH(line, from->lines, from->count) {
         if (strlen(line->topic) + 16 > LOG_NAME_MAX) {
@@ -610,7 +611,7 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
         entry->manifest_capacity = t->entries[i].manifest_capacity;
         t->entries[i].manifest = NULL;
     }
-    for (int i = 0; i < CHECKPOINTS; i++) {
+    for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
         apply_checkpoint(dir, &t->checkpoints[i], i);
     }
     bool all_present = true;
@@ -622,7 +623,7 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
         }
     }
     if (!all_present) {
-        dir_purge_checkpoints(dir);
+        dir_purge_offset_checkpoints(dir);
     }
 }
 
@@ -679,10 +680,10 @@ static void open_finished(struct task *task)
         dir->ready = true;
         dir_report_rebuilt_files(dir, &t->rebuilt);
         if (t->lost_checkpoints != 0) {
-            dir_request_checkpoint(dir, t->lost_checkpoints);
+            dir_request_offset_checkpoint(dir, t->lost_checkpoints);
         }
         file_cache_start(dir);
-        dir_start_checkpoints(dir);
+        offset_checkpoints_start(dir);
         cleaner_start(dir);
     }
     struct log_dir_open_result found = t->found;
@@ -710,7 +711,7 @@ static void resume_after_checkpoint(struct log_dir *dir)
             write_queue_schedule(log);
         }
     }
-    cleaner_on_checkpoint(dir);
+    cleaner_on_offset_checkpoint(dir);
 }
 
 static const struct log_hooks hooks = {.on_log_failure = log_take_offline,
@@ -756,7 +757,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
         list_init(&dir->opening.waiting[i]);
     }
     dir_init_active_logs(dir);
-    dir_init_checkpoints(dir);
+    offset_checkpoints_init(dir);
     sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_LIFECYCLE);
     sync_group_init(&dir->epoch_writer, dir, &epoch_checkpoint_ops, ENV_WORKER_BULK);
     dir->cleaner.config = log_cleaner_config_default();

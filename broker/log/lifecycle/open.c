@@ -4,7 +4,7 @@
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/repair/derived_files.h"
 #include "broker/log/load/load.h"
-#include "broker/log/write/checkpointer.h"
+#include "broker/log/write/segment_checkpointer.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
  * keep the holes if there were one for every partition at once. */
@@ -231,7 +231,7 @@ static void load_finished(struct task *task)
     if (log->assigned > load->facts.saved_epochs_end) {
         group_commit_renew_point(log);
     }
-    if (checkpointer_has_work(log)) {
+    if (segment_checkpointer_has_work(log)) {
         write_queue_schedule(log);
     }
     log_report_rebuilt_files(log, &load->rebuilt);
@@ -257,7 +257,7 @@ static void copy_entry(struct load *load, const struct log *log)
 {
     struct dir_entry *entry = log->entry;
     struct log_traits *traits = &load->facts.traits;
-    struct log_checkpoints *points = &load->facts.checkpoints;
+    struct checkpointed_offsets *points = &load->facts.checkpoints;
     load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
     load->counted = log->opening->counted;
     points->is_clean = entry->clean;
@@ -289,7 +289,7 @@ static struct load *load_new(struct log *log)
     load->id_file.is_required = config->needs_topic_id;
     load->id_file.is_set_aside = held_logs_has_replica(log);
     load->verify = config->verify;
-    load->owner = log_checkpoint_owner(log);
+    load->owner = log_segment_checkpoint_owner(log);
     load->now_ms = env_timestamp_ms(log->env);
     load->facts.traits =
         (struct log_traits){.is_only_compacted = config->compacted && !config->cleanup_delete,
@@ -318,7 +318,7 @@ void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entr
     log->config = config;
     log->owner.events = events;
     producer_expiry_cancel(log);
-    checkpointer_cancel(log);
+    segment_checkpointer_cancel(log);
     log->dir = dir;
     log->entry = entry;
     set_path(log);

@@ -2,7 +2,7 @@
  * them with write_queue_schedule() and damage_schedule(). */
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/repair/local_start.h"
-#include "broker/log/write/checkpointer.h"
+#include "broker/log/write/segment_checkpointer.h"
 
 enum { REBUILD_INTERVAL_MS = 1000 };
 
@@ -23,7 +23,7 @@ static void submit_rolls(struct log *log)
 void write_queue_run(struct env_post *post)
 {
     struct log *log = CONTAINER_OF(post, struct log_activity, writer.post)->log;
-    checkpointer_step(log);
+    segment_checkpointer_step(log);
     if (!write_queue_can_start_job(log)) {
         return;
     }

@@ -25,7 +25,7 @@ void log_take_offline(struct log *log, enum err error, const struct err_text *te
 
 void dir_take_offline(struct log_dir *dir, enum err error, const struct err_text *text)
 {
-    dir_stop_checkpoints(dir);
+    offset_checkpoints_stop(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {

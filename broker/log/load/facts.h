@@ -22,7 +22,7 @@ struct log_traits {
 };
 
 /* What the files at the top of the log directory say about the log. */
-struct log_checkpoints {
+struct checkpointed_offsets {
     bool is_clean;          /* The last shutdown was clean, so every file was synced. */
     int64_t recovery_point; /* -1 if unknown */
     int64_t high_watermark; /* 0 if unknown */
@@ -103,7 +103,7 @@ struct segment_facts {
 struct log_facts {
     int64_t last_modified_ms; /* The Unix time of the last segment file, or 0 if it was not read. */
     struct log_traits traits;
-    struct log_checkpoints checkpoints;
+    struct checkpointed_offsets checkpoints;
     struct log_files files;
     struct epoch_file_facts epoch_file;
     /* The segment checkpoints that the recovered segments confirm, in ascending order. */

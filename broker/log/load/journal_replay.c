@@ -54,7 +54,8 @@ static int by_partition(const void *name, const void *entry)
 }
 
 /* Removes the entries whose records are known to be synced, and may have been compacted since. */
-static void drop_checkpointed(struct journal_content *content, const struct checkpoint *points)
+static void drop_checkpointed(struct journal_content *content,
+                              const struct offset_checkpoint *points)
 {
     struct journal_entry *end = content->entries + content->count;
     FOR_EACH(line, points->lines, points->count) {

@@ -6,7 +6,7 @@
 struct journal_replay {
     /* Inputs, which are borrowed. */
     const char *dir_path;
-    const struct checkpoint *recovery_points;
+    const struct offset_checkpoint *recovery_points;
     struct env_file *lock;       /* the descriptor for syncfs; NULL to sync each file */
     bool follows_clean_shutdown; /* Another broker has used the directory since the crash. */
     /* Results. */

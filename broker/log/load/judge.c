@@ -67,7 +67,7 @@ static int64_t segment_checkpoint_end(const struct log_facts *facts)
 
 int64_t judge_synced_end(const struct log_facts *facts)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     int64_t end = MAX(MAX(points->recovery_point, points->high_watermark),
                       MAX(points->commit.end_offset, manifest_end(facts)));
     return MAX(end, segment_checkpoint_end(facts));
@@ -76,9 +76,9 @@ int64_t judge_synced_end(const struct log_facts *facts)
 /* Returns the source which shows that a record at `offset` was synced. */
 static enum range_evidence evidence_of_sync(const struct log_facts *facts, int64_t offset)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     if (offset < MAX(points->recovery_point, points->high_watermark)) {
-        return EVIDENCE_CHECKPOINTS;
+        return EVIDENCE_OFFSET_CHECKPOINTS;
     }
     if (offset < points->commit.end_offset) {
         return EVIDENCE_COMMIT_POINT;
@@ -284,7 +284,7 @@ struct expected_start {
  * If none is left, its first producer snapshot does. */
 static struct expected_start expect_start(const struct log_facts *facts)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     const struct log_files *files = &facts->files;
     const struct epochs *epochs = &facts->epoch_file.epochs;
     bool may_lack_start = facts->traits.may_lack_start;
@@ -383,7 +383,7 @@ static void judge_start(const struct log_facts *facts, int64_t next_offset, stru
 static void judge_beyond_end(const struct log_facts *facts, const struct segment_facts *last,
                              int64_t offset, struct log_plan *plan)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     if (points->commit.tag != 0 ||
         (points->is_clean && (points->recovery_point >= 0 || manifest_end(facts) > 0))) {
         return;
@@ -445,7 +445,7 @@ static bool judge_segment(const struct log_facts *facts, const struct segment_fa
 /* Judges the offsets after the last segment. */
 static void judge_end(const struct log_facts *facts, struct log_plan *plan)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     int64_t synced_end = judge_synced_end(facts);
     struct log_range range = {.first_offset = plan->end_offset,
                               .next_offset = MAX(synced_end, plan->end_offset),
@@ -505,7 +505,7 @@ const char *judge_explain(const struct log_range *range)
         [EVIDENCE_BATCHES] = "the batches match their checksums",
         [EVIDENCE_BIT_FLIP] = "one changed bit explains the checksum",
         [EVIDENCE_READ_ERROR] = "the disk cannot read them",
-        [EVIDENCE_CHECKPOINTS] = "they are below the log's checkpointed offsets",
+        [EVIDENCE_OFFSET_CHECKPOINTS] = "they are below the log's checkpointed offsets",
         [EVIDENCE_COMMIT_POINT] = "the log's commit point shows how far it was synced",
         [EVIDENCE_SEGMENT_CHECKPOINT] = "a later segment has a checkpoint",
         [EVIDENCE_CLEAN_SHUTDOWN] = "the last shutdown was clean",

@@ -21,7 +21,7 @@ enum range_evidence {
     EVIDENCE_BATCHES,
     EVIDENCE_BIT_FLIP,
     EVIDENCE_READ_ERROR,
-    EVIDENCE_CHECKPOINTS, /* the recovery point or the high watermark */
+    EVIDENCE_OFFSET_CHECKPOINTS, /* the recovery point or the high watermark */
     EVIDENCE_COMMIT_POINT,
     EVIDENCE_SEGMENT_CHECKPOINT,
     EVIDENCE_CLEAN_SHUTDOWN,

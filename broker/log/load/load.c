@@ -135,7 +135,7 @@ static enum err run_once(struct load *load, const struct survey *survey, bool *i
 void load_run(struct task *task, struct env_fs *fs)
 {
     struct load *load = CONTAINER_OF(task, struct load, task);
-    const struct log_checkpoints checkpoints = load->facts.checkpoints;
+    const struct checkpointed_offsets checkpoints = load->facts.checkpoints;
     const struct survey survey = {.fs = fs,
                                   .path = task->path,
                                   .text = &task->text,

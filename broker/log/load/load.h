@@ -18,7 +18,7 @@ struct load {
     bool had_write_failure;
     bool verify;    /* check the CRC of every batch in the log */
     int64_t now_ms; /* Unix time, for the names of files that are set aside */
-    struct checkpoint_owner owner;
+    struct segment_checkpoint_owner owner;
     struct manifest_entry *manifest; /* owned; facts.checkpoints borrows it */
     /* The survey and its verdicts. */
     struct log_facts facts;

@@ -115,7 +115,7 @@ static struct segment_checkpoint *newest_checkpoint(const struct load *load)
 enum err load_derived_producers(struct load *load, struct env_fs *fs)
 {
     const struct log_files *files = &load->facts.files;
-    const struct log_checkpoints *points = &load->facts.checkpoints;
+    const struct checkpointed_offsets *points = &load->facts.checkpoints;
     const struct manifest_entry *last =
         points->manifest_count > 0 ? &points->manifest[points->manifest_count - 1] : NULL;
     bool had_producers = last != NULL && last->producers > 0;

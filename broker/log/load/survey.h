@@ -21,7 +21,7 @@ struct survey {
     struct err_text *text; /* explains an error */
     bool scans_all;        /* Check the CRC of every batch. */
     /* The remaining fields may be NULL. */
-    const struct checkpoint_owner *owner; /* Without it, segment checkpoints are ignored. */
+    const struct segment_checkpoint_owner *owner; /* Without it, segment checkpoints are ignored. */
     const _Atomic bool *is_cancelled;
     _Atomic int64_t *scanned_bytes; /* is increased after each scanned segment */
     /* With an observer, the survey needs no write access to the segments and keeps no index. */

@@ -114,7 +114,7 @@ static enum err use_saved_point(const struct survey *survey, struct log_facts *f
 
 enum err survey_files(const struct survey *survey, struct log_facts *facts)
 {
-    struct log_checkpoints *points = &facts->checkpoints;
+    struct checkpointed_offsets *points = &facts->checkpoints;
     AUTO_FREE char *tag = journal_tag_path(survey->path, points->commit.tag);
     struct file_listing listing = {.files = &facts->files, .tag_name = strrchr(tag, '/') + 1};
     enum err e = env_fs_list(survey->fs, survey->path, on_name, &listing, survey->text);
@@ -195,7 +195,7 @@ static enum err check_unverified_epochs(const struct survey *survey, struct log_
 enum err survey_epochs(const struct survey *survey, struct log_facts *facts)
 {
     struct epoch_file_facts *file = &facts->epoch_file;
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     const struct offset_list *bases = &facts->files.segments;
     AUTO_FREE char *path = path_join(survey->path, EPOCH_CHECKPOINT_FILE);
     RETURN_IF_ERROR(

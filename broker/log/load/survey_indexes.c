@@ -123,7 +123,7 @@ enum err survey_indexes_summarize(const struct survey *survey,
 
 bool survey_indexes_match_manifest(const struct survey *survey, struct log_facts *facts)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     const struct log_files *files = &facts->files;
     bool same = points->manifest_count == files->segments.count &&
                 files->indexes.count == files->segments.count &&
@@ -147,7 +147,7 @@ bool survey_indexes_match_manifest(const struct survey *survey, struct log_facts
 
 bool survey_indexes_use_manifest(const struct survey *survey, struct log_facts *facts)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     size_t count = points->manifest_count;
     if (!points->is_clean || count == 0 ||
         points->manifest[count - 1].end_offset != points->recovery_point ||

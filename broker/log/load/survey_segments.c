@@ -333,11 +333,12 @@ static void read_checkpoints(const struct survey *survey, struct log_facts *fact
         return;
     }
     FOR_EACH_ITEM(base, facts->files.checkpoints) {
-        const struct checkpoint_query query = {.log_path = survey->path,
-                                               .owner = survey->owner,
-                                               .base_offset = *base,
-                                               .log_start_offset = facts->checkpoints.start_offset,
-                                               .max_end_offset = next_base_offset(facts, *base)};
+        const struct segment_checkpoint_query query = {
+            .log_path = survey->path,
+            .owner = survey->owner,
+            .base_offset = *base,
+            .log_start_offset = facts->checkpoints.start_offset,
+            .max_end_offset = next_base_offset(facts, *base)};
         struct segment_checkpoint checkpoint = {0};
         if (*base >= first_base && !ARRAY_CONTAINS(marked->items, marked->count, *base) &&
             segment_checkpoint_read(&query, survey->fs, &checkpoint)) {
@@ -356,7 +357,7 @@ static void copy_epochs(struct epochs *to, const struct epochs *from)
 
 enum err survey_segments(const struct survey *survey, struct log_facts *facts)
 {
-    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct checkpointed_offsets *points = &facts->checkpoints;
     const struct offset_list *bases = &facts->files.segments;
     struct segment_survey s = {.survey = survey, .facts = facts};
     size_t first_recovered = survey_first_recovered(survey, facts);

@@ -86,7 +86,7 @@ static void resume_syncs(struct log *log)
 {
     group_commit_schedule(log);
     epoch_checkpoint_schedule(log);
-    log_checkpoint_start(log);
+    log_checkpoint_start_offset(log);
 }
 
 static void end_move(struct log_move *move, enum err error, const struct err_text *text)
@@ -109,7 +109,7 @@ static void abandon(struct log_move *move, enum err error, const struct err_text
     }
     if (move->entry != NULL) {
         dir_entry_drop(destination, move->entry);
-        dir_purge_checkpoints(destination);
+        dir_purge_offset_checkpoints(destination);
     }
     if (move->phase == MOVE_CREATING) {
         dir_remove_later(destination, move->files.staging, 0, 0);
@@ -372,21 +372,21 @@ static void switch_directory(struct log_move *move)
         file_cache_evict(log->segments[i]);
         log->segments[i]->dirty = false;
         log->segments[i]->name_dirty = false;
-        log->segments[i]->checkpoints = (struct checkpoint_progress){0};
+        log->segments[i]->checkpoints = (struct segment_checkpoint_progress){0};
     }
     move->entry->first_dirty_offset = log->entry->first_dirty_offset;
     move->entry->moving_in = false;
     move->entry->log = log;
     discarded_forget(log, NULL);
     dir_entry_drop(source, log->entry);
-    dir_purge_checkpoints(source);
+    dir_purge_offset_checkpoints(source);
     log_change_dir(log, move->destination, move->entry);
     /* A pending truncation or deletion now has to wait for the destination's checkpoints. */
     log_edit_truncation(log)->checkpoint =
-        log_is_truncating(log) ? dir_request_checkpoint(log->dir, CHECKPOINT_ALL) : 0;
+        log_is_truncating(log) ? dir_request_offset_checkpoint(log->dir, CHECKPOINT_ALL) : 0;
     if (log->activity->retention.checkpoint != 0) {
         struct log_activity *activity = log_activate(log);
-        activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        activity->retention.checkpoint = dir_request_offset_checkpoint(log->dir, CHECKPOINT_START);
     }
     discarded_list(log);
     log->journal_tag = 0;
@@ -421,7 +421,7 @@ static void on_renamed(struct log_move *move)
 static void on_copy_complete(struct log_move *move)
 {
     dir_entry_mark_stored(move->destination, move->entry);
-    move->checkpoint = dir_request_checkpoint(move->destination, CHECKPOINT_ALL);
+    move->checkpoint = dir_request_offset_checkpoint(move->destination, CHECKPOINT_ALL);
 }
 
 static void complete_copy(struct log_move *move)

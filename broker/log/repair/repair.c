@@ -287,7 +287,7 @@ static bool mark_dirty(struct log *log, struct repair_task *t)
         MIN(log->removal.copied_clean_offset, t->entry.range.first_offset);
     if (log->entry->first_dirty_offset > t->entry.range.first_offset) {
         log->entry->first_dirty_offset = t->entry.range.first_offset;
-        t->checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        t->checkpoint = dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     return log->dir->checkpoints.completed >= t->checkpoint;
 }

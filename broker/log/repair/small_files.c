@@ -157,12 +157,12 @@ void dir_report_rebuilt_files(struct log_dir *dir, const struct rebuilt_files *f
 static void dir_check_run(struct task *task, struct env_fs *fs)
 {
     struct dir_check_task *t = CONTAINER_OF(task, struct dir_check_task, task);
-    for (int i = 0; task->error == ERR_NONE && i < CHECKPOINTS; i++) {
+    for (int i = 0; task->error == ERR_NONE && i < OFFSET_CHECKPOINTS; i++) {
         const char *damage = NULL;
-        task->error = find_damage(task, fs, dir_checkpoint_names[i], false, &damage);
+        task->error = find_damage(task, fs, offset_checkpoint_names[i], false, &damage);
         if (damage != NULL) {
             t->damaged_checkpoints |= 1 << i;
-            rebuilt_files_add(&t->rebuilt, dir_checkpoint_names[i], damage);
+            rebuilt_files_add(&t->rebuilt, offset_checkpoint_names[i], damage);
         }
     }
     if (task->error == ERR_NONE && t->meta.size > 0) {
@@ -175,7 +175,7 @@ static void dir_check_finished(struct task *task)
     struct dir_check_task *t = CONTAINER_OF(task, struct dir_check_task, task);
     struct log_dir *dir = task->dir;
     if (t->damaged_checkpoints != 0 && dir->close.state == DIR_CLOSE_NONE) {
-        dir_request_checkpoint(dir, t->damaged_checkpoints);
+        dir_request_offset_checkpoint(dir, t->damaged_checkpoints);
     }
     dir_report_rebuilt_files(dir, &t->rebuilt);
     if (task->error != ERR_NONE) {

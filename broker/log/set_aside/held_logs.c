@@ -455,7 +455,7 @@ static void bring_back_finished(struct task *task)
     if (task_handle_write_error(task, "undelete a partition in")) {
         /* The next attempt follows this write, which waits for free space. */
         find_held(task->dir, t->key)->checkpoint =
-            dir_request_checkpoint(task->dir, CHECKPOINT_ALL);
+            dir_request_offset_checkpoint(task->dir, CHECKPOINT_ALL);
     } else {
         set_aside_forget(task->dir, find_held(task->dir, t->key));
     }
@@ -496,7 +496,7 @@ bool held_logs_delay_open(struct log *log)
         entry->high_watermark = held->high_watermark;
         entry->recovery_point = held->recovery_point;
         entry->first_dirty_offset = held->first_dirty_offset;
-        held->checkpoint = dir_request_checkpoint(dir, CHECKPOINT_ALL);
+        held->checkpoint = dir_request_offset_checkpoint(dir, CHECKPOINT_ALL);
     } else if (dir->checkpoints.completed >= held->checkpoint) {
         struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
         task->key = held->key;

@@ -333,11 +333,11 @@ struct log_view log_view_of(const struct log *log)
                              .monotonic_ms = env_now_ms(log->env)};
 }
 
-struct checkpoint_owner log_checkpoint_owner(const struct log *log)
+struct segment_checkpoint_owner log_segment_checkpoint_owner(const struct log *log)
 {
-    return (struct checkpoint_owner){.directory_id = log->dir->meta.directory_id,
-                                     .topic_id = log->topic_id,
-                                     .partition = log->entry->partition};
+    return (struct segment_checkpoint_owner){.directory_id = log->dir->meta.directory_id,
+                                             .topic_id = log->topic_id,
+                                             .partition = log->entry->partition};
 }
 
 bool log_is_truncating(const struct log *log)

@@ -5,7 +5,7 @@
 #include "broker/log/state/missing_logs.h"
 #include "broker/log/log_internal.h"
 
-const char *const dir_checkpoint_names[CHECKPOINTS] = {
+const char *const offset_checkpoint_names[OFFSET_CHECKPOINTS] = {
     "replication-offset-checkpoint", "recovery-point-offset-checkpoint",
     "log-start-offset-checkpoint", "cleaner-offset-checkpoint"};
 
@@ -34,7 +34,7 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
     struct dir_entry *entry = HASH_GET(dir->entries, name, strlen(name));
     if (entry == NULL) {
         if (missing_logs_remove(dir, name)) {
-            dir_purge_checkpoints(dir);
+            dir_purge_offset_checkpoints(dir);
         }
         entry = mem_zalloc(sizeof *entry + (size_t)length + 1);
         memcpy(entry->name, name, (size_t)length + 1);
@@ -149,11 +149,11 @@ void log_dir_each_unopened(const struct log_dir *dir,
 void log_dir_prune_missing(struct log_dir *dir, log_awaited_fn *is_awaited, void *ctx)
 {
     if (missing_logs_prune(dir, is_awaited, ctx)) {
-        dir_purge_checkpoints(dir);
+        dir_purge_offset_checkpoints(dir);
     }
 }
 
-uint64_t dir_request_checkpoint(struct log_dir *dir, int mask)
+uint64_t dir_request_offset_checkpoint(struct log_dir *dir, int mask)
 {
     ASSERT(mask != 0);
     dir->checkpoints.pending_mask |= mask;
@@ -162,10 +162,10 @@ uint64_t dir_request_checkpoint(struct log_dir *dir, int mask)
     return dir->checkpoints.requested;
 }
 
-void dir_purge_checkpoints(struct log_dir *dir)
+void dir_purge_offset_checkpoints(struct log_dir *dir)
 {
     dir->journal.erasure.removed_commits = dir->journal.stats.commits;
-    dir->checkpoints.purge = dir_request_checkpoint(dir, CHECKPOINT_ALL);
+    dir->checkpoints.purge = dir_request_offset_checkpoint(dir, CHECKPOINT_ALL);
 }
 
 void dir_entry_clear_manifest(struct dir_entry *entry)
@@ -182,7 +182,7 @@ void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry)
     } else {
         dir_entry_reset(entry);
     }
-    dir_purge_checkpoints(dir);
+    dir_purge_offset_checkpoints(dir);
 }
 
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,

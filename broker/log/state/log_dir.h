@@ -78,7 +78,7 @@ enum {
     CHECKPOINT_START = 4,
     CHECKPOINT_CLEANER = 8,
     CHECKPOINT_ALL = 15,
-    CHECKPOINTS = 4
+    OFFSET_CHECKPOINTS = 4
 };
 
 /* The open segment files of a directory (file_cache.c and sendfile_tracker.c). */
@@ -147,7 +147,7 @@ struct dir_account {
 
 /* Schedules the writes of a log directory's offset checkpoint files. Each request for a write gets
  * a sequence number, so that the requester can wait until its write is on disk. */
-struct dir_checkpoints {
+struct offset_checkpoints {
     int pending_mask; /* the CHECKPOINT_* files to write next */
     int changed_mask; /* the files whose offsets have changed since they were last collected */
     bool running;
@@ -300,7 +300,7 @@ struct log_dir {
     struct dir_account account;
     struct disk_space space;
     struct dir_set_aside set_aside;
-    struct dir_checkpoints checkpoints;
+    struct offset_checkpoints checkpoints;
     struct dir_cleaner cleaner;
     struct dir_expiry expiry;
     struct scrubber *scrubber; /* NULL until it is first enabled */
@@ -311,7 +311,7 @@ struct log_dir {
 
 /* Rewrites the offset checkpoints without deleted partitions. New partitions wait for this, so that
  * they cannot inherit the offsets of a deleted partition with the same name. */
-void dir_purge_checkpoints(struct log_dir *dir);
+void dir_purge_offset_checkpoints(struct log_dir *dir);
 const struct dir_entry *dir_find_entry(const struct log_dir *dir, const char *topic,
                                        int32_t partition);
 struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, int32_t partition);
@@ -327,8 +327,8 @@ char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t part
                       const char *suffix);
 /* Requests a write of the offset checkpoint files in `mask`. The write is durable once
  * checkpoints.completed reaches the returned number. */
-uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
-extern const char *const dir_checkpoint_names[CHECKPOINTS];
+uint64_t dir_request_offset_checkpoint(struct log_dir *dir, int mask);
+extern const char *const offset_checkpoint_names[OFFSET_CHECKPOINTS];
 
 /* Starts a checkpoint of the journal soon, if there is anything to release. */
 void journal_request_checkpoint(struct log_dir *dir);

@@ -39,10 +39,10 @@ bool missing_logs_remove(struct log_dir *dir, const char *name)
     return true;
 }
 
-void missing_logs_checkpoint(const struct log_dir *dir, struct checkpoint *high_watermarks)
+void missing_logs_add_offsets(const struct log_dir *dir, struct offset_checkpoint *high_watermarks)
 {
     HASH_FOREACH(log, dir->missing) {
-        checkpoint_add(high_watermarks, log->topic, log->partition, log->high_watermark);
+        offset_checkpoint_add(high_watermarks, log->topic, log->partition, log->high_watermark);
     }
 }
 

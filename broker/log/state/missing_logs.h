@@ -5,7 +5,7 @@
 
 #include "broker/log/log.h"
 
-struct checkpoint;
+struct offset_checkpoint;
 struct dir_entry;
 
 void missing_logs_add(struct log_dir *dir, const struct dir_entry *entry);
@@ -13,5 +13,5 @@ void missing_logs_add(struct log_dir *dir, const struct dir_entry *entry);
  * that no new log inherits the high watermark. `name` is TOPIC-PARTITION. */
 bool missing_logs_remove(struct log_dir *dir, const char *name);
 bool missing_logs_prune(struct log_dir *dir, log_awaited_fn *is_awaited, void *ctx);
-void missing_logs_checkpoint(const struct log_dir *dir, struct checkpoint *high_watermarks);
+void missing_logs_add_offsets(const struct log_dir *dir, struct offset_checkpoint *high_watermarks);
 void missing_logs_free(struct log_dir *dir);

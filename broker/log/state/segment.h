@@ -12,13 +12,13 @@ enum snapshot_state {
 };
 
 /* What the checkpoints of the active segment cover. */
-struct checkpoint_progress {
+struct segment_checkpoint_progress {
     int64_t covered_bytes;
     /* The remaining fields are zero if the next checkpoint replaces the file. */
     int64_t end_offset;
     size_t offset_count; /* entries of the offset index */
     size_t time_count;   /* entries of the time index */
-    struct checkpoint_file_end file;
+    struct segment_checkpoint_tail file;
 };
 
 struct segment {
@@ -52,7 +52,7 @@ struct segment {
     enum snapshot_state snapshot;
     struct producer_table *producers; /* the content of a pending snapshot, or NULL */
     struct segment_index index;
-    struct checkpoint_progress checkpoints;
+    struct segment_checkpoint_progress checkpoints;
     /* A commit has synced the file up to this offset. Unlike log_recoverable_end(), it can pass
      * entries of the journal. */
     int64_t synced_end_offset;

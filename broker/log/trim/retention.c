@@ -113,7 +113,7 @@ static void drop_finished(struct task *task)
     log->saved_local_start = t->saved_start.base_offset;
     if (task->error == ERR_NO_SPACE) {
         struct log_activity *activity = log_activate(log);
-        activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        activity->retention.checkpoint = dir_request_offset_checkpoint(log->dir, CHECKPOINT_START);
     }
     if (task_handle_write_error(task, "delete segments of")) {
         return;
@@ -203,7 +203,7 @@ static void delete_below_start(struct log *log)
     if (below_start(log, 0)) {
         /* Only the high watermark shows that a tiered log's deleted records were committed. */
         struct log_activity *activity = log_activate(log);
-        activity->retention.checkpoint = dir_request_checkpoint(
+        activity->retention.checkpoint = dir_request_offset_checkpoint(
             log->dir, CHECKPOINT_START | (log->config->tiered ? CHECKPOINT_HIGH_WATERMARK : 0));
         /* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
          * now too, because on a full disk it runs without the checkpoint. */
@@ -238,7 +238,7 @@ void log_advance_start(struct log *log, int64_t offset)
             offset == log->assigned && policy_start_by_time(&view, offset) < offset;
     }
     log->start = offset;
-    log_checkpoint_start(log);
+    log_checkpoint_start_offset(log);
     discarded_expire(log);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);

@@ -37,7 +37,7 @@ struct truncate_task {
     /* If the removed records are kept, an entry for each segment of the log, and otherwise NULL. */
     struct set_aside_file *set_aside;
     struct err_text set_aside_failure; /* empty unless some of them could not be kept */
-    struct checkpoint_owner owner;
+    struct segment_checkpoint_owner owner;
     bool trusts_checkpoints; /* The log has no damage that the scan must find again. */
     bool keeps_damage;
     bool rebuild_producers;
@@ -122,11 +122,11 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
 static struct segment_checkpoint *read_checkpoint(const struct truncate_task *t, struct env_fs *fs,
                                                   struct segment_checkpoint *out)
 {
-    const struct checkpoint_query query = {.log_path = t->task.path,
-                                           .owner = &t->owner,
-                                           .base_offset = t->summary.base_offset,
-                                           .log_start_offset = t->start_offset,
-                                           .max_end_offset = t->offset};
+    const struct segment_checkpoint_query query = {.log_path = t->task.path,
+                                                   .owner = &t->owner,
+                                                   .base_offset = t->summary.base_offset,
+                                                   .log_start_offset = t->start_offset,
+                                                   .max_end_offset = t->offset};
     return t->keep && t->trusts_checkpoints && segment_checkpoint_read(&query, fs, out) ? out
                                                                                         : NULL;
 }
@@ -519,11 +519,11 @@ static void truncate_finished(struct task *task)
         set_snapshot(log, NULL);
         log_notify_owner(log, LOG_EVENT_DURABLE);
     }
-    log_checkpoint_start(log);
+    log_checkpoint_start_offset(log);
     if (t->fully && log->entry->first_dirty_offset == 0) {
         /* The log is now empty, so mark it as never compacted. */
         log->entry->first_dirty_offset = -1;
-        dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     adopt_file_end(log, segment);
     if (t->rebuild_producers) {
@@ -604,7 +604,7 @@ static void truncate_submit(struct log *log)
     }
     task->keep = keep >= 0;
     task->set_aside = log->truncation->sets_aside ? describe_discarded(log) : NULL;
-    task->owner = log_checkpoint_owner(log);
+    task->owner = log_segment_checkpoint_owner(log);
     task->trusts_checkpoints = log_damage_count(log) == 0 && !log->producers->damage.found;
     task->keeps_damage = log->owner.events->damaged != NULL;
     if (task->keep) {
@@ -730,7 +730,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
          * being discarded, use 0 rather than -1 (never compacted). Until the old segments are gone,
          * crash recovery must still expect compaction gaps in them. */
         log->entry->first_dirty_offset = fully ? 0 : offset;
-        dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     write_queue_drop(log, fully ? -1 : offset);
     if (log->truncation->state == TRUNCATION_FULL) {
@@ -752,9 +752,9 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
         entry->submitted_high_watermark > log->truncation->file_end_offset ||
         entry->checkpointed_recovery_point > log->truncation->file_end_offset ||
         entry->checkpointed_high_watermark > log->truncation->file_end_offset) {
-        log_edit_truncation(log)->checkpoint =
-            dir_request_checkpoint(log->dir, CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT |
-                                                 (fully ? CHECKPOINT_START : 0));
+        log_edit_truncation(log)->checkpoint = dir_request_offset_checkpoint(
+            log->dir,
+            CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT | (fully ? CHECKPOINT_START : 0));
     }
     group_commit_cancel(log);
     write_queue_schedule(log);

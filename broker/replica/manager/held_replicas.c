@@ -69,8 +69,8 @@ void held_replicas_catch_up(struct replica_manager *manager)
     }
 }
 
-enum mark_history held_replicas_compare_mark(const struct replica_manager *manager,
-                                             struct held_mark mark)
+enum mark_relation held_replicas_compare_mark(const struct replica_manager *manager,
+                                              struct held_mark mark)
 {
     const struct replicas_config *config = &manager->config;
     int32_t epoch = (int32_t)mark.epoch;

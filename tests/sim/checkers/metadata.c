@@ -11,14 +11,14 @@
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/support/metadata_inspect.h"
 
-struct checkpoint {
+struct offset_checkpoint {
     int64_t next_offset; /* The image contains all records below this offset. */
     struct image *image;
 };
 
 struct image_history {
     struct image *now;
-    struct checkpoint *points;
+    struct offset_checkpoint *points;
     size_t count;
     size_t capacity;
 };
@@ -56,8 +56,8 @@ void image_history_add(struct image_history *history, struct run_status *status,
         capacity_check_metadata(history->now, status);
     }
     isr_check_metadata(history->now, status);
-    struct checkpoint *point = MEM_PUSH(history->points, history->count, history->capacity);
-    *point = (struct checkpoint){image_offset(history->now) + 1, image_clone(history->now)};
+    struct offset_checkpoint *point = MEM_PUSH(history->points, history->count, history->capacity);
+    *point = (struct offset_checkpoint){image_offset(history->now) + 1, image_clone(history->now)};
     if (stored_table_count_unreadable(history->now) > 0) {
         report_violation(
             status, "metadata: the batch that ends at offset %" PRId64 " stores an unreadable row",

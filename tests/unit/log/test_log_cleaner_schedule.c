@@ -185,7 +185,7 @@ static void test_power_loss_at_every_operation(void **state)
     bool finished = false;
     for (uint64_t op = 1; !finished; op++) {
         struct log_fixture *fx = open_keyed_log(true);
-        log_dir_configure_checkpoints(fx->dir, HOUR_MS, HOUR_MS);
+        log_dir_configure_offset_checkpoints(fx->dir, HOUR_MS, HOUR_MS);
         fx->config.segment_bytes = 100; /* Too small for the cleaner to merge two segments. */
         log_configure(fx->log, &fx->config);
         add_segment(fx, "a", 0);

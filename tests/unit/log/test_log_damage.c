@@ -714,7 +714,7 @@ static void test_epoch_of_damaged_tail_below_high_watermark(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_filled_log(20);
-    log_dir_configure_checkpoints(fx->dir, 100, 10 * CHECKPOINTS_MS);
+    log_dir_configure_offset_checkpoints(fx->dir, 100, 10 * CHECKPOINTS_MS);
     append(fx, 20, 0);
     fx->epoch++;
     append(fx, 20, 0);

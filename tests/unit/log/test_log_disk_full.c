@@ -506,7 +506,7 @@ static void test_epoch_checkpoint_enospc(void **state)
     (void)state;
     struct log_fixture *fx = fixture_new(6);
     assert_true(fixture_open(fx));
-    log_dir_configure_checkpoints(fx->dir, 100, 100);
+    log_dir_configure_offset_checkpoints(fx->dir, 100, 100);
     log_begin_epoch(fx->log, fx->epoch);
     assert_int_equal(fixture_append(fx, 2, 300, 0), 0);
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
@@ -534,7 +534,7 @@ static void test_stale_snapshot_is_ignored(void **state)
     assert_true(fixture_open(fx));
     assert_int_equal(fixture_append(fx, 1, 300, 0), 0);
     assert_true(fixture_wait_durable(fx) && fixture_close(fx) && fixture_open(fx));
-    log_dir_configure_checkpoints(fx->dir, 100, 100);
+    log_dir_configure_offset_checkpoints(fx->dir, 100, 100);
     sim_disk_fail(fx->node, ALLOCATING_OPS, ".snapshot", 1, ERR_NO_SPACE, true);
     for (int i = 0; i < 12; i++) {
         assert_int_equal(fixture_append(fx, 1, 300, i / 6), 0);

@@ -34,7 +34,7 @@ static void test_epoch_begun_while_others_are_saved(void **state)
     sim_disk_latency(fx->node, SIM_OPEN, (struct sim_latency){.min_us = 10, .max_us = 20});
     fixture_restart(fx);
     assert_true(fixture_open_dir(fx));
-    log_dir_configure_checkpoints(fx->dir, 100, 100);
+    log_dir_configure_offset_checkpoints(fx->dir, 100, 100);
     fx->completed = false;
     fx->log = log_open(fx->dir, "topic", 3, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
                        ENV_WORKER_COMMIT, &(struct log_events){0}, become_leader_on_open, fx);

@@ -116,40 +116,40 @@ static void test_epochs(void **state)
 static void test_checkpoint(void **state)
 {
     (void)state;
-    struct checkpoint c = {0};
-    struct checkpoint back = {0};
+    struct offset_checkpoint c = {0};
+    struct offset_checkpoint back = {0};
     struct bytes text = {0};
     struct err_text why = {{0}};
-    checkpoint_add(&c, "a.topic", 3, 17);
-    checkpoint_add(&c, "b", 0, INT64_MAX);
-    checkpoint_format(&c, &text);
+    offset_checkpoint_add(&c, "a.topic", 3, 17);
+    offset_checkpoint_add(&c, "b", 0, INT64_MAX);
+    offset_checkpoint_format(&c, &text);
     static const char expected[] = "0\n2\na.topic 3 17\nb 0 9223372036854775807\n";
     assert_int_equal(text.size, sizeof expected - 1);
     assert_memory_equal(text.data, expected, sizeof expected - 1);
-    assert_int_equal(checkpoint_parse(text.data, text.size, &back, &why), ERR_NONE);
+    assert_int_equal(offset_checkpoint_parse(text.data, text.size, &back, &why), ERR_NONE);
     assert_int_equal(back.count, 2);
     assert_string_equal(back.lines[0].topic, "a.topic");
-    checkpoint_free(&back);
+    offset_checkpoint_free(&back);
     /* An empty checkpoint file must be accepted, because Kafka creates the file empty. */
-    assert_int_equal(checkpoint_parse("", 0, &back, &why), ERR_NONE);
+    assert_int_equal(offset_checkpoint_parse("", 0, &back, &why), ERR_NONE);
     assert_int_equal(back.count, 0);
     for (size_t length = 1; length + 1 < text.size; length++) {
-        enum err e = checkpoint_parse(text.data, length, &back, &why);
+        enum err e = offset_checkpoint_parse(text.data, length, &back, &why);
         if (e == ERR_NONE) {
             /* The parser can miss the truncation of a checkpoint file only if the cut falls inside
              * the last offset. */
             assert_true(length > text.size - 20);
-            checkpoint_free(&back);
+            offset_checkpoint_free(&back);
         }
     }
     static const char *const bad[] = {
         "1\n0\n",  "0\n1\n", "0\n1\na b 3\n",     "0\n1\na 1 -3\n", "0\n0\na 1 3\n",
         "0\n-1\n", "\n",     "0\n1\na 1 3 4 x\n0"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(checkpoint_parse(bad[i], strlen(bad[i]), &back, &why), ERR_CORRUPT);
+        assert_int_equal(offset_checkpoint_parse(bad[i], strlen(bad[i]), &back, &why), ERR_CORRUPT);
         assert_non_null(strstr(why.text, "line "));
     }
-    checkpoint_free(&c);
+    offset_checkpoint_free(&c);
     bytes_free(&text);
 }
 

@@ -197,7 +197,7 @@ static void test_recovery_points_do_not_rely_on_journal(void **state)
     size_t synced_size = file_size(fx, SEGMENT);
     commit(fx, 5, 100);
     log_set_high_watermark(fx->log, 6);
-    dir_request_checkpoint(fx->dir, CHECKPOINT_ALL);
+    dir_request_offset_checkpoint(fx->dir, CHECKPOINT_ALL);
     assert_true(fixture_run(fx, 1000));
     assert_int_equal(fx->log->entry->checkpointed_high_watermark, 6);
     assert_int_equal(fx->log->entry->checkpointed_recovery_point, 1);
@@ -370,7 +370,7 @@ static void test_replay_without_commit_points(void **state)
     for (int has_id_copy = 0; has_id_copy < 2; has_id_copy++) {
         struct log_fixture *fx = open_log(6);
         fixture_write_deferred_files(fx);
-        dir_request_checkpoint(fx->dir, CHECKPOINT_ALL);
+        dir_request_offset_checkpoint(fx->dir, CHECKPOINT_ALL);
         assert_true(fixture_run(fx, 100));
         AUTO_FREE char *tag = journal_tag_path(PARTITION, fx->log->journal_tag);
         lose_five_records(fx);
@@ -787,7 +787,7 @@ static void test_rare_high_watermark_checkpoints(void **state)
     (void)state;
     struct log_fixture *fx = open_log(18);
     fixture_write_deferred_files(fx);
-    log_dir_configure_checkpoints(fx->dir, 24 * 3600 * 1000, 1000);
+    log_dir_configure_offset_checkpoints(fx->dir, 24 * 3600 * 1000, 1000);
     commit(fx, 5, 100);
     assert_true(fixture_run(fx, 8000));
     assert_int_equal(fx->log->entry->checkpointed_recovery_point, 6);
@@ -859,7 +859,7 @@ static int64_t checkpoints(const struct log_fixture *fx)
 static void test_quiet_log_is_synced_once_a_minute(void **state UNUSED)
 {
     struct log_fixture *fx = open_log(1);
-    log_dir_configure_checkpoints(fx->dir, 5000, 3600000);
+    log_dir_configure_offset_checkpoints(fx->dir, 5000, 3600000);
     for (int i = 1; i <= 20; i++) {
         commit(fx, 1, 100);
         log_set_high_watermark(fx->log, i + 1);
@@ -954,7 +954,7 @@ static void test_purge_does_not_wait_for_the_clock(void **state UNUSED)
     struct log_fixture *fx = open_log(6);
     LOCAL_BYTES(content);
     commit(fx, 3, 100);
-    dir_purge_checkpoints(fx->dir);
+    dir_purge_offset_checkpoints(fx->dir);
     journal_erase_removed_logs(fx->dir);
     assert_true(fixture_run(fx, 1000) && sim_disk_get(fx->node, JOURNAL, &content));
     assert_memory_equal(content.data + JOURNAL_RING_POSITION, zeros, sizeof zeros);

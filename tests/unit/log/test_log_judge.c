@@ -93,7 +93,7 @@ static void add_sources(const struct scenario *s, struct log_on_disk *log)
     /* A clean shutdown has just written both versions of the checkpoints. */
     int64_t older_end = s->is_clean ? END : START + SPAN + 1;
     int64_t start = s->policy == TIERED ? 0 : START;
-    facts->checkpoints = (struct log_checkpoints){
+    facts->checkpoints = (struct checkpointed_offsets){
         .is_clean = s->is_clean,
         .recovery_point = checkpoint(s->sources[RECOVERY_POINT], -1, END, older_end),
         .high_watermark = checkpoint(s->sources[HIGH_WATERMARK], 0, END, older_end),

@@ -208,7 +208,7 @@ static void test_power_loss_after_two_truncations(void **state)
         fx->config.segment_bytes = 200;
         fx->config.flush_messages = INT64_MAX;
         assert_true(fixture_open(fx));
-        log_dir_configure_checkpoints(fx->dir, 2, 2);
+        log_dir_configure_offset_checkpoints(fx->dir, 2, 2);
         log_truncate(fx->log, 1);
         for (int64_t base = 1; base < 21; base += 2) {
             replicate_at(fx, base);

@@ -497,8 +497,8 @@ static void run_workload(struct scenario *s, bool fills, bool breaks)
     cleaner.io_max_bytes_per_second =
         random_below(s, 3) == 0 ? 50000 : cleaner.io_max_bytes_per_second;
     log_dir_configure_cleaner(fx->dir, &cleaner);
-    log_dir_configure_checkpoints(fx->dir, 100 + (int64_t)random_below(s, 2000),
-                                  100 + (int64_t)random_below(s, 5000));
+    log_dir_configure_offset_checkpoints(fx->dir, 100 + (int64_t)random_below(s, 2000),
+                                         100 + (int64_t)random_below(s, 5000));
     s->low_traffic = random_below(s, 2) == 0;
     for (int step = 0; step < STEPS; step++) {
         if (step % 100 == 0) {

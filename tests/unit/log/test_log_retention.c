@@ -141,7 +141,7 @@ static void test_checkpoint_intervals(void **state)
     for (int i = 0; i < 2; i++) {
         for (int quick = 0; quick < 2; quick++) {
             int64_t every_ms = quick ? 300 : usual_ms[i];
-            log_dir_configure_checkpoints(fx->dir, quick ? 300 : 5000, quick ? 300 : 60000);
+            log_dir_configure_offset_checkpoints(fx->dir, quick ? 300 : 5000, quick ? 300 : 60000);
             assert_int_equal(put(fx, "a"), 0);
             assert_true(fixture_wait_durable(fx));
             log_set_high_watermark(fx->log, log_end(fx->log));

@@ -14,7 +14,7 @@
 
 struct checkpoint_task {
     struct task task;
-    struct checkpoint lists[CHECKPOINTS];
+    struct offset_checkpoint lists[OFFSET_CHECKPOINTS];
     int mask;
     uint64_t number;
     int64_t free_bytes;
@@ -80,24 +80,25 @@ static void refresh_active_entries(struct log_dir *dir)
     }
 }
 
-void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint lists[CHECKPOINTS])
+void offset_checkpoints_collect(struct log_dir *dir, int mask,
+                                struct offset_checkpoint lists[OFFSET_CHECKPOINTS])
 {
     refresh_active_entries(dir);
     dir->checkpoints.changed_mask &= ~mask;
     if (mask & CHECKPOINT_HIGH_WATERMARK) {
-        missing_logs_checkpoint(dir, &lists[0]);
+        missing_logs_add_offsets(dir, &lists[0]);
     }
     for (size_t k = 0; k < dir->stored_count; k++) {
         struct dir_entry *entry = dir->stored[k];
         if (!entry->on_disk) {
             continue;
         }
-        const int64_t values[CHECKPOINTS] = {entry->high_watermark, entry->recovery_point,
-                                             entry->start, entry->first_dirty_offset};
-        for (int i = 0; i < CHECKPOINTS; i++) {
+        const int64_t values[OFFSET_CHECKPOINTS] = {entry->high_watermark, entry->recovery_point,
+                                                    entry->start, entry->first_dirty_offset};
+        for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
             /* As in Kafka, a log start offset of 0 is omitted. */
             if ((mask & (1 << i)) && values[i] >= 0 && (i != 2 || values[i] > 0)) {
-                checkpoint_add(&lists[i], entry->topic, entry->partition, values[i]);
+                offset_checkpoint_add(&lists[i], entry->topic, entry->partition, values[i]);
             }
         }
         if (mask & CHECKPOINT_HIGH_WATERMARK) {
@@ -112,16 +113,16 @@ void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint li
     }
 }
 
-enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
-                              const struct checkpoint lists[CHECKPOINTS], int mask,
-                              struct err_text *text)
+enum err offset_checkpoints_write(struct env_fs *fs, const char *dir_path,
+                                  const struct offset_checkpoint lists[OFFSET_CHECKPOINTS],
+                                  int mask, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
+    for (int i = 0; e == ERR_NONE && i < OFFSET_CHECKPOINTS; i++) {
         if (mask & (1 << i)) {
             LOCAL_BYTES(content);
-            checkpoint_format(&lists[i], &content);
-            e = checked_file_replace(fs, dir_path, dir_checkpoint_names[i], &content, text);
+            offset_checkpoint_format(&lists[i], &content);
+            e = checked_file_replace(fs, dir_path, offset_checkpoint_names[i], &content, text);
         }
     }
     return e;
@@ -130,7 +131,7 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
-    task->error = dir_checkpoint_write(fs, task->dir->path, t->lists, t->mask, &task->text);
+    task->error = offset_checkpoints_write(fs, task->dir->path, t->lists, t->mask, &task->text);
     if (task->error == ERR_NONE) {
         task->error =
             env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
@@ -142,11 +143,11 @@ int64_t log_durable_start(const struct log *log)
     return log->durable_start;
 }
 
-void log_checkpoint_start(struct log *log)
+void log_checkpoint_start_offset(struct log *log)
 {
     if (log->durable_start < log->start) {
         log->dir->checkpoints.urgent = true; /* DeleteRecords is a remedy for a full disk. */
-        dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        dir_request_offset_checkpoint(log->dir, CHECKPOINT_START);
     }
 }
 
@@ -200,8 +201,8 @@ static void checkpoint_finished(struct task *task)
 static void checkpoint_release(struct task *task)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
-    for (int i = 0; i < CHECKPOINTS; i++) {
-        checkpoint_free(&t->lists[i]);
+    for (int i = 0; i < OFFSET_CHECKPOINTS; i++) {
+        offset_checkpoint_free(&t->lists[i]);
     }
 }
 
@@ -218,7 +219,7 @@ static void checkpoint_start(struct env_post *post)
     struct checkpoint_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->mask = dir->checkpoints.pending_mask;
     task->number = dir->checkpoints.requested;
-    dir_collect_checkpoints(dir, task->mask, task->lists);
+    offset_checkpoints_collect(dir, task->mask, task->lists);
     dir->checkpoints.pending_mask = 0;
     dir->checkpoints.running = true;
     task_submit(&task->task, dir->checkpoint_queue);
@@ -235,7 +236,7 @@ static void high_watermark_due(struct env_timer *timer)
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.high_watermark_timer);
     env_post(dir->env, &dir->active.release_post);
     if (offsets_changed(dir, CHECKPOINT_HIGH_WATERMARK)) {
-        dir_request_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
+        dir_request_offset_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
     } else {
         disk_space_refresh(dir);
     }
@@ -246,12 +247,12 @@ static void recovery_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.recovery_timer);
     if (offsets_changed(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START)) {
-        dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
+        dir_request_offset_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
     env_timer_after(dir->env, timer, dir->checkpoints.recovery_interval_ms);
 }
 
-void dir_start_checkpoints(struct log_dir *dir)
+void offset_checkpoints_start(struct log_dir *dir)
 {
     dir->checkpoints.high_watermark_timer.fire = high_watermark_due;
     dir->checkpoints.recovery_timer.fire = recovery_due;
@@ -261,25 +262,25 @@ void dir_start_checkpoints(struct log_dir *dir)
                     dir->checkpoints.recovery_interval_ms);
 }
 
-void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
-                                   int64_t recovery_point_ms)
+void log_dir_configure_offset_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
+                                          int64_t recovery_point_ms)
 {
     ASSERT(high_watermark_ms > 0 && recovery_point_ms > 0);
     dir->checkpoints.high_watermark_interval_ms = high_watermark_ms;
     dir->checkpoints.recovery_interval_ms = recovery_point_ms;
     if (dir->ready && !dir->failed && dir->close.state == DIR_CLOSE_NONE) {
-        dir_start_checkpoints(dir);
+        offset_checkpoints_start(dir);
     }
 }
 
-void dir_stop_checkpoints(struct log_dir *dir)
+void offset_checkpoints_stop(struct log_dir *dir)
 {
     env_timer_cancel(dir->env, &dir->checkpoints.high_watermark_timer);
     env_timer_cancel(dir->env, &dir->checkpoints.recovery_timer);
     env_post_cancel(dir->env, &dir->checkpoints.post);
 }
 
-void dir_init_checkpoints(struct log_dir *dir)
+void offset_checkpoints_init(struct log_dir *dir)
 {
     env_post_init(&dir->checkpoints.post, checkpoint_start);
 }

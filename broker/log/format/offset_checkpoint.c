@@ -3,14 +3,15 @@
  * instead. */
 #include "broker/log/format/format.h"
 
-void checkpoint_free(struct checkpoint *c)
+void offset_checkpoint_free(struct offset_checkpoint *c)
 {
     arena_free(&c->topics);
     mem_free(c->lines);
-    *c = (struct checkpoint){0};
+    *c = (struct offset_checkpoint){0};
 }
 
-void checkpoint_add(struct checkpoint *c, const char *topic, int32_t partition, int64_t offset)
+void offset_checkpoint_add(struct offset_checkpoint *c, const char *topic, int32_t partition,
+                           int64_t offset)
 {
     ASSERT(partition >= 0);
     ASSERT(offset >= 0);
@@ -19,7 +20,7 @@ void checkpoint_add(struct checkpoint *c, const char *topic, int32_t partition, 
         copy = arena_strdup(&c->topics, topic);
     }
     *MEM_PUSH(c->lines, c->count, c->capacity) =
-        (struct checkpoint_line){.topic = copy, .partition = partition, .offset = offset};
+        (struct offset_checkpoint_line){.topic = copy, .partition = partition, .offset = offset};
 }
 
 /* Appends a space and a non-negative number. A file can have 100,000 lines and is rewritten every
@@ -36,7 +37,7 @@ static void append_field(struct bytes *out, int64_t value)
     bytes_append(out, text + at, sizeof text - at);
 }
 
-void checkpoint_format(const struct checkpoint *c, struct bytes *out)
+void offset_checkpoint_format(const struct offset_checkpoint *c, struct bytes *out)
 {
     bytes_printf(out, "0\n%zu\n", c->count);
     FOR_EACH(line, c->lines, c->count) {
@@ -88,8 +89,8 @@ static enum err bad_line(const struct line_reader *in, const char *expected, str
     return ERR_FAIL(text, ERR_CORRUPT, "line %d: expected %s", in->line + 1, expected);
 }
 
-enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
-                          struct err_text *text)
+enum err offset_checkpoint_parse(const void *data, size_t size, struct offset_checkpoint *out,
+                                 struct err_text *text)
 {
     struct line_reader in = {.at = data, .end = (const char *)data + size};
     int64_t count = 0;
@@ -106,7 +107,7 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
         int64_t partition = 0;
         int64_t offset = 0;
         if (!read_line(&in, line, sizeof line)) {
-            checkpoint_free(out);
+            offset_checkpoint_free(out);
             return bad_line(&in, "another entry of the form \"topic partition offset\"", text);
         }
         const char *topic = strtok_r(line, " ", &rest);
@@ -114,13 +115,13 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
             !str_parse_unsigned(strtok_r(NULL, " ", &rest), INT32_MAX, &partition) ||
             !str_parse_unsigned(strtok_r(NULL, " ", &rest), INT64_MAX, &offset)) {
             in.line--;
-            checkpoint_free(out);
+            offset_checkpoint_free(out);
             return bad_line(&in, "an entry of the form \"topic partition offset\"", text);
         }
-        checkpoint_add(out, topic, (int32_t)partition, offset);
+        offset_checkpoint_add(out, topic, (int32_t)partition, offset);
     }
     if (in.at < in.end) {
-        checkpoint_free(out);
+        offset_checkpoint_free(out);
         return bad_line(&in, "the end of the file, but found more entries than line 2 declares",
                         text);
     }

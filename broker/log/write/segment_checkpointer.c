@@ -7,7 +7,7 @@
  *
  * Failure modes: a roll, a truncation or damage drops the captured checkpoint. A log that does not
  * sync its writes is synced for it. */
-#include "broker/log/write/checkpointer.h"
+#include "broker/log/write/segment_checkpointer.h"
 
 enum {
     /* A log gets at most one checkpoint in this time, unless it has appended BURST_FACTOR times
@@ -29,7 +29,7 @@ enum {
 
 struct captured_checkpoint {
     struct segment_checkpoint content;
-    struct checkpoint_progress progress; /* the segment's, once the checkpoint is written */
+    struct segment_checkpoint_progress progress; /* the segment's, once the checkpoint is written */
     int64_t search_position; /* the start of a batch near the end of the covered bytes */
     int64_t memory_bytes;
     uint32_t generation;
@@ -39,7 +39,7 @@ struct write_task {
     struct task task;
     struct captured_checkpoint *captured;
     struct segment *segment; /* The job's claim keeps it in the log. */
-    struct checkpoint_owner owner;
+    struct segment_checkpoint_owner owner;
     int64_t obsolete_below; /* Recovery scans no segment with a lower base offset. */
 };
 
@@ -109,13 +109,13 @@ static void write_run(struct task *task, struct env_fs *fs)
 static void write_finished(struct task *task)
 {
     struct write_task *t = CONTAINER_OF(task, struct write_task, task);
-    struct checkpoint_progress *progress = &t->segment->checkpoints;
+    struct segment_checkpoint_progress *progress = &t->segment->checkpoints;
     if (task->error == ERR_CORRUPT) {
         /* Reads and the scrubber report the damage. The next checkpoint has another last batch. */
         progress->covered_bytes = t->captured->progress.covered_bytes;
     } else if (task->error == ERR_STALE || task->error == ERR_NOT_FOUND ||
                task_handle_write_error(task, "write a segment checkpoint of")) {
-        *progress = (struct checkpoint_progress){0};
+        *progress = (struct segment_checkpoint_progress){0};
     } else {
         *progress = t->captured->progress;
     }
@@ -128,7 +128,7 @@ static void write_release(struct task *task)
 
 /* Returns the approximate size of a checkpoint that follows `from`. */
 static int64_t estimate_bytes(const struct log *log, const struct segment *segment,
-                              const struct checkpoint_progress *from)
+                              const struct segment_checkpoint_progress *from)
 {
     const struct txns *aborted = &log->producers->aborted;
     size_t txns =
@@ -144,12 +144,12 @@ static int64_t estimate_bytes(const struct log *log, const struct segment *segme
 static void add_new_entries(struct captured_checkpoint *captured, const struct log *log,
                             const struct segment *segment)
 {
-    static const struct checkpoint_progress nothing;
+    static const struct segment_checkpoint_progress nothing;
     /* Each checkpoint repeats the producer state, and recovery has to read all of them. */
     bool rewrites = segment->checkpoints.file.size >
                     2 * estimate_bytes(log, segment, &nothing) + REWRITE_MIN_BYTES;
-    const struct checkpoint_progress *from = rewrites ? &nothing : &segment->checkpoints;
-    struct checkpoint_progress *to = &captured->progress;
+    const struct segment_checkpoint_progress *from = rewrites ? &nothing : &segment->checkpoints;
+    struct segment_checkpoint_progress *to = &captured->progress;
     struct segment_checkpoint *content = &captured->content;
     struct segment_index covered = segment->index;
     ASSERT(to->offset_count <= covered.offset_count && to->time_count <= covered.time_count);
@@ -176,7 +176,7 @@ static void submit_write(struct log *log, struct segment *segment)
     log_activate(log)->checkpointer.captured = NULL;
     add_new_entries(t->captured, log, segment);
     t->segment = segment;
-    t->owner = log_checkpoint_owner(log);
+    t->owner = log_segment_checkpoint_owner(log);
     t->obsolete_below = log->segments[MIN(first_scanned, log->segment_count - 1)]->base_offset;
     arbiter_submit(&t->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
 }
@@ -246,13 +246,13 @@ static bool is_ready_to_write(const struct log *log, const struct segment *segme
 
 static void advance_captured(struct log *log, struct segment *segment)
 {
-    const struct log_checkpointer *self = &log->activity->checkpointer;
+    const struct segment_checkpointer *self = &log->activity->checkpointer;
     const struct segment_summary *summary = &self->captured->content.summary;
     int64_t age_ms = env_now_ms(log->env) - self->since_ms;
     if (self->captured->generation != log->generation ||
         summary->base_offset != segment->base_offset || !is_state_complete(log, segment) ||
         age_ms > DROP_AFTER_MS) {
-        checkpointer_cancel(log);
+        segment_checkpointer_cancel(log);
     } else if (is_ready_to_write(log, segment, summary->end_offset)) {
         submit_write(log, segment);
     } else if (age_ms >= SYNC_AFTER_MS && log->durable < summary->end_offset &&
@@ -277,7 +277,7 @@ static void on_timer(struct env_timer *timer)
     write_queue_schedule(CONTAINER_OF(timer, struct log_activity, checkpointer.timer)->log);
 }
 
-bool checkpointer_has_work(const struct log *log)
+bool segment_checkpointer_has_work(const struct log *log)
 {
     const struct segment *segment = log_active_segment(log);
     /* A log without records has forgotten the leader epoch that confirms its last batch. */
@@ -288,12 +288,12 @@ bool checkpointer_has_work(const struct log *log)
            segment->size - segment->checkpoints.covered_bytes >= threshold_bytes(log);
 }
 
-void checkpointer_step(struct log *log)
+void segment_checkpointer_step(struct log *log)
 {
-    struct log_checkpointer *self = &log_activate(log)->checkpointer;
+    struct segment_checkpointer *self = &log_activate(log)->checkpointer;
     struct segment *segment = log_active_segment(log);
-    if (!checkpointer_has_work(log)) {
-        checkpointer_cancel(log);
+    if (!segment_checkpointer_has_work(log)) {
+        segment_checkpointer_cancel(log);
         return;
     }
     if (self->captured == NULL && may_capture(log, segment)) {
@@ -308,9 +308,9 @@ void checkpointer_step(struct log *log)
     }
 }
 
-void checkpointer_cancel(struct log *log)
+void segment_checkpointer_cancel(struct log *log)
 {
-    struct log_checkpointer *self = &log_activate(log)->checkpointer;
+    struct segment_checkpointer *self = &log_activate(log)->checkpointer;
     env_timer_cancel(log->env, &self->timer);
     if (self->captured != NULL) {
         free_captured(log->dir, self->captured);

@@ -5,9 +5,9 @@
 #include "broker/log/log_internal.h"
 
 /* Returns true if the active segment has enough bytes that no checkpoint covers. */
-bool checkpointer_has_work(const struct log *log);
+bool segment_checkpointer_has_work(const struct log *log);
 /* Captures a checkpoint that is due, or writes the captured one once it is ready. If either has to
  * wait, a timer runs the write queue again. */
-void checkpointer_step(struct log *log);
+void segment_checkpointer_step(struct log *log);
 /* Drops the captured checkpoint, and stops the timer. */
-void checkpointer_cancel(struct log *log);
+void segment_checkpointer_cancel(struct log *log);
