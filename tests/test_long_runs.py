@@ -50,7 +50,7 @@ def test_fuzzer(name):
     options = ['-entropic=0', '-use_counters=0'] if name in LARGE_FUZZERS else []
     if name == 'fuzz_handlers':
         options.append('-shrink=1')  # Short inputs then take the place of the long seeds.
-    environment = dict(os.environ, FUZZ_HISTORY=str(found / (name + '-history')))
+    environment = dict(os.environ, FUZZ_STEPS=str(found / (name + '-steps')))
     before = os.times()
     with open(log, 'w') as output:
         run(built('tests/fuzz/' + name), '-max_total_time=%d' % FUZZ_SECONDS, '-print_final_stats=1', '-rss_limit_mb=1024', '-timeout=60',

@@ -9,7 +9,7 @@ broker 5, the other one of its rack. Self-healing and a throttled reassignment o
 A run is measured from the start of the first move to the end of the last. The copied bytes are an upper bound: they are all
 that leaders sent to followers, including the traffic. The rate counts only the lost bytes. Exits with 1 if a target is missed.
 
-The data is kept under $TMPDIR (default /var/tmp), and needs seven times MEGABYTES. Build barnabasd, barnabas and history_producer.
+The data is kept under $TMPDIR (default /var/tmp), and needs seven times MEGABYTES. Build barnabasd, barnabas and client_history_producer.
 On a file system that is mounted with `discard`, deleting a run's files can take longer than the run.
 """
 import collections

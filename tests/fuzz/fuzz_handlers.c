@@ -1,7 +1,7 @@
 /* Runs a few steps of handler_steps.h for each input, on a broker that stays in the process. Three
  * clients are super users. The fourth is a tenant, who must never see another's names or data.
  *
- * A failure can depend on earlier inputs, so the file that FUZZ_HISTORY names receives all steps
+ * A failure can depend on earlier inputs, so the file that FUZZ_STEPS names receives all steps
  * since the broker was created. To repeat the failure, pass that file as the input: an input that
  * is longer than the mutator's starts with a new broker. */
 #include "broker/server/server_internal.h"
@@ -42,7 +42,7 @@ static void replace_broker(void)
     run.clients[run.client_count++].tenant = &tenant;
     persistent_runs_begin();
     step_count = 0;
-    const char *path = getenv("FUZZ_HISTORY");
+    const char *path = getenv("FUZZ_STEPS");
     if (path != NULL) {
         history = history == NULL ? fopen(path, "w") : freopen(path, "w", history);
         ASSERT(history != NULL);

@@ -7,7 +7,7 @@ import random
 import struct
 import time
 
-from tests.support import history_checker
+from tests.support import client_history
 from tests.support.kafka_client import text
 from tests.support.record_batch_builder import batch_of
 from tests.support.retrying_client import GROUP, TRANSACTION, UNKNOWN_TOPIC_OR_PARTITION, Retry, one_topic, require_success
@@ -64,12 +64,12 @@ class Partition:
                  for offset, _, value in batch.records if offset >= self.start]
         lines = ['send %d %d' % (number, self.index) for number in self.keys]
         lines += ['ok %d %d %d 0' % (number, self.index, offset) for number, offset in self.offsets.items()]
-        found = history_checker.verify([history_checker.Writer(self.name, lines)], {}, final)
+        found = client_history.verify([client_history.Writer(self.name, lines)], {}, final)
         if has_gaps:
             found.pop('hole', None)
         if found:
             error_type = RecordsLost if {'lost-write', 'unseen'} & set(found) else AssertionError
-            raise error_type('%s, read from offset %d:\n%s' % (self.name, self.start, history_checker.explain(found)))
+            raise error_type('%s, read from offset %d:\n%s' % (self.name, self.start, client_history.explain(found)))
         self.offsets = {int(value.split(':')[1]): offset for _, offset, value in final}
         self.headers = [batch.header for batch in batches]
 

@@ -7,8 +7,8 @@
 import json
 import signal
 
-from tests.support import history_checker
-from tests.support.programs import HISTORY_PRODUCER
+from tests.support import client_history
+from tests.support.programs import CLIENT_HISTORY_PRODUCER
 
 PARTITIONS = 3
 BACKED_UP = ('ledger', 'compacted', 'tiered')
@@ -25,7 +25,7 @@ class Recovery:
             self.run('topic alter-config %s remote.backup.target.ms=60000' % topic)
         self.run('topic create rebuilt %d 2 retention.bytes=-1' % PARTITIONS)
         self.run('topic create undeleted %d 3' % PARTITIONS)
-        self.writer = self.test.run_client([HISTORY_PRODUCER, self.test.servers.bootstrap, 'rebuilt', str(PARTITIONS), '10', 'd',
+        self.writer = self.test.run_client([CLIENT_HISTORY_PRODUCER, self.test.servers.bootstrap, 'rebuilt', str(PARTITIONS), '10', 'd',
                                             'message.timeout.ms=3000', 'socket.timeout.ms=3000', 'retries=0'], 'd', signal.SIGTERM)
         self.held_records = None
         self.undeletes = 0
@@ -66,10 +66,10 @@ class Recovery:
     def check_self_healing(self):
         self.writer.end()
         self.cluster.wait_in_sync('rebuilt', PARTITIONS, replicas=2)
-        stored = history_checker.parse_reads(' '.join(row) for row in self.features.read('rebuilt', '%p %o %s'))
-        writer = history_checker.Writer('d', self.writer.lines(), idempotent=False)
-        found = history_checker.verify([writer], {}, stored)
-        self.test.assertEqual(found, {}, history_checker.explain(found))
+        stored = client_history.parse_reads(' '.join(row) for row in self.features.read('rebuilt', '%p %o %s'))
+        writer = client_history.Writer('d', self.writer.lines(), idempotent=False)
+        found = client_history.verify([writer], {}, stored)
+        self.test.assertEqual(found, {}, client_history.explain(found))
         self.test.assertTrue(writer.acked)
         print('self-healing: %d acknowledged records are stored' % len(writer.acked))
 

@@ -14,10 +14,10 @@ import unittest
 
 import pytest
 
-from tests.support import history_checker
+from tests.support import client_history
 from tests.support.cluster import Cluster, LineCounter, free_ports, read
 from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER
+from tests.support.programs import CLIENT_HISTORY_PRODUCER
 from tests.support.variants import Variant
 
 pytestmark = pytest.mark.needs('kcat')
@@ -113,7 +113,7 @@ class DroppedResponses(unittest.TestCase):
     def write(self, name):
         path = os.path.join(self.servers.root, name)
         with open(path, 'w') as out, open(path + '.stderr', 'w') as stderr:
-            process = subprocess.Popen([HISTORY_PRODUCER, ','.join(proxy.address for proxy in self.proxies), 'h', str(PARTITIONS),
+            process = subprocess.Popen([CLIENT_HISTORY_PRODUCER, ','.join(proxy.address for proxy in self.proxies), 'h', str(PARTITIONS),
                                         str(PER_SECOND), name, 'enable.idempotence=true', 'reconnect.backoff.max.ms=100'],
                                        stdout=out, stderr=stderr)
         self.addCleanup(process.wait)
@@ -166,11 +166,11 @@ class DroppedResponses(unittest.TestCase):
             process.send_signal(signal.SIGTERM)
         for process in self.writers.values():
             self.assertEqual(process.wait(90), 0)
-        final = history_checker.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
+        final = client_history.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
                                     .decode().split('\n')[:-1])
-        writers = [history_checker.Writer(name, self.lines(name)) for name in self.writers]
-        found = history_checker.verify(writers, {}, final)
-        self.assertEqual(found, {}, '\n' + history_checker.explain(found) + '\n' + self.servers.logs())
+        writers = [client_history.Writer(name, self.lines(name)) for name in self.writers]
+        found = client_history.verify(writers, {}, final)
+        self.assertEqual(found, {}, '\n' + client_history.explain(found) + '\n' + self.servers.logs())
         for writer in writers:
             self.assertEqual(len(writer.acked), len(writer.sent), writer.failed | writer.unknown)
         dropped = sum(proxy.dropped for proxy in self.proxies)

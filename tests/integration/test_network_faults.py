@@ -1,5 +1,5 @@
 """Injects network partitions, packet loss, delays, kills and pauses into three brokers under load. The ISRs must
-recover after each fault, client histories must pass history_checker.py, and replica logs must be identical.
+recover after each fault, client histories must pass client_history.py, and replica logs must be identical.
 
 The variant `long` runs shuffled rounds of all faults, with Kafka's default timeouts. The environment variable
 FAULTS='ring kill_all' selects faults.
@@ -16,11 +16,11 @@ import unittest
 
 import pytest
 
-from tests.support import history_checker
+from tests.support import client_history
 from tests.support.cluster import Cluster, LineCounter, read
 from tests.support.hosts import CLIENTS
 from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER
+from tests.support.programs import CLIENT_HISTORY_PRODUCER
 from tests.support.variants import LONG_SEED, Variant
 
 pytestmark = [pytest.mark.root, pytest.mark.needs('kcat')]
@@ -143,7 +143,7 @@ class Namespaces(unittest.TestCase):
         self.readers = {'r%d' % i: self.read('r%d' % i) for i in range(2)}
 
     def write(self, name, *settings):
-        args = [HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name, 'reconnect.backoff.max.ms=500']
+        args = [CLIENT_HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name, 'reconnect.backoff.max.ms=500']
         return self.run_client(args + list(settings), name, signal.SIGTERM)
 
     def read(self, name):
@@ -329,7 +329,7 @@ class Namespaces(unittest.TestCase):
 
 
     def read_all(self):
-        return history_checker.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
+        return client_history.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
                                    .decode().split('\n')[:-1])
 
     def verify(self):
@@ -340,11 +340,11 @@ class Namespaces(unittest.TestCase):
         for client in self.readers.values():
             self.servers.until('the consumer reaches the end of the log', lambda: len(client.lines()) >= len(final))
             client.end()
-        writers = [history_checker.Writer(name, client.lines(), idempotent=name != 'c')
+        writers = [client_history.Writer(name, client.lines(), idempotent=name != 'c')
                    for name, client in (self.writers | self.ended_writers).items()]
-        reads = {name: history_checker.parse_reads(client.lines()) for name, client in self.readers.items()}
-        found = history_checker.verify(writers, reads, final)
-        self.assertEqual(found, {}, '\n' + history_checker.explain(found) + '\n' + self.servers.logs())
+        reads = {name: client_history.parse_reads(client.lines()) for name, client in self.readers.items()}
+        found = client_history.verify(writers, reads, final)
+        self.assertEqual(found, {}, '\n' + client_history.explain(found) + '\n' + self.servers.logs())
         for writer in writers:
             print('writer %s: %d sent, %d acknowledged, %d failed, %d unknown' %
                   (writer.name, len(writer.sent), len(writer.acked), len(writer.failed), len(writer.unknown)))

@@ -18,7 +18,7 @@ import pytest
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, LineCounter, read, wait_for
 from tests.support.damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABASD, HISTORY_PRODUCER, TRANSACTION_PRODUCER
+from tests.support.programs import BARNABASD, CLIENT_HISTORY_PRODUCER, TRANSACTION_PRODUCER
 from tests.support.variants import LONG_SEED, Variant
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
@@ -172,7 +172,7 @@ class RandomDamage(unittest.TestCase):
     def run_traffic(self):
         """Damages and restarts the nodes under traffic, and returns the values that consumers must see."""
         bootstrap = self.cluster.bootstrap
-        self.start_client('plain', HISTORY_PRODUCER, bootstrap, 'plain', str(PARTITIONS), '200', 'p', 'enable.idempotence=true', 'linger.ms=20')
+        self.start_client('plain', CLIENT_HISTORY_PRODUCER, bootstrap, 'plain', str(PARTITIONS), '200', 'p', 'enable.idempotence=true', 'linger.ms=20')
         self.start_client('ledger', TRANSACTION_PRODUCER, bootstrap, 'ledger', str(PARTITIONS))
         # Without -E, kcat exits once it has lost a connection to every broker, even if they were restarted one at a time.
         self.start_client('group', 'kcat', '-b', bootstrap, '-E', '-u', *CONSUMER, '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=200',

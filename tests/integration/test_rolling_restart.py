@@ -11,10 +11,10 @@ import unittest
 
 import pytest
 
-from tests.support import history_checker
+from tests.support import client_history
 from tests.support.cluster import Cluster, LineCounter, read
 from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER
+from tests.support.programs import CLIENT_HISTORY_PRODUCER
 from tests.support.software import THIS_BUILD
 from tests.support.variants import Variant
 
@@ -43,7 +43,7 @@ class Rolling(unittest.TestCase):
         login = self.servers.client_settings
         self.servers.wait_in_sync('h', PARTITIONS)
         # Lower librdkafka's 10 s maximum reconnect backoff, because restarted brokers become leaders immediately.
-        self.writers = {name: self.run_client(name, HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(self.per_second), name,
+        self.writers = {name: self.run_client(name, CLIENT_HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(self.per_second), name,
                                               'enable.idempotence=true', 'reconnect.backoff.max.ms=100', 'debug=eos', *login)
                         for name in 'ab'}
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
@@ -114,17 +114,17 @@ class Rolling(unittest.TestCase):
         for process in self.writers.values():
             process.send_signal(signal.SIGTERM)
             self.assertEqual(process.wait(90), 0)
-        final = history_checker.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
+        final = client_history.parse_reads(self.servers.kcat('-C', '-e', '-q', '-t', 'h', '-o', 'beginning', '-f', '%p %o %s\n')
                                     .decode().split('\n')[:-1])
 
         def rows():
-            return [row for name in self.readers for row in history_checker.parse_reads(self.lines(name))]
+            return [row for name in self.readers for row in client_history.parse_reads(self.lines(name))]
         self.servers.until('all records are consumed', lambda: len(set(rows())) >= len(final))
-        writers = [history_checker.Writer(name, self.lines(name)) for name in self.writers]
-        found = history_checker.verify(writers, {}, final)
+        writers = [client_history.Writer(name, self.lines(name)) for name in self.writers]
+        found = client_history.verify(writers, {}, final)
         # librdkafka stores unacknowledged batches again after it bumps its epoch.
         bumps = [line for name in self.writers for line in self.lines(name + '.stderr') if 'ERRSEQ' in line or 'bump' in line]
-        self.assertEqual(found, {}, '\n'.join(['', history_checker.explain(found), *bumps]))
+        self.assertEqual(found, {}, '\n'.join(['', client_history.explain(found), *bumps]))
         for writer in writers:
             self.assertEqual(len(writer.acked), len(writer.sent), 'every record was acknowledged')
         gap = max(map(self.longest_gap, writers))

@@ -11,7 +11,7 @@ import unittest
 
 import pytest
 
-from tests.support import history_checker
+from tests.support import client_history
 from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.rack_cluster_fixture import FILLER, RATE_SETTING, TOPIC, RackCluster
@@ -41,13 +41,13 @@ class SelfHealing(unittest.TestCase):
     def verify(self, cluster, before, vacated):
         cluster.until('every rack has an in-sync replica of every partition', cluster.is_replicated, MOVE_SECONDS)
         cluster.wait_for_traffic()
-        writer = history_checker.Writer('traffic', cluster.stop_traffic())
+        writer = client_history.Writer('traffic', cluster.stop_traffic())
         self.assertEqual(writer.sent.keys() - writer.acked.keys(), set(), 'every record must be acknowledged')
-        stored = history_checker.parse_reads(
+        stored = client_history.parse_reads(
             cluster.kcat('-C', '-t', TOPIC, '-o', 'beginning', '-e', '-q', '-f', '%p %o %s\n').decode().splitlines())
         self.assertEqual(sum(offset < BATCHES and value == FILLER for _, offset, value in stored), BATCHES * PARTITIONS)
-        anomalies = history_checker.verify([writer], {}, [row for row in stored if row[2] != FILLER])
-        self.assertFalse(anomalies, history_checker.explain(anomalies))
+        anomalies = client_history.verify([writer], {}, [row for row in stored if row[2] != FILLER])
+        self.assertFalse(anomalies, client_history.explain(anomalies))
 
         def log_of(node_id, partition):
             return b''.join(pathlib.Path(path).read_bytes() for path in cluster.segments(node_id, partition))

@@ -23,7 +23,7 @@ from unittest import mock
 import pytest
 
 from tests.integration import soak_features, soak_recovery, test_network_faults as faults
-from tests.support import history_checker
+from tests.support import client_history
 from tests.support.cluster import Cluster, read
 from tests.support.downloads import kafka_jars
 from tests.support.programs import HEAP_USAGE_REPORTER, ROOT
@@ -176,7 +176,7 @@ class Soak(faults.Namespaces):
     def read_all(self):
         stored = super().read_all()
         start = {partition: offset for partition, offset, _ in reversed(stored)}
-        seen = history_checker.parse_reads(self.readers['r0'].lines())
+        seen = client_history.parse_reads(self.readers['r0'].lines())
         return [row for row in seen if row[1] < start[row[0]]] + stored
 
     def errors(self):

@@ -3,7 +3,7 @@ add_subdirectory(env)
 # The deterministic cluster simulator; see README.md.
 program(sim
   SOURCES main.c fixed_version.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
-    faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/restore.c faults/fault_coverage.c result.c checkers/client_history.c
+    faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/old_disks.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
     checkers/erasure.c checkers/pipelining.c checkers/decisions.c checkers/metadata_responses.c
     checkers/idle_fetches.c
@@ -19,7 +19,7 @@ program(sim
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
     checkers/lost_records.c checkers/excused_losses.c workloads/loss_operator.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
     workloads/operator_mistakes.c workloads/backup_purge.c checkers/restore_points.c checkers/stored_points.c
-    faults/segment_backup.c faults/segment_checkpoints.c checkers/checkpointed_bytes.c faults/object_damage.c faults/object_store.c
+    faults/segment_backup.c faults/segment_checkpoints.c checkers/segment_checkpoint_bytes.c faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c checkers/restored_offsets.c
     faults/store_scenario.c faults/revert.c faults/full_disks.c workloads/stored_topics.c checkers/kept_backups.c
@@ -47,13 +47,13 @@ add_test(NAME sim_disk_loss COMMAND sim --disk-loss --servers 4 --seed 1 --count
 add_test(NAME sim_undelete COMMAND sim --undelete --seed 4 --count 4)
 set_tests_properties(sim_undelete PROPERTIES TIMEOUT 300)
 add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)
-add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 7 --count 5)
+add_test(NAME sim_old_disks COMMAND sim --old-disks --servers 4 --seed 7 --count 5)
 add_test(NAME sim_disaster COMMAND sim --disaster --seed 1 --count 3)
 add_test(NAME sim_revert COMMAND sim --revert --seed 1 --count 4)
 add_test(NAME sim_full_disks COMMAND sim --full-disks --seed 1 --count 4)
 add_test(NAME sim_healing COMMAND sim --healing --seed 19 --count 2)
 add_test(NAME sim_handovers COMMAND sim --handovers --seed 1 --count 2)
-set_tests_properties(sim_short sim_handovers sim_disaster sim_revert sim_full_disks sim_healing sim_disk_loss sim_restores sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+set_tests_properties(sim_short sim_handovers sim_disaster sim_revert sim_full_disks sim_healing sim_disk_loss sim_old_disks sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 
 # The quick suite does not build the simulator.
 get_directory_property(tests TESTS)

@@ -8,7 +8,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/sim/checkers/capacity.h"
-#include "tests/sim/checkers/checkpointed_bytes.h"
+#include "tests/sim/checkers/segment_checkpoint_bytes.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/pipelining.h"
@@ -38,7 +38,7 @@ static void set(struct server *server, const char *key, const char *value)
 
 static bool has_late_replicas(const struct simulation *run)
 {
-    return run->restoring && run->seed % 3 == 0;
+    return run->has_old_disks && run->seed % 3 == 0;
 }
 
 static void set_number(struct server *server, const char *key, int64_t value)
@@ -115,7 +115,7 @@ static void set_quorum(struct server *server, const char *voters)
     set_number(server, "initial.broker.registration.timeout.ms", INT32_MAX);
     /* With the short timeout, the others may return too late for a restored broker. */
     set_number(server, "leader.recovery.timeout.ms",
-               server->simulation->restoring && !has_late_replicas(server->simulation)
+               server->simulation->has_old_disks && !has_late_replicas(server->simulation)
                    ? 6 * CLUSTER_DOWN_MAX_MS
                    : config->lag_ms / 2);
     set_number(server, "min.insync.replicas", config->min_insync);
@@ -585,9 +585,9 @@ static void handle_exit(struct server *server)
         any_up = any_up || run->servers[i].broker != NULL;
     }
     if (!any_up) {
-        history_end_pending_commits(run->history, sim_now_us(run->sim));
+        client_history_end_pending_commits(run->history, sim_now_us(run->sim));
     }
-    checkpointed_bytes_check(server);
+    segment_checkpoint_bytes_check(server);
     faults_derived_files_on_server_exit(server);
     schedule_restart(server);
 }

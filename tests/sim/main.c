@@ -38,7 +38,7 @@ struct arguments {
     bool full_follower;
     bool link_faults;
     bool hung_disk;
-    bool restores;
+    bool old_disks;
     bool epoch_jumps;
     bool clock_jumps;
     bool missing_disks;
@@ -114,7 +114,7 @@ static int usage(void)
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
-          "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
+          "  --old-disks    restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
           "  --clock-jumps  make every third fault a jump of a wall clock\n"
           "  --missing-disks  boot servers without their disks (default: 7 of every 37 seeds)\n"
@@ -158,7 +158,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--tiering", &a->tiering},
         {"--healing", &a->healing},
         {"--handovers", &a->handovers},
-        {"--restores", &a->restores},
+        {"--old-disks", &a->old_disks},
         {"--disaster", &a->disaster},
         {"--revert", &a->revert},
         {"--full-disks", &a->full_disks},
@@ -287,7 +287,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     for (int i = 0; i < FAULTS; i++) {
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
     }
-    printf("; %llu restored copies", (unsigned long long)t->restores);
+    printf("; %llu restored copies", (unsigned long long)t->old_disks);
     printf("; %llu elections with an unavoidable loss", (unsigned long long)t->lossy_elections);
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
     printf("; %llu boots without a disk, %llu quorums of empty controllers",
@@ -335,7 +335,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.clock_jumps = a->clock_jumps;
     options.epoch_jumps = a->epoch_jumps;
     options.missing_disks = a->missing_disks;
-    options.restores = a->restores;
+    options.old_disks = a->old_disks;
     options.disk_loss = a->disk_loss;
     options.unsynced = a->unsynced;
     options.dir_moves = a->dir_moves;

@@ -20,7 +20,7 @@
 #include "tests/sim/faults/handover.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/faults/missing_disks.h"
-#include "tests/sim/faults/restore.h"
+#include "tests/sim/faults/old_disks.h"
 #include "tests/sim/faults/segment_backup.h"
 #include "tests/sim/faults/segment_checkpoints.h"
 #include "tests/sim/workloads/disaster.h"
@@ -58,7 +58,7 @@ enum {
     MISSING_DISKS_SEEDS = 7,
     UNSYNCED_EVERY_SEEDS = 19,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
-    RESTORES_EVERY_SEEDS = 7
+    OLD_DISKS_EVERY_SEEDS = 7
 };
 
 int64_t random_below(struct simulation *run, int64_t bound)
@@ -104,9 +104,9 @@ static void plan_topics(struct simulation *run)
         plan->segment_ms = random_chance(run, 50) ? 100 + random_below(run, 3000) : 604800000;
         plan->segment_index_bytes =
             random_chance(run, 50) ? 24 + (int32_t)random_below(run, 100) : 10485760;
-        plan->first_part = history_partition_count(run->history);
+        plan->first_part = client_history_partition_count(run->history);
         for (int32_t p = 0; p < plan->partitions; p++) {
-            history_add_part(run->history, plan->name, p);
+            client_history_add_part(run->history, plan->name, p);
         }
     }
 }
@@ -242,9 +242,9 @@ static void make_servers(struct simulation *run, const struct simulation_options
     run->quorum_only = options->quorum;
     run->replicas = run->broker_count < REPLICAS ? run->broker_count : REPLICAS;
     bool dedicated = run->broker_count < run->server_count;
-    run->restoring = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
-                     !options->link_faults && !options->hung_disk && run->scenario == NULL &&
-                     (options->restores || options->seed % RESTORES_EVERY_SEEDS == 0);
+    run->has_old_disks = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
+                         !options->link_faults && !options->hung_disk && run->scenario == NULL &&
+                         (options->old_disks || options->seed % OLD_DISKS_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
     for (int i = 0; i < run->server_count; i++) {
@@ -496,12 +496,12 @@ static void simulation_fini(struct simulation *run)
     lost_records_free(run);
     excused_losses_free(run);
     segment_backup_free(run);
-    faults_free_checkpoints(run);
+    faults_free_segment_checkpoints(run);
     healing_scenario_free(run->healing);
     store_scenario_free(run->scenario);
     voters_end(run);
     mem_free(run->handover_faults);
-    faults_restores_free(run);
+    faults_old_disks_free(run);
     metadata_damage_free(run);
     client_history_free(run->history);
     txn_history_free(run->transactions);
@@ -696,8 +696,8 @@ static void run_fault_phase(struct simulation *run)
         faults_begin(run);
         int64_t min_ms = faults_store_begin(run);
         min_ms = MAX(min_ms, clocks_ms);
-        if (run->restoring) {
-            faults_restores_begin(run);
+        if (run->has_old_disks) {
+            faults_old_disks_begin(run);
         }
         metadata_damage_begin(run);
         if (run->epoch_jumps) {
@@ -740,7 +740,7 @@ static void run_recovery_phase(struct simulation *run)
         wait_for_all(run);
     }
     if (!has_ended(run)) {
-        history_check_end(run->history);
+        client_history_check_end(run->history);
     }
 }
 
@@ -801,8 +801,8 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     stats->leader_changes += checker_leader_changes(run->checker);
     stats->snapshots += checker_snapshots(run->checker);
     stats->fetched_snapshots += checker_fetched_snapshots(run->checker);
-    stats->acked += history_acked_count(run->history);
-    stats->reads += history_read_count(run->history);
+    stats->acked += client_history_acked_count(run->history);
+    stats->reads += client_history_read_count(run->history);
     pipelining_observe(NULL);
     decisions_observe(NULL);
     metadata_responses_observe(NULL);

@@ -15,7 +15,7 @@
 #include "tests/sim/result.h"
 #include "tests/sim/checkers/replica_state.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 37, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 37, TOPICS_MAX = 3, PARTS_MAX = CLIENT_HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define SERVER_SECOND_DIR   "/data/b"
@@ -269,12 +269,12 @@ struct simulation {
     bool full_follower; /* The only fault is one full disk. */
     bool link_faults;   /* The only fault is one of checkers/link_faults.c. */
     bool hung_disk;     /* The only fault is a hung or slow disk. */
-    bool restoring;     /* Brokers are restored from old copies of their disks. */
+    bool has_old_disks; /* Brokers are restored from old copies of their disks. */
     bool clock_jumps;   /* Wall clocks jump often. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     bool misses_disks;  /* Servers boot without their disks. */
     int servers_without_disks;
-    struct restores *restores;
+    struct old_disks *old_disks;
     struct handover_faults *handover_faults; /* NULL unless faults are aimed at handovers. */
     bool favors_handovers; /* Other faults are rare, so that many handovers can start. */
     bool reassigns;        /* A workload or self-healing reassigns partitions. */
@@ -362,7 +362,7 @@ struct simulation_options {
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool missing_disks;                        /* Boot without disks with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
-    bool restores;                             /* Restore old copies of disks with every seed. */
+    bool old_disks;                            /* Restore old copies of disks with every seed. */
     bool disk_loss;                            /* Wipe disks often. */
     bool unsynced;                             /* Raise flush.messages with every seed. */
     bool quorum;                               /* Run controllers only and fail their leaders. */

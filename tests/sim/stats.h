@@ -80,8 +80,8 @@ struct tiering_stats {
     uint64_t reverts;
     uint64_t reverted_partitions; /* Those that lost backed-up records in a revert. */
     uint64_t reverted_topics;     /* Those that only the backup had after a revert. */
-    uint64_t full_disks;    /* Brokers without space at the end of a store outage. */
-    uint64_t full_clusters; /* Outages at whose end no broker had space. */
+    uint64_t full_disks;          /* Brokers without space at the end of a store outage. */
+    uint64_t full_clusters;       /* Outages at whose end no broker had space. */
     uint64_t purges;
     uint64_t earlier_restores; /* Of an earlier point, in the same cluster. */
 };
@@ -175,7 +175,7 @@ struct run_stats {
     uint64_t boots_without_disk;
     uint64_t false_quorums; /* Times that all controllers were formatted again. */
     uint64_t dir_moves;     /* Moves between log directories started or cancelled. */
-    uint64_t restores;      /* Brokers restored from an old copy of their disks. */
+    uint64_t old_disks;     /* Brokers restored from an old copy of their disks. */
     uint64_t txns;
     uint64_t txn_commits;
     uint64_t txn_fenced; /* Producer instances that were fenced. */

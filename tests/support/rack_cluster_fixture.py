@@ -6,7 +6,7 @@ import threading
 
 from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, LineCounter, read
 from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER
+from tests.support.programs import CLIENT_HISTORY_PRODUCER
 from tests.support.record_batch_builder import batch_of
 from tests.support.retrying_client import Client
 
@@ -44,7 +44,7 @@ class RackCluster(Cluster):
 
     def start_traffic(self, records_per_second):
         with open(self.history_path, 'w') as history, open(os.path.join(self.root, 'producer.log'), 'w') as log:
-            self.producer = subprocess.Popen([HISTORY_PRODUCER, self.bootstrap, TOPIC, str(self.partition_count), str(records_per_second),
+            self.producer = subprocess.Popen([CLIENT_HISTORY_PRODUCER, self.bootstrap, TOPIC, str(self.partition_count), str(records_per_second),
                                               'traffic', 'enable.idempotence=true', 'linger.ms=0'], stdout=history, stderr=log)
         self.wait_for_traffic()
 

@@ -30,7 +30,7 @@ from tests.support.programs import BARNABASD, built
 
 CLIENTS = {'builtin': (built('tests/bench/failover/bench_producer'), ()),
            'no-951': (built('tests/bench/failover/bench_producer'), ('no-951',)),
-           'librdkafka': (built('tests/integration/history_producer'), ())}
+           'librdkafka': (built('tests/integration/client_history_producer'), ())}
 RUNS = int(sys.argv[1]) if len(sys.argv) > 1 else 20
 PER_SECOND = 500
 TOPIC = 'f'

@@ -4,8 +4,8 @@
  *
  *   bench_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [no-951]
  *
- * The output format is that of tests/integration/history_producer.c. After SIGTERM, the program
- * exits once every record is acknowledged.
+ * The output format is that of tests/integration/client_history_producer.c. After SIGTERM, the
+ * program exits once every record is acknowledged.
  *
  * Happy path: a timer generates the records that are due and sends a batch for each idle partition.
  * Failure modes: if a response names a new leader (KIP-951), the batch is resent there at once;

@@ -21,7 +21,7 @@ struct client_history *client_history_new(struct run_status *status)
 void client_history_free(struct client_history *history)
 {
     for (int i = 0; i < history->part_count; i++) {
-        for (int checker = 0; checker < HISTORY_WRITERS_MAX; checker++) {
+        for (int checker = 0; checker < CLIENT_HISTORY_WRITERS_MAX; checker++) {
             mem_free(history->parts[i].streams[checker].numbers);
         }
         mem_free(history->parts[i].entries);
@@ -30,47 +30,47 @@ void client_history_free(struct client_history *history)
     mem_free(history);
 }
 
-int history_add_part(struct client_history *history, const char *topic, int32_t partition)
+int client_history_add_part(struct client_history *history, const char *topic, int32_t partition)
 {
-    ASSERT(history->part_count < HISTORY_PARTS_MAX);
-    struct history_part *part = &history->parts[history->part_count];
+    ASSERT(history->part_count < CLIENT_HISTORY_PARTS_MAX);
+    struct client_history_part *part = &history->parts[history->part_count];
     snprintf(part->name, sizeof part->name, "%s-%d", topic, partition);
     part->divergence = INT64_MAX;
     /* Model the initial state, no committed offset, as an acknowledged commit of -1. */
-    struct history_commit *none =
+    struct client_history_commit *none =
         MEM_PUSH(part->commits, part->commit_count, part->commit_capacity);
-    *none = (struct history_commit){
+    *none = (struct client_history_commit){
         .offset = -1, .sent_us = -1, .end_us = -1, .acked = true, .superseded_us = INT64_MAX};
     return history->part_count++;
 }
 
-int history_add_producer(struct client_history *history, bool idempotent, bool losable)
+int client_history_add_producer(struct client_history *history, bool idempotent, bool losable)
 {
-    ASSERT(history->writer_count < HISTORY_WRITERS_MAX);
+    ASSERT(history->writer_count < CLIENT_HISTORY_WRITERS_MAX);
     ASSERT(!(idempotent && losable));
     history->losable[history->writer_count] = losable;
     history->idempotent[history->writer_count] = idempotent;
     return history->writer_count++;
 }
 
-void history_producer_id(struct client_history *history, int64_t id)
+void client_history_producer_id(struct client_history *history, int64_t id)
 {
     for (int i = 0; i < history->producer_id_count; i++) {
         if (history->producer_ids[i] == id) {
             report_violation(history->status, "producer ID %lld was assigned twice", (long long)id);
         }
     }
-    if (history->producer_id_count < HISTORY_WRITERS_MAX * 2) {
+    if (history->producer_id_count < CLIENT_HISTORY_WRITERS_MAX * 2) {
         history->producer_ids[history->producer_id_count++] = id;
     }
 }
 
-int history_partition_count(const struct client_history *history)
+int client_history_partition_count(const struct client_history *history)
 {
     return history->part_count;
 }
 
-const char *history_part_name(const struct client_history *history, int part)
+const char *client_history_part_name(const struct client_history *history, int part)
 {
     return history->parts[part].name;
 }
@@ -92,7 +92,7 @@ static size_t filler_bytes(uint64_t hash)
  * copied starting from any letter. */
 static const char letters[] = "abcdefghijklmnopqrstuvwxyzabcdefghijklmnopqrstuvwxyz";
 
-void history_value(int writer, int part, int64_t number, struct bytes *out)
+void client_history_value(int writer, int part, int64_t number, struct bytes *out)
 {
     uint64_t hash = mix_bits((uint64_t)number * 256 + (uint64_t)writer * 16 + (uint64_t)part + 1);
     size_t filler = filler_bytes(hash);
@@ -110,8 +110,8 @@ void history_value(int writer, int part, int64_t number, struct bytes *out)
 static void check_stream(struct client_history *history, int part, int writer, int64_t number,
                          int64_t offset)
 {
-    struct history_stream *stream = &history->parts[part].streams[writer];
-    struct history_record *n = &stream->numbers[number];
+    struct client_history_stream *stream = &history->parts[part].streams[writer];
+    struct client_history_record *n = &stream->numbers[number];
     const char *name = history->parts[part].name;
     if (n->offset >= 0 && n->offset != offset) {
         report_violation(history->status,
@@ -131,11 +131,11 @@ static void check_stream(struct client_history *history, int part, int writer, i
     }
 }
 
-static struct history_entry *entry_at(struct history_part *p, int64_t offset)
+static struct client_history_entry *entry_at(struct client_history_part *p, int64_t offset)
 {
     while (p->count <= (size_t)offset) {
-        struct history_entry *entry = MEM_PUSH(p->entries, p->count, p->capacity);
-        *entry = (struct history_entry){.writer = -1};
+        struct client_history_entry *entry = MEM_PUSH(p->entries, p->count, p->capacity);
+        *entry = (struct client_history_entry){.writer = -1};
     }
     return &p->entries[offset];
 }
@@ -143,7 +143,7 @@ static struct history_entry *entry_at(struct history_part *p, int64_t offset)
 static void record_offset(struct client_history *history, int part, int64_t offset, int writer,
                           int64_t number, const char *source)
 {
-    struct history_part *p = &history->parts[part];
+    struct client_history_part *p = &history->parts[part];
     if (offset < 0 || offset >= OFFSETS_MAX) {
         report_violation(history->status, "%s reported the impossible offset %lld for %s", source,
                          (long long)offset, p->name);
@@ -152,7 +152,7 @@ static void record_offset(struct client_history *history, int part, int64_t offs
     if (exempt(EXEMPT_LOST_OFFSETS, offset >= p->divergence)) {
         return;
     }
-    struct history_entry *entry = entry_at(p, offset);
+    struct client_history_entry *entry = entry_at(p, offset);
     if (entry->writer >= 0 && (entry->writer != writer || entry->number != number)) {
         report_violation(history->status,
                          "data loss: offset %lld of %s held record %lld of producer %d, but %s "
@@ -161,7 +161,7 @@ static void record_offset(struct client_history *history, int part, int64_t offs
                          source, (long long)number, writer);
         return;
     }
-    struct history_record *n = &p->streams[writer].numbers[number];
+    struct client_history_record *n = &p->streams[writer].numbers[number];
     n->copies += entry->writer < 0;
     if (n->copies > n->attempts) {
         report_violation(history->status,
@@ -180,21 +180,22 @@ static void record_offset(struct client_history *history, int part, int64_t offs
     }
 }
 
-void history_sent(struct client_history *history, int writer, int part, int64_t first,
-                  int32_t count)
+void client_history_sent(struct client_history *history, int writer, int part, int64_t first,
+                         int32_t count)
 {
-    struct history_stream *stream = &history->parts[part].streams[writer];
+    struct client_history_stream *stream = &history->parts[part].streams[writer];
     ASSERT(first == (int64_t)stream->count && count > 0);
     for (int32_t i = 0; i < count; i++) {
-        struct history_record *n = MEM_PUSH(stream->numbers, stream->count, stream->capacity);
-        *n = (struct history_record){.offset = -1};
+        struct client_history_record *n =
+            MEM_PUSH(stream->numbers, stream->count, stream->capacity);
+        *n = (struct client_history_record){.offset = -1};
     }
 }
 
-void history_acked(struct client_history *history, int writer, int part, int64_t first,
-                   int32_t count, int64_t base_offset)
+void client_history_acked(struct client_history *history, int writer, int part, int64_t first,
+                          int32_t count, int64_t base_offset)
 {
-    struct history_stream *stream = &history->parts[part].streams[writer];
+    struct client_history_stream *stream = &history->parts[part].streams[writer];
     ASSERT(first >= 0 && (size_t)first + (size_t)count <= stream->count);
     for (int32_t i = 0; i < count; i++) {
         history->acked += !stream->numbers[first + i].acked;
@@ -208,29 +209,29 @@ void history_acked(struct client_history *history, int writer, int part, int64_t
 static void count_attempt(struct client_history *history, int writer, int part, int64_t first,
                           int32_t count, int32_t by)
 {
-    struct history_stream *stream = &history->parts[part].streams[writer];
+    struct client_history_stream *stream = &history->parts[part].streams[writer];
     ASSERT(first >= 0 && (size_t)first + (size_t)count <= stream->count);
     for (int32_t i = 0; i < count; i++) {
         stream->numbers[first + i].attempts += by;
     }
 }
 
-void history_attempted(struct client_history *history, int writer, int part, int64_t first,
-                       int32_t count)
+void client_history_attempted(struct client_history *history, int writer, int part, int64_t first,
+                              int32_t count)
 {
     count_attempt(history, writer, part, first, count, 1);
 }
 
-void history_rejected(struct client_history *history, int writer, int part, int64_t first,
-                      int32_t count)
+void client_history_rejected(struct client_history *history, int writer, int part, int64_t first,
+                             int32_t count)
 {
     count_attempt(history, writer, part, first, count, -1);
 }
 
-void history_read(struct client_history *history, int part, int64_t offset, const uint8_t *value,
-                  int32_t size)
+void client_history_read(struct client_history *history, int part, int64_t offset,
+                         const uint8_t *value, int32_t size)
 {
-    struct history_part *p = &history->parts[part];
+    struct client_history_part *p = &history->parts[part];
     int32_t head[2] = {-1, -1};
     int64_t number = -1;
     history->reads++;
@@ -242,7 +243,7 @@ void history_read(struct client_history *history, int part, int64_t offset, cons
                 (size_t)number < p->streams[head[0]].count;
     struct bytes expected = {0};
     if (sent) {
-        history_value(head[0], part, number, &expected);
+        client_history_value(head[0], part, number, &expected);
         sent = expected.size == (size_t)size && memcmp(expected.data, value, (size_t)size) == 0;
     }
     bytes_free(&expected);
@@ -256,14 +257,15 @@ void history_read(struct client_history *history, int part, int64_t offset, cons
     record_offset(history, part, offset, head[0], number, "a read");
 }
 
-void history_lost(struct client_history *history, const char *name, int64_t first, int64_t next)
+void client_history_lost(struct client_history *history, const char *name, int64_t first,
+                         int64_t next)
 {
     for (int i = 0; i < history->part_count; i++) {
-        struct history_part *p = &history->parts[i];
+        struct client_history_part *p = &history->parts[i];
         int64_t end = strcmp(p->name, name) == 0 ? next : 0;
         for (int64_t offset = first; offset < end && (size_t)offset < p->count; offset++) {
-            const struct history_entry *entry = &p->entries[offset];
-            struct history_record *n =
+            const struct client_history_entry *entry = &p->entries[offset];
+            struct client_history_record *n =
                 entry->writer >= 0 ? &p->streams[entry->writer].numbers[entry->number] : NULL;
             if (n != NULL && !n->acked && n->offset == offset) {
                 exemption_count(EXEMPT_RETRY_OF_LOST_BATCH);
@@ -273,9 +275,10 @@ void history_lost(struct client_history *history, const char *name, int64_t firs
     }
 }
 
-void history_on_loss(struct client_history *history, const char *name, int64_t first, int64_t next)
+void client_history_on_loss(struct client_history *history, const char *name, int64_t first,
+                            int64_t next)
 {
-    history_lost(history, name, first, next);
+    client_history_lost(history, name, first, next);
     FOR_EACH_MUTABLE(part, history->parts, history->part_count) {
         if (strcmp(part->name, name) == 0) {
             part->has_loss = true;
@@ -285,16 +288,16 @@ void history_on_loss(struct client_history *history, const char *name, int64_t f
     }
 }
 
-int64_t history_end_offset(const struct client_history *history, int part)
+int64_t client_history_end_offset(const struct client_history *history, int part)
 {
     return history->parts[part].high;
 }
 
-void history_check_end(struct client_history *history)
+void client_history_check_end(struct client_history *history)
 {
     for (int i = 0; i < history->part_count; i++) {
         for (int checker = 0; checker < history->writer_count; checker++) {
-            const struct history_stream *stream = &history->parts[i].streams[checker];
+            const struct client_history_stream *stream = &history->parts[i].streams[checker];
             for (size_t n = 0; n < stream->count; n++) {
                 if (stream->numbers[n].acked && stream->numbers[n].offset < 0 &&
                     !exempt(EXEMPT_ACKS_ONE_LOSS, history->losable[checker]) &&
@@ -309,12 +312,12 @@ void history_check_end(struct client_history *history)
     }
 }
 
-uint64_t history_acked_count(const struct client_history *history)
+uint64_t client_history_acked_count(const struct client_history *history)
 {
     return history->acked;
 }
 
-uint64_t history_read_count(const struct client_history *history)
+uint64_t client_history_read_count(const struct client_history *history)
 {
     return history->reads;
 }

@@ -13,7 +13,7 @@
 #include "common/base/buf.h"
 #include "tests/sim/result.h"
 
-enum { HISTORY_PARTS_MAX = 16, HISTORY_WRITERS_MAX = 8 };
+enum { CLIENT_HISTORY_PARTS_MAX = 16, CLIENT_HISTORY_WRITERS_MAX = 8 };
 
 struct client_history;
 
@@ -21,60 +21,63 @@ struct client_history *client_history_new(struct run_status *status);
 void client_history_free(struct client_history *history);
 
 /* Registers a partition. Returns its index across all topics, which other calls take as `part`. */
-int history_add_part(struct client_history *history, const char *topic, int32_t partition);
+int client_history_add_part(struct client_history *history, const char *topic, int32_t partition);
 /* Registers a producer and returns its index. An idempotent producer's records must be stored once
  * and in order. Set `losable` if a leader failure may lose the producer's acknowledged records, as
  * with acks=1. */
-int history_add_producer(struct client_history *history, bool idempotent, bool losable);
-int history_partition_count(const struct client_history *history);
-const char *history_part_name(const struct client_history *history, int part); /* e.g. "topic-0" */
+int client_history_add_producer(struct client_history *history, bool idempotent, bool losable);
+int client_history_partition_count(const struct client_history *history);
+const char *client_history_part_name(const struct client_history *history,
+                                     int part); /* e.g. "topic-0" */
 
 /* Records an ID returned by InitProducerId and checks that it is unique. */
-void history_producer_id(struct client_history *history, int64_t id);
+void client_history_producer_id(struct client_history *history, int64_t id);
 
 /* Appends the deterministic value of the given record to `out`. */
-void history_value(int writer, int part, int64_t number, struct bytes *out);
+void client_history_value(int writer, int part, int64_t number, struct bytes *out);
 /* Registers `count` new records of a producer for a partition, numbered from `first`. Call before
  * the first attempt to send them. */
-void history_sent(struct client_history *history, int writer, int part, int64_t first,
-                  int32_t count);
+void client_history_sent(struct client_history *history, int writer, int part, int64_t first,
+                         int32_t count);
 /* Records an acknowledgement. base_offset is -1 for a duplicate acknowledged without an offset. */
-void history_acked(struct client_history *history, int writer, int part, int64_t first,
-                   int32_t count, int64_t base_offset);
-/* Call history_attempted before every Produce attempt, and history_rejected if its error proves
- * that nothing was written. The difference between the two counts limits how many duplicates of a
- * record the log may hold. */
-void history_attempted(struct client_history *history, int writer, int part, int64_t first,
-                       int32_t count);
-void history_rejected(struct client_history *history, int writer, int part, int64_t first,
-                      int32_t count);
-void history_read(struct client_history *history, int part, int64_t offset, const uint8_t *value,
-                  int32_t size);
+void client_history_acked(struct client_history *history, int writer, int part, int64_t first,
+                          int32_t count, int64_t base_offset);
+/* Call client_history_attempted before every Produce attempt, and client_history_rejected if its
+ * error proves that nothing was written. The difference between the two counts limits how many
+ * duplicates of a record the log may hold. */
+void client_history_attempted(struct client_history *history, int writer, int part, int64_t first,
+                              int32_t count);
+void client_history_rejected(struct client_history *history, int writer, int part, int64_t first,
+                             int32_t count);
+void client_history_read(struct client_history *history, int part, int64_t offset,
+                         const uint8_t *value, int32_t size);
 /* Allows a retry to store the records at the offsets [first, next) of the partition `name` again,
  * because no replica has them any more. */
-void history_lost(struct client_history *history, const char *name, int64_t first, int64_t next);
+void client_history_lost(struct client_history *history, const char *name, int64_t first,
+                         int64_t next);
 /* Notes an excused loss of those offsets. A record without a known offset may have been among them.
  * If `next` is INT64_MAX, the partition has diverged, and later offsets are ignored from now on. */
-void history_on_loss(struct client_history *history, const char *name, int64_t first, int64_t next);
+void client_history_on_loss(struct client_history *history, const char *name, int64_t first,
+                            int64_t next);
 /* Returns the offset after the highest one that was acknowledged or consumed. */
-int64_t history_end_offset(const struct client_history *history, int part);
+int64_t client_history_end_offset(const struct client_history *history, int part);
 /* Checks that every acknowledged record was found. Call after the final read of all partitions. */
-void history_check_end(struct client_history *history);
+void client_history_check_end(struct client_history *history);
 /* These return the number of records acknowledged and the number read. */
-uint64_t history_acked_count(const struct client_history *history);
-uint64_t history_read_count(const struct client_history *history);
+uint64_t client_history_acked_count(const struct client_history *history);
+uint64_t client_history_read_count(const struct client_history *history);
 
 /* Records an OffsetCommit request and returns an ID for the attempt. A commit without a response
  * may still take effect until every server has gone down. */
-uint64_t history_commit_sent(struct client_history *history, int part, int64_t offset,
-                             int64_t now_us);
+uint64_t client_history_commit_sent(struct client_history *history, int part, int64_t offset,
+                                    int64_t now_us);
 enum commit_outcome { COMMIT_ACKED, COMMIT_REJECTED, COMMIT_UNKNOWN };
-void history_commit_ended(struct client_history *history, int part, uint64_t attempt,
-                          enum commit_outcome outcome, int64_t now_us);
+void client_history_commit_ended(struct client_history *history, int part, uint64_t attempt,
+                                 enum commit_outcome outcome, int64_t now_us);
 /* Call when all servers are down: in-flight commits can no longer take effect. */
-void history_end_pending_commits(struct client_history *history, int64_t now_us);
+void client_history_end_pending_commits(struct client_history *history, int64_t now_us);
 /* Checks that an OffsetFetch sent at `sent_us` returned the latest committed offset (-1 for none).
  * If `replaced` is true, a former coordinator may have responded, so older commits are accepted
  * too. */
-void history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
-                                  int64_t sent_us, bool replaced);
+void client_history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
+                                         int64_t sent_us, bool replaced);

@@ -6,12 +6,12 @@
 
 /* Identifies the record at one log offset by its producer (`writer`) and record number. `writer` is
  * -1 until a Produce or Fetch response reveals which record is there. */
-struct history_entry {
+struct client_history_entry {
     int32_t writer;
     int64_t number;
 };
 
-struct history_record {
+struct client_history_record {
     int64_t offset;   /* -1 until the record's offset is known. */
     int32_t attempts; /* Produce attempts that were not rejected. */
     int32_t copies;   /* Number of offsets at which the record was seen. */
@@ -19,13 +19,13 @@ struct history_record {
 };
 
 /* One producer's records in one partition. */
-struct history_stream {
-    struct history_record *numbers;
+struct client_history_stream {
+    struct client_history_record *numbers;
     size_t count; /* Records sent so far. */
     size_t capacity;
 };
 
-struct history_commit {
+struct client_history_commit {
     uint64_t attempt;
     int64_t offset;
     int64_t sent_us;
@@ -34,28 +34,28 @@ struct history_commit {
     bool acked;
 };
 
-struct history_part {
+struct client_history_part {
     char name[80];
-    struct history_entry *entries; /* The record seen at each offset, indexed by offset. */
+    struct client_history_entry *entries; /* The record seen at each offset, indexed by offset. */
     size_t count;
     size_t capacity;
     int64_t high;
-    bool has_loss;      /* See history_on_loss. */
+    bool has_loss;      /* See client_history_on_loss. */
     int64_t divergence; /* The offsets from this one on identify no record; INT64_MAX for none. */
-    struct history_stream streams[HISTORY_WRITERS_MAX];
-    struct history_commit *commits;
+    struct client_history_stream streams[CLIENT_HISTORY_WRITERS_MAX];
+    struct client_history_commit *commits;
     size_t commit_count;
     size_t commit_capacity;
 };
 
 struct client_history {
     struct run_status *status;
-    struct history_part parts[HISTORY_PARTS_MAX];
+    struct client_history_part parts[CLIENT_HISTORY_PARTS_MAX];
     int part_count;
-    bool idempotent[HISTORY_WRITERS_MAX];
-    bool losable[HISTORY_WRITERS_MAX];
+    bool idempotent[CLIENT_HISTORY_WRITERS_MAX];
+    bool losable[CLIENT_HISTORY_WRITERS_MAX];
     int writer_count;
-    int64_t producer_ids[HISTORY_WRITERS_MAX * 2];
+    int64_t producer_ids[CLIENT_HISTORY_WRITERS_MAX * 2];
     int producer_id_count;
     uint64_t acked;
     uint64_t reads;

@@ -109,7 +109,7 @@ void excused_losses_add(struct simulation *run, int tracked, int64_t first, int6
     *MEM_PUSH(self->items, self->count, self->capacity) =
         (struct lost_range){log->topic, log->partition, first, next};
     checker_on_loss(run->checker, tracked);
-    history_on_loss(run->history, log->name, first, next);
+    client_history_on_loss(run->history, log->name, first, next);
     if (run->transactions != NULL) {
         update_transactions(run);
     }

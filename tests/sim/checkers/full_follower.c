@@ -57,7 +57,7 @@ static void check_partition(struct full_follower_checker *c, int part)
 static bool check_all(void *ctx)
 {
     struct full_follower_checker *c = ctx;
-    for (int part = 0; part < history_partition_count(c->run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(c->run->history); part++) {
         check_partition(c, part);
     }
     return c->check_invariants(c->run);

@@ -133,7 +133,7 @@ static void check_partition(struct hung_disk_checker *c, int part)
 static bool check_all(void *ctx)
 {
     struct hung_disk_checker *c = ctx;
-    for (int part = 0; part < history_partition_count(c->run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(c->run->history); part++) {
         check_partition(c, part);
     }
     for (int i = 0; c->scenario == SLOW_SYNCS && i < c->victim->broker->all_dir_count; i++) {

@@ -300,7 +300,7 @@ static void check_probes_after_fault(struct link_checker *c, int64_t earlier_pro
 static bool check_all(void *ctx)
 {
     struct link_checker *c = ctx;
-    for (int part = 0; part < history_partition_count(c->run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(c->run->history); part++) {
         check_partition(c, part);
     }
     for (int i = 0; i < c->run->broker_count; i++) {

@@ -519,8 +519,8 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
         *start = range->first_offset <= log_local_start(replica->log) ? *range : *start;
         if (range->state == LOG_DAMAGE_NO_COPY && replica->role == REPLICA_LEADER &&
             log_assigned_end(replica->log) > replica->high_watermark) {
-            history_lost(self->run->history, tracked->name, range->first_offset,
-                         range->next_offset);
+            client_history_lost(self->run->history, tracked->name, range->first_offset,
+                                range->next_offset);
         }
     }
 }
@@ -535,7 +535,7 @@ void lost_records_step(struct simulation *run)
 {
     struct loss_checker *self = run->losses;
     const struct broker *restored =
-        run->restoring && run->wiped != NULL ? run->wiped->broker : NULL;
+        run->has_old_disks && run->wiped != NULL ? run->wiped->broker : NULL;
     if (restored != NULL && restored->replicas != NULL) {
         LIST_FOREACH(node, &restored->replicas->recoveries.active) {
             check_restored_leader(self, CONTAINER_OF(node, struct leader_recovery, node));
@@ -552,7 +552,7 @@ void lost_records_step(struct simulation *run)
     }
     /* A journal that is newer than the restored segments leaves damage too, and so can the loss of
      * unsynced writes. */
-    if ((run->restoring || run->is_unsynced || (run->fault_kinds & (1U << FAULT_FLIP))) &&
+    if ((run->has_old_disks || run->is_unsynced || (run->fault_kinds & (1U << FAULT_FLIP))) &&
         sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;
         check_damage(self);

@@ -65,7 +65,7 @@ void quorum_memory_check(struct quorum_memory *memory, const struct server *serv
     }
     memory->was_wiped = false;
     const struct simulation *run = server->simulation;
-    if (quorum->old_copy.is_detected && run->stats->restores + run->stats->false_quorums == 0) {
+    if (quorum->old_copy.is_detected && run->stats->old_disks + run->stats->false_quorums == 0) {
         report_violation(&server->simulation->status,
                          "server %d takes its disk for an old copy, but none was restored",
                          server->id);

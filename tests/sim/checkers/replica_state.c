@@ -97,7 +97,7 @@ struct checker *checker_new(struct simulation *run)
     checker->u = run;
     track_log(checker, QUORUM_TOPIC, 0, false);
     checker->logs[0].history = image_history_new();
-    for (int part = 0; part < history_partition_count(run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
         int32_t partition = 0;
         const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
         track_log(checker, plan->name, partition, false);

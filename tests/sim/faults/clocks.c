@@ -126,7 +126,7 @@ void clocks_on_start(struct server *server)
 {
     struct simulation *run = server->simulation;
     /* A node needs its stored time to have a right one until it hears a peer. */
-    bool is_restored = run->restoring && run->wiped == server;
+    bool is_restored = run->has_old_disks && run->wiped == server;
     if (server->clock.years_ms < 0 &&
         (is_restored || server->clock.data_losses != server->data_losses)) {
         set_clock(server, server->clock.minutes_ms, 0);

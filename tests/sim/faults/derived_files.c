@@ -208,7 +208,7 @@ static void remove_by_pattern(struct server *server)
 void faults_damage_derived_files(struct server *server)
 {
     struct simulation *run = server->simulation;
-    faults_replace_checkpoints(server);
+    faults_replace_segment_checkpoints(server);
     if (random_chance(run, CLEANUP_PERCENT)) {
         remove_by_pattern(server);
         return;

@@ -292,7 +292,7 @@ void faults_begin(struct simulation *run)
         run->fault_kinds &=
             ((1U << FAULT_PARTITION) - 1) | (run->seed % 5 == 0 ? 1U << FAULT_FLIP : 0);
     }
-    if (run->restoring && random_chance(run, 75)) {
+    if (run->has_old_disks && random_chance(run, 75)) {
         /* A restore needs a healthy cluster, which these faults make rare. */
         run->fault_kinds &= ~(1U << FAULT_FLIP | 1U << FAULT_FULL);
     }

@@ -301,7 +301,7 @@ static void on_timer(void *ctx)
 
 void metadata_damage_begin(struct simulation *run)
 {
-    if (run->fault_kinds == 0 || run->blackouts || run->restoring || !random_chance(run, 33)) {
+    if (run->fault_kinds == 0 || run->blackouts || run->has_old_disks || !random_chance(run, 33)) {
         return;
     }
     run->metadata_damage = mem_zalloc(sizeof *run->metadata_damage);

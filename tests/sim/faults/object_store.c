@@ -210,7 +210,7 @@ int64_t faults_store_begin(struct simulation *run)
     run->fault_gap_ms = 3 * run->fault_gap_ms + 2000;
     run->fault_kinds &= random_chance(run, 70) ? MILD_FAULTS : ~(1U << FAULT_FULL);
     run->fault_kinds |= 1U << FAULT_KILL;
-    if (run->elects_uncleanly && !run->restoring && random_chance(run, 70)) {
+    if (run->elects_uncleanly && !run->has_old_disks && random_chance(run, 70)) {
         sim_at(run->sim, now_us + random_below(run, GAP_MAX_US / 2), isolate_leader, run);
         return (2 * GAP_MAX_US + ISOLATION_MIN_US) / 1000 + run->config.session_ms;
     }

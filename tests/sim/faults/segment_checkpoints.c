@@ -86,7 +86,7 @@ static void replace_checkpoint(struct server *server, const char *stem)
     }
 }
 
-void faults_replace_checkpoints(struct server *server)
+void faults_replace_segment_checkpoints(struct server *server)
 {
     struct simulation *run = server->simulation;
     struct segment_paths paths = {0};
@@ -104,7 +104,7 @@ void faults_replace_checkpoints(struct server *server)
     mem_free(paths.items);
 }
 
-void faults_free_checkpoints(struct simulation *run)
+void faults_free_segment_checkpoints(struct simulation *run)
 {
     if (run->checkpoint_copies != NULL) {
         FOR_EACH_MUTABLE(copy, run->checkpoint_copies->items, run->checkpoint_copies->count) {

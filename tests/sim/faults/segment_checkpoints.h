@@ -6,5 +6,5 @@
 
 /* Keeps copies of the checkpoints of all servers, and puts some of those kept so far on this one.
  */
-void faults_replace_checkpoints(struct server *server);
-void faults_free_checkpoints(struct simulation *run);
+void faults_replace_segment_checkpoints(struct server *server);
+void faults_free_segment_checkpoints(struct simulation *run);

@@ -105,7 +105,7 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
                           const struct batch *batch)
 {
     struct client_history *history = consumer->actor.simulation->history;
-    const char *name = history_part_name(history, part);
+    const char *name = client_history_part_name(history, part);
     struct err_text text = {""};
     struct record_iterator walk;
     struct record record;
@@ -132,7 +132,7 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
                 (long long)consumer->position[part] - 1, name, (long long)record.offset);
             break;
         }
-        history_read(history, part, record.offset, record.value.data, record.value.size);
+        client_history_read(history, part, record.offset, record.value.data, record.value.size);
         consumer->position[part] = record.offset + 1;
         consumer->seen[part] = (struct seen){record.offset, record.timestamp};
     }
@@ -160,7 +160,7 @@ static void process_records(struct consumer *consumer, int part, const struct wi
             report_violation(status_of(consumer),
                              "the consumer received a malformed batch at offset %lld of %s: %s",
                              (long long)consumer->position[part],
-                             history_part_name(consumer->actor.simulation->history, part),
+                             client_history_part_name(consumer->actor.simulation->history, part),
                              text.text);
             return;
         }
@@ -168,7 +168,7 @@ static void process_records(struct consumer *consumer, int part, const struct wi
             report_violation(
                 status_of(consumer),
                 "Fetch for %s returned offset %lld, at or above the high watermark %lld",
-                history_part_name(consumer->actor.simulation->history, part),
+                client_history_part_name(consumer->actor.simulation->history, part),
                 (long long)batch_last_offset(&batch), (long long)high_watermark);
             return;
         }
@@ -190,7 +190,7 @@ static void check_watermarks(struct consumer *consumer, int part,
         report_violation(status_of(consumer),
                          "%s reported high watermark %lld (last stable offset %lld) in epoch %d, "
                          "after %lld (%lld) in epoch %d",
-                         history_part_name(consumer->actor.simulation->history, part),
+                         client_history_part_name(consumer->actor.simulation->history, part),
                          (long long)high, (long long)stable, consumer->epochs[part],
                          (long long)watermarks->high, (long long)watermarks->stable,
                          watermarks->epoch);
@@ -222,7 +222,7 @@ static void process_part(struct consumer *consumer, int part,
         if (!kafka_error_retriable(result->error_code) && !exempt(EXEMPT_LAGGING_REPLICA, behind) &&
             !faults_store_explains(run, result->error_code)) {
             report_violation(&run->status, "Fetch for %s at offset %lld failed with %s",
-                             history_part_name(run->history, part),
+                             client_history_part_name(run->history, part),
                              (long long)consumer->position[part],
                              kafka_error_name(result->error_code));
         }
@@ -232,7 +232,7 @@ static void process_part(struct consumer *consumer, int part,
         if (consumer->rack[0] == '\0' || result->preferred_read_replica > run->server_count) {
             report_violation(
                 &run->status, "Fetch for %s returned the unexpected preferred read replica %d",
-                history_part_name(run->history, part), (int)result->preferred_read_replica);
+                client_history_part_name(run->history, part), (int)result->preferred_read_replica);
         }
         consumer->read_replica[part] = result->preferred_read_replica;
         return;
@@ -245,18 +245,18 @@ static void process_part(struct consumer *consumer, int part,
         check_watermarks(consumer, part, result);
     }
     if (result->high_watermark <
-            MIN(consumer->high[part], history_end_offset(run->history, part)) &&
+            MIN(consumer->high[part], client_history_end_offset(run->history, part)) &&
         !exempt(EXEMPT_STALE_HIGH_WATERMARK, run->server_count > 1)) {
         report_violation(
             &run->status,
             "%s reported high watermark %lld, but offsets up to %lld were acknowledged or consumed",
-            history_part_name(run->history, part), (long long)result->high_watermark,
+            client_history_part_name(run->history, part), (long long)result->high_watermark,
             (long long)consumer->high[part]);
     }
     if (result->log_start_offset > next_kept(consumer, part, 0)) {
         report_violation(
             &run->status, "%s has log start offset %lld although no records were deleted",
-            history_part_name(run->history, part), (long long)result->log_start_offset);
+            client_history_part_name(run->history, part), (long long)result->log_start_offset);
     }
     process_records(consumer, part, &result->records, result->high_watermark);
 }
@@ -265,7 +265,7 @@ static int find_part(const struct consumer *consumer, const struct fetch_request
                      const struct fetch_response_response *topic, int32_t partition)
 {
     const struct simulation *run = consumer->actor.simulation;
-    for (int part = 0; part < history_partition_count(run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
         int32_t index = -1;
         const struct topic_plan *plan = simulation_topic_of(run, part, &index);
         if (index != partition) {
@@ -337,7 +337,7 @@ static void add_part(struct consumer *consumer, struct call *call, int part,
     /* Use large fetches in the recovery phase: small ones take too long on a slow disk. */
     p->partition_max_bytes =
         consumer->actor.simulation->recovering ? 1 << 20 : consumer->part_max_bytes;
-    consumer->high[part] = history_end_offset(consumer->actor.simulation->history, part);
+    consumer->high[part] = client_history_end_offset(consumer->actor.simulation->history, part);
 }
 
 /* Returns true if the consumer has read all that it needs from the partition. Further fetches would
@@ -348,7 +348,7 @@ static bool seen_enough(const struct consumer *consumer, int part)
     bool over = run->server_count > 1 && run->producers_done;
     over |= has_diverged(consumer, part);
     return (consumer->audit && consumer->position[part] >= consumer->goal[part]) ||
-           (over && consumer->position[part] >= history_end_offset(run->history, part));
+           (over && consumer->position[part] >= client_history_end_offset(run->history, part));
 }
 
 /* Sends one Fetch to a randomly chosen broker, for its partitions that still need reading. */
@@ -363,7 +363,7 @@ static void fetch(struct consumer *consumer)
     body->min_bytes = 1;
     body->rack_id = wire_str(consumer->max_version >= RACK_SINCE ? consumer->rack : "");
     body->topics.items = arena_array(&call->arena, TOPICS_MAX + 1, sizeof *body->topics.items);
-    int count = history_partition_count(run->history);
+    int count = client_history_partition_count(run->history);
     int from = (int)random_below(run, count);
     for (int i = 0; i < TOPICS_MAX + 1; i++) {
         wire_struct_defaults(&wire_struct_fetch_request_topic, &body->topics.items[i]);
@@ -400,7 +400,7 @@ static void check_offset(struct consumer *consumer,
                          const struct list_offsets_response_partition *found)
 {
     const struct simulation *run = consumer->actor.simulation;
-    const char *name = history_part_name(run->history, consumer->lookup_part);
+    const char *name = client_history_part_name(run->history, consumer->lookup_part);
     const struct seen *seen = &consumer->seen[consumer->lookup_part];
     int64_t max_high = consumer->watermarks[consumer->lookup_part].max_high;
     if (exempt(EXEMPT_LOST_OFFSETS, has_diverged(consumer, consumer->lookup_part))) {
@@ -465,7 +465,7 @@ static void on_offset(struct call *call, const struct client_result *result)
         !faults_store_explains(run, found->error_code) &&
         !excused_losses_explain_error(run, topic, partition, 0, found->error_code)) {
         report_violation(&run->status, "ListOffsets for %s failed with %s",
-                         history_part_name(run->history, consumer->lookup_part),
+                         client_history_part_name(run->history, consumer->lookup_part),
                          kafka_error_name(found->error_code));
     }
 }
@@ -486,7 +486,7 @@ static int64_t choose_timestamp(const struct consumer *consumer)
 static int choose_lookup(struct consumer *consumer)
 {
     struct simulation *run = consumer->actor.simulation;
-    int count = history_partition_count(run->history);
+    int count = client_history_partition_count(run->history);
     for (int part = 0; part < count; part++) {
         int32_t partition = 0;
         const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
@@ -535,11 +535,11 @@ static bool send_list_offsets(struct consumer *consumer)
 
 static bool audit_complete(const struct consumer *consumer)
 {
-    for (int part = 0; part < history_partition_count(consumer->actor.simulation->history);
+    for (int part = 0; part < client_history_partition_count(consumer->actor.simulation->history);
          part++) {
         if (consumer->position[part] <
             MIN(consumer->goal[part],
-                history_end_offset(consumer->actor.simulation->history, part))) {
+                client_history_end_offset(consumer->actor.simulation->history, part))) {
             return false;
         }
     }
@@ -553,9 +553,9 @@ static void audit_begin(struct consumer *consumer)
     consumer->audit_written = run->producers_done;
     consumer->audit_last = run->final_crash_done;
     consumer->audit_done = false;
-    for (int part = 0; part < history_partition_count(run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
         consumer->position[part] = 0;
-        consumer->goal[part] = history_end_offset(run->history, part);
+        consumer->goal[part] = client_history_end_offset(run->history, part);
     }
 }
 
@@ -599,8 +599,8 @@ static bool finished(struct actor *actor)
                consumer->audit_last == run->final_crash_done &&
                consumer->audited_starts == run->starts;
     }
-    for (int part = 0; part < history_partition_count(run->history); part++) {
-        if (consumer->position[part] < history_end_offset(run->history, part)) {
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
+        if (consumer->position[part] < client_history_end_offset(run->history, part)) {
             return false;
         }
     }
@@ -610,11 +610,11 @@ static bool finished(struct actor *actor)
 static void describe(struct actor *actor, char *out, size_t size)
 {
     const struct consumer *consumer = CONTAINER_OF(actor, struct consumer, actor);
-    for (int part = 0; part < history_partition_count(actor->simulation->history); part++) {
-        int64_t high = history_end_offset(actor->simulation->history, part);
+    for (int part = 0; part < client_history_partition_count(actor->simulation->history); part++) {
+        int64_t high = client_history_end_offset(actor->simulation->history, part);
         if (consumer->position[part] < high) {
             snprintf(out, size, "%s has been consumed up to offset %lld of %lld",
-                     history_part_name(actor->simulation->history, part),
+                     client_history_part_name(actor->simulation->history, part),
                      (long long)consumer->position[part], (long long)high);
             return;
         }

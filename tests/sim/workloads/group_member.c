@@ -56,7 +56,8 @@ struct fetch_state {
 
 /* The per-partition contents of an in-flight OffsetCommit. */
 struct commits {
-    uint64_t attempts[PARTS_MAX]; /* IDs from history_commit_sent; 0 for omitted partitions. */
+    uint64_t
+        attempts[PARTS_MAX]; /* IDs from client_history_commit_sent; 0 for omitted partitions. */
     int64_t offsets[PARTS_MAX];
 };
 
@@ -67,7 +68,7 @@ static struct member *of_actor(struct actor *actor)
 
 static uint32_t all_parts(const struct simulation *run)
 {
-    return (1U << history_partition_count(run->history)) - 1;
+    return (1U << client_history_partition_count(run->history)) - 1;
 }
 
 static uint32_t own_parts(const struct member *m)
@@ -162,7 +163,8 @@ static void assign_partitions(struct member *m, const struct join_group_response
         snprintf(m->members[i], MEMBER_ID_MAX, "%.*s", (int)id.size, id.data);
         m->assignments[i] = 0;
     }
-    for (int part = 0; part < history_partition_count(m->actor.simulation->history); part++) {
+    for (int part = 0; part < client_history_partition_count(m->actor.simulation->history);
+         part++) {
         m->assignments[part % m->member_count] |= 1U << part;
     }
 }
@@ -273,7 +275,7 @@ static void apply_fetched_offset(struct member *m, int part, int64_t offset, int
 {
     struct simulation *run = m->actor.simulation;
     if (!exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(run, group_id))) {
-        history_check_fetched_offset(run->history, part, offset, sent_us, !agreed);
+        client_history_check_fetched_offset(run->history, part, offset, sent_us, !agreed);
     }
     m->committed[part] = offset;
     if (m->phase == MEMBER_FETCHING_OFFSETS) {
@@ -302,7 +304,7 @@ static void on_offsets(struct call *call, const struct client_result *result)
     int part = 0;
     for (int32_t i = 0; i < response->topics.count; i++) {
         for (int32_t j = 0; j < response->topics.items[i].partitions.count; j++, part++) {
-            if (part >= history_partition_count(m->actor.simulation->history)) {
+            if (part >= client_history_partition_count(m->actor.simulation->history)) {
                 break;
             }
             if (own_parts(m) & (1U << part)) {
@@ -312,10 +314,10 @@ static void on_offsets(struct call *call, const struct client_result *result)
             }
         }
     }
-    if (part != history_partition_count(m->actor.simulation->history)) {
+    if (part != client_history_partition_count(m->actor.simulation->history)) {
         report_violation(&m->actor.simulation->status,
                          "OffsetFetch returned %d of the %d requested partitions", part,
-                         history_partition_count(m->actor.simulation->history));
+                         client_history_partition_count(m->actor.simulation->history));
     }
     m->fetched_stage = fetch_state->stage;
     m->phase = MEMBER_STABLE;
@@ -356,8 +358,8 @@ static void end_commit(struct member *m, const struct commits *commits, int part
                        enum commit_outcome outcome)
 {
     struct simulation *run = m->actor.simulation;
-    history_commit_ended(run->history, part, commits->attempts[part], outcome,
-                         sim_now_us(run->sim));
+    client_history_commit_ended(run->history, part, commits->attempts[part], outcome,
+                                sim_now_us(run->sim));
     if (outcome == COMMIT_ACKED) {
         m->committed[part] = commits->offsets[part];
         run->stats->commits++;
@@ -422,7 +424,7 @@ static void add_commit(struct member *m, struct call *call, int part)
     p->committed_metadata = wire_str("");
     commits->offsets[part] = m->position[part];
     commits->attempts[part] =
-        history_commit_sent(run->history, part, m->position[part], sim_now_us(run->sim));
+        client_history_commit_sent(run->history, part, m->position[part], sim_now_us(run->sim));
 }
 
 /* Advances the member's positions at random and commits them. Returns false if none changed. */
@@ -430,8 +432,8 @@ static bool commit(struct member *m)
 {
     struct simulation *run = m->actor.simulation;
     uint32_t parts = 0;
-    for (int part = 0; part < history_partition_count(run->history); part++) {
-        int64_t high = history_end_offset(run->history, part);
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
+        int64_t high = client_history_end_offset(run->history, part);
         if (!(own_parts(m) & (1U << part))) {
             continue;
         }
@@ -454,7 +456,7 @@ static bool commit(struct member *m)
     body->generation_id_or_member_epoch = m->generation;
     body->member_id = wire_str(arena_strdup(&call->arena, m->id));
     body->topics.items = arena_array(&call->arena, TOPICS_MAX, sizeof *body->topics.items);
-    for (int part = 0; part < history_partition_count(run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
         if (parts & (1U << part)) {
             add_commit(m, call, part);
         }
@@ -561,8 +563,8 @@ static bool finished(struct actor *actor)
     if (m->phase != MEMBER_STABLE || m->fetched_stage != stage(run) || !stable(run)) {
         return false;
     }
-    for (int part = 0; part < history_partition_count(run->history); part++) {
-        int64_t high = history_end_offset(run->history, part);
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
+        int64_t high = client_history_end_offset(run->history, part);
         if ((own_parts(m) & (1U << part)) && high > 0 && m->committed[part] != high) {
             return false;
         }

@@ -140,7 +140,7 @@ static bool reassign(struct actor *actor, enum move_request request, const char 
     int32_t ids[SERVERS_MAX] = {0};
     int32_t count = request == MOVE_CANCEL ? -1 : choose_replicas(run, request, partition, ids);
     /* As in reassignment.c, a damaged replica must not become the only one. */
-    bool may_lose = run->restoring || (run->fault_kinds & (1U << FAULT_FLIP)) != 0;
+    bool may_lose = run->has_old_disks || (run->fault_kinds & (1U << FAULT_FLIP)) != 0;
     bool is_reassigning = partition->adding.count + partition->removing.count > 0;
     if (request == MOVE_CANCEL ? may_lose || !is_reassigning : count < 2) {
         return false;

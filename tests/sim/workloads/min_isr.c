@@ -40,7 +40,7 @@ static void change(struct min_isr_workload *t)
     __typeof__(body->resources.items) resource = body->resources.items;
     int32_t partition = 0;
     bool all = random_chance(run, 25);
-    int part = (int)random_below(run, history_partition_count(run->history));
+    int part = (int)random_below(run, client_history_partition_count(run->history));
     resource->resource_type = all ? RESOURCE_BROKER : RESOURCE_TOPIC;
     resource->resource_name = wire_str(all ? "" : simulation_topic_of(run, part, &partition)->name);
     resource->configs.items = arena_array(&call->arena, 1, sizeof *resource->configs.items);

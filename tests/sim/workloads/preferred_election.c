@@ -77,7 +77,7 @@ static void elect(struct election_workload *e)
     body->topic_partitions.count = -1;
     if (!run->producers_done && random_chance(run, 70)) {
         int32_t partition = 0;
-        int part = (int)random_below(run, history_partition_count(run->history));
+        int part = (int)random_below(run, client_history_partition_count(run->history));
         const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
         name_partition(call, plan->name, partition);
     }

@@ -110,8 +110,8 @@ static void acked(struct producer *p, struct sent_part *part, int64_t base_offse
     batch->in_flight = false;
     batch->acked = true;
     part->queue->any_acked = true;
-    history_acked(p->actor.simulation->history, p->writer, part->queue->part, batch->first,
-                  batch->count, base_offset);
+    client_history_acked(p->actor.simulation->history, p->writer, part->queue->part, batch->first,
+                         batch->count, base_offset);
     pop_acked(part->queue);
 }
 
@@ -159,12 +159,13 @@ static void handle_result(struct producer *p, struct sent_part *part, int32_t br
         report_violation(
             &p->actor.simulation->status,
             "Produce to %s (first record %lld, producer %d, sequence %d) failed with %s",
-            history_part_name(p->actor.simulation->history, queue->part), (long long)part->first,
-            p->writer, batch_at(queue, part->first)->sequence, kafka_error_name(error));
+            client_history_part_name(p->actor.simulation->history, queue->part),
+            (long long)part->first, p->writer, batch_at(queue, part->first)->sequence,
+            kafka_error_name(error));
     }
     if (error == KAFKA_NOT_ENOUGH_REPLICAS || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) {
-        history_rejected(p->actor.simulation->history, p->writer, queue->part, part->first,
-                         batch_at(queue, part->first)->count);
+        client_history_rejected(p->actor.simulation->history, p->writer, queue->part, part->first,
+                                batch_at(queue, part->first)->count);
     }
     sim_client_refresh_metadata(p->actor.client);
     failed(part);
@@ -196,8 +197,8 @@ static void note_refusal(const struct call *call, int index)
     const struct sent_part *part = &sent->parts[index];
     if (!handover_checker_has_failed_write(sent->broker_id, &body->topic_data.items[index].topic_id,
                                            part->queue->partition, call->sent_us)) {
-        history_rejected(p->actor.simulation->history, p->writer, part->queue->part, part->first,
-                         batch_at(part->queue, part->first)->count);
+        client_history_rejected(p->actor.simulation->history, p->writer, part->queue->part,
+                                part->first, batch_at(part->queue, part->first)->count);
     }
 }
 
@@ -219,7 +220,7 @@ static void on_response(struct call *call, const struct client_result *result)
         if (found == NULL) {
             report_violation(
                 &p->actor.simulation->status, "Produce response has no result for %s",
-                history_part_name(p->actor.simulation->history, sent->parts[i].queue->part));
+                client_history_part_name(p->actor.simulation->history, sent->parts[i].queue->part));
             failed(&sent->parts[i]);
         } else {
             if (found->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER) {
@@ -246,7 +247,7 @@ static void encode_batch(struct producer *p, const struct batch_queue *queue,
     }
     for (int32_t i = 0; i < batch->count; i++) {
         value.size = 0;
-        history_value(p->writer, queue->part, batch->first + i, &value);
+        client_history_value(p->writer, queue->part, batch->first + i, &value);
         batch_builder_add(&builder, env_wall_ms(p->actor.env), (struct wire_bytes){NULL, -1},
                           (struct wire_bytes){value.data, (int32_t)value.size}, NULL, 0);
     }
@@ -290,8 +291,8 @@ static void add_part(struct producer *p, struct call *call, struct batch_queue *
     topic->partition_data.items[0].index = queue->partition;
     encode_batch(p, queue, batch, &call->arena, &topic->partition_data.items[0].records);
     batch->in_flight = true;
-    history_attempted(p->actor.simulation->history, p->writer, queue->part, batch->first,
-                      batch->count);
+    client_history_attempted(p->actor.simulation->history, p->writer, queue->part, batch->first,
+                             batch->count);
     sent->parts[sent->count++] = (struct sent_part){.queue = queue, .first = batch->first};
 }
 
@@ -350,7 +351,7 @@ static void on_producer_id(struct call *call, const struct client_result *result
     if (response->error_code == KAFKA_NONE) {
         p->producer_id = response->producer_id;
         p->producer_epoch = response->producer_epoch;
-        history_producer_id(p->actor.simulation->history, response->producer_id);
+        client_history_producer_id(p->actor.simulation->history, response->producer_id);
     } else if (!kafka_error_retriable(response->error_code)) {
         report_violation(&p->actor.simulation->status, "InitProducerId failed with %s",
                          kafka_error_name(response->error_code));
@@ -382,7 +383,7 @@ static void make_batches(struct producer *p)
                                     .sequence = queue->sequence};
         queue->next += batch->count;
         queue->sequence += batch->count;
-        history_sent(run->history, p->writer, queue->part, batch->first, batch->count);
+        client_history_sent(run->history, p->writer, queue->part, batch->first, batch->count);
     }
 }
 
@@ -421,7 +422,7 @@ static void describe(struct actor *actor, char *out, size_t size)
         if (p->queues[i].count > 0 && !p->queues[i].has_failed) {
             snprintf(out, size, "record %lld for %s has not been acknowledged",
                      (long long)p->queues[i].batches[0].first,
-                     history_part_name(actor->simulation->history, p->queues[i].part));
+                     client_history_part_name(actor->simulation->history, p->queues[i].part));
             return;
         }
     }
@@ -455,8 +456,8 @@ struct actor *producer_new(struct simulation *run, int index)
     p->codec = codecs[random_below(run, 4)];
     p->think_ms = 10 + random_below(run, 150);
     p->producer_id = -1;
-    p->writer = history_add_producer(run->history, p->idempotent, losable);
-    for (int part = 0; part < history_partition_count(run->history); part++) {
+    p->writer = client_history_add_producer(run->history, p->idempotent, losable);
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
         if (random_chance(run, 60) || part == index) {
             struct batch_queue *queue = &p->queues[p->queue_count++];
             queue->part = part;

@@ -57,7 +57,7 @@ static void on_reassigned(struct call *call, const struct client_result *result)
 
 static bool may_lose(const struct simulation *run)
 {
-    return run->restoring || (run->fault_kinds & (1U << FAULT_FLIP));
+    return run->has_old_disks || (run->fault_kinds & (1U << FAULT_FLIP));
 }
 
 /* Shuffles the broker IDs into `ids` and returns how many to use as replicas. */
@@ -107,7 +107,7 @@ static void reassign(struct reassignment_workload *m)
         topic->name = wire_str(drawn->topic);
         part->partition_index = drawn->partition;
     } else {
-        int drawn = (int)random_below(run, history_partition_count(run->history));
+        int drawn = (int)random_below(run, client_history_partition_count(run->history));
         topic->name = wire_str(simulation_topic_of(run, drawn, &part->partition_index)->name);
     }
     if (may_lose(run) || !random_chance(run, CANCEL_PERCENT)) {

@@ -83,7 +83,7 @@ static void assign(const struct simulation *run, const struct join_group_respons
         }
         all_owned |= members[m].owned;
     }
-    for (int part = 0; part < history_partition_count(run->history); part++) {
+    for (int part = 0; part < client_history_partition_count(run->history); part++) {
         for (int32_t turn = part; turn < part + count; turn++) {
             if (members[turn % count].subscribed & (1U << part)) {
                 members[turn % count].target |= 1U << part;

@@ -115,7 +115,7 @@ static void check_progress(struct share_admin *admin, int part,
     struct progress *progress = &admin->parts[part];
     int64_t done_offset = in->start_offset;
     int64_t end_offset = run->transactions != NULL ? txn_history_end_offset(run->transactions, part)
-                                                   : history_end_offset(run->history, part);
+                                                   : client_history_end_offset(run->history, part);
     progress->start_offset = in->start_offset;
     progress->lag = in->lag;
     if (admin->sent_pass > 0 && (in->lag == 0 || end_offset == 0)) {

@@ -206,7 +206,8 @@ static void complete_acks(struct session *session, const struct share_exchange *
 static bool check_record(struct simulation *run, int part, const struct record *record)
 {
     if (run->transactions == NULL) {
-        history_read(run->history, part, record->offset, record->value.data, record->value.size);
+        client_history_read(run->history, part, record->offset, record->value.data,
+                            record->value.size);
         return false;
     }
     int key = txn_decode_int(record->key);

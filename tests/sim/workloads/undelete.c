@@ -546,7 +546,7 @@ static void check_held(struct undelete_workload *w, struct generation *g)
             }
         }
         /* An old copy of a disk must cost nothing, unless it replaces the only complete replica. */
-        if (run->restoring && run->wiped != NULL && run->wiped->id == g->sole_holder[i]) {
+        if (run->has_old_disks && run->wiped != NULL && run->wiped->id == g->sole_holder[i]) {
             g->faulty[i] |= 1U << g->sole_holder[i];
         }
         check_final_upload(w, g, i, state.partitions.items[i].clean_since_epoch);

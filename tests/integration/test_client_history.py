@@ -1,8 +1,8 @@
 """Tests that the client history checker detects each injected anomaly and accepts valid histories."""
 import unittest
 
-from tests.support import history_checker
-from tests.support.history_checker import Writer
+from tests.support import client_history
+from tests.support.client_history import Writer
 
 
 def lines_of(*acked):
@@ -20,7 +20,7 @@ class Anomalies(unittest.TestCase):
         self.idempotent = True
 
     def verify(self):
-        return history_checker.verify([Writer('a', self.lines, self.idempotent)], {'r': self.reads}, self.final)
+        return client_history.verify([Writer('a', self.lines, self.idempotent)], {'r': self.reads}, self.final)
 
     def assert_anomalies(self, *anomalies):
         self.assertEqual(sorted(self.verify()), sorted(anomalies))
@@ -115,4 +115,4 @@ class Anomalies(unittest.TestCase):
 
     def test_explains(self):
         self.final.remove((0, 2, 'a:4'))
-        self.assertEqual(history_checker.explain(self.verify()), 'unseen (1)\n    0@2: a:4')
+        self.assertEqual(client_history.explain(self.verify()), 'unseen (1)\n    0@2: a:4')

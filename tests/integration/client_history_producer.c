@@ -1,7 +1,7 @@
-/* An acks=all producer (librdkafka) that prints a client history for history_checker.py and the
+/* An acks=all producer (librdkafka) that prints a client history for client_history.py and the
  * failover benchmark.
  *
- *   history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]
+ *   client_history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]
  *
  * It sends NAME:0, NAME:1, ... round-robin until SIGTERM, then flushes. KEY=VALUE sets a librdkafka
  * config. Output lines, with times in microseconds of CLOCK_MONOTONIC:
@@ -111,9 +111,8 @@ static int produce(rd_kafka_t *rk, char **argv, long number, int32_t partition)
 int main(int argc, char **argv)
 {
     if (argc < 6 || atoi(argv[3]) < 1 || atol(argv[4]) < 1) {
-        fprintf(
-            stderr,
-            "usage: history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME [KEY=VALUE...]\n");
+        fprintf(stderr, "usage: client_history_producer BROKERS TOPIC PARTITIONS PER_SECOND NAME "
+                        "[KEY=VALUE...]\n");
         return 2;
     }
     signal(SIGTERM, on_term);

@@ -1,4 +1,4 @@
-"""Checks producer histories (history_producer.c) and consumer histories against the final log contents. Anomaly
+"""Checks producer histories (client_history_producer.c) and consumer histories against the final log contents. Anomaly
 names follow Jepsen's Kafka workload where possible.
 
 lost-write            An acknowledged record is missing, and a later offset was read.

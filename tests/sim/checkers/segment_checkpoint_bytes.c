@@ -1,4 +1,4 @@
-#include "tests/sim/checkers/checkpointed_bytes.h"
+#include "tests/sim/checkers/segment_checkpoint_bytes.h"
 
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
@@ -53,7 +53,7 @@ static void check_file(void *ctx, const char *path, const uint8_t *data, size_t 
     }
 }
 
-void checkpointed_bytes_check(struct server *server)
+void segment_checkpoint_bytes_check(struct server *server)
 {
     bool damages_segments = server->simulation->fault_kinds & (1U << FAULT_FLIP);
     if (!damages_segments && !server->has_replaced_checkpoints) {

@@ -5,5 +5,5 @@
 
 /* Copies and restores one broker after another until the fault phase ends. The run must have
  * several brokers. Call after faults_begin. */
-void faults_restores_begin(struct simulation *run);
-void faults_restores_free(struct simulation *run);
+void faults_old_disks_begin(struct simulation *run);
+void faults_old_disks_free(struct simulation *run);

@@ -6,4 +6,4 @@
 #include "tests/sim/simulation.h"
 
 /* For a server whose process has ended. */
-void checkpointed_bytes_check(struct server *server);
+void segment_checkpoint_bytes_check(struct server *server);

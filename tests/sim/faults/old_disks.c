@@ -9,7 +9,7 @@
  * As with a wiped disk, the restore waits until other replicas have all committed records, and
  * they are then protected from further faults. The ordinary checkers therefore apply unchanged: no
  * acknowledged record and no committed metadata may be lost. */
-#include "tests/sim/faults/restore.h"
+#include "tests/sim/faults/old_disks.h"
 
 #include <string.h>
 
@@ -25,7 +25,7 @@ struct copied_file {
     struct bytes content;
 };
 
-struct restores {
+struct old_disks {
     struct server *server; /* The server that is copied and restored next. */
     struct copied_file *files;
     size_t count;
@@ -45,7 +45,7 @@ static void after(struct simulation *run, int64_t ms, void (*fire)(void *ctx))
     }
 }
 
-static void drop_copy(struct restores *self)
+static void drop_copy(struct old_disks *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         mem_free(self->files[i].path);
@@ -56,7 +56,7 @@ static void drop_copy(struct restores *self)
 
 static void copy_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
-    struct restores *self = ctx;
+    struct old_disks *self = ctx;
     struct copied_file *file = MEM_PUSH(self->files, self->count, self->capacity);
     *file = (struct copied_file){.path = mem_strdup(path)};
     if (size > 0) {
@@ -79,7 +79,7 @@ static void put_file(struct sim_node *node, struct copied_file *file)
 static void await_catch_up(void *ctx)
 {
     struct simulation *run = ctx;
-    struct server *server = run->restores->server;
+    struct server *server = run->old_disks->server;
     if (server->ready && checker_delivered(run->checker, server) >= run->wiped_goal &&
         checker_can_wipe(run->checker, server)) {
         run->wiped = NULL;
@@ -97,7 +97,7 @@ static void alter_journal(struct simulation *run, struct copied_file *file)
         return;
     }
     if (random_chance(run, NEWEST_JOURNAL_PERCENT) &&
-        sim_disk_get(run->restores->server->node, file->path, &newest)) {
+        sim_disk_get(run->old_disks->server->node, file->path, &newest)) {
         bytes_free(&file->content);
         file->content = newest;
     }
@@ -112,7 +112,7 @@ static void alter_journal(struct simulation *run, struct copied_file *file)
 
 static void restore(struct simulation *run)
 {
-    struct restores *self = run->restores;
+    struct old_disks *self = run->old_disks;
     enum { ALONE, ALL_BROKERS, ALL_SERVERS } down = (unsigned)random_below(run, 3);
     /* A copy from before a wipe has other directory ids, so it counts as a new disk. If all brokers
      * crashed too, that disk could belong to the last ISR member, which needs an operator. */
@@ -120,7 +120,7 @@ static void restore(struct simulation *run)
         down = ALONE;
     }
     sim_note(run->sim, "restoring server %d from a copy", self->server->id);
-    run->stats->restores++;
+    run->stats->old_disks++;
     /* The restarted broker must register, which commits at least one more record. */
     run->wiped_goal = checker_committed(run->checker) + 1;
     for (int i = 0; down != ALONE && i < run->server_count; i++) {
@@ -154,7 +154,7 @@ static bool controllers_have_committed_metadata(struct simulation *run)
 static void restore_when_safe(void *ctx)
 {
     struct simulation *run = ctx;
-    struct restores *self = run->restores;
+    struct old_disks *self = run->old_disks;
     if (!run->recovering && faults_may_lose_disk(run, self->server) &&
         controllers_have_committed_metadata(run)) {
         restore(run);
@@ -173,15 +173,15 @@ static void protect_others(void *ctx)
         after(run, POLL_MS, protect_others);
         return;
     }
-    run->wiped = run->restores->server;
-    run->restores->attempts_left = SAFE_ATTEMPTS;
+    run->wiped = run->old_disks->server;
+    run->old_disks->attempts_left = SAFE_ATTEMPTS;
     restore_when_safe(run);
 }
 
 static void take_copy(void *ctx)
 {
     struct simulation *run = ctx;
-    struct restores *self = run->restores;
+    struct old_disks *self = run->old_disks;
     if (self->server->stopping) {
         after(run, 1, take_copy);
         return;
@@ -203,7 +203,7 @@ static void take_copy(void *ctx)
 static void begin_cycle(void *ctx)
 {
     struct simulation *run = ctx;
-    struct restores *self = run->restores;
+    struct old_disks *self = run->old_disks;
     drop_copy(self);
     self->server = &run->servers[random_below(run, run->broker_count)];
     if (!run->recovering && run->wiped == NULL && random_chance(run, CLEAN_STOP_PERCENT)) {
@@ -212,17 +212,17 @@ static void begin_cycle(void *ctx)
     take_copy(run);
 }
 
-void faults_restores_begin(struct simulation *run)
+void faults_old_disks_begin(struct simulation *run)
 {
-    run->restores = mem_zalloc(sizeof *run->restores);
+    run->old_disks = mem_zalloc(sizeof *run->old_disks);
     after(run, random_below(run, COPY_GAP_MAX_MS), begin_cycle);
 }
 
-void faults_restores_free(struct simulation *run)
+void faults_old_disks_free(struct simulation *run)
 {
-    if (run->restores != NULL) {
-        drop_copy(run->restores);
-        mem_free(run->restores->files);
-        mem_free(run->restores);
+    if (run->old_disks != NULL) {
+        drop_copy(run->old_disks);
+        mem_free(run->old_disks->files);
+        mem_free(run->old_disks);
     }
 }
