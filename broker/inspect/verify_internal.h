@@ -86,8 +86,7 @@ enum checked_state verify_text_file(struct verify *v, struct verify_file file,
 
 /* verify_dir.c */
 
-/* Returns the offset that one of the offset checkpoints in struct verify has for a partition, or
- * -1. */
+/* Returns a partition's offset in one of the offset checkpoints of struct verify, or -1. */
 int64_t verify_checkpointed_offset(const struct offset_checkpoint *checkpoint,
                                    const char *partition);
 

@@ -94,8 +94,7 @@ struct log_truncation {
     bool sets_aside;         /* the removed records are kept (log_discard) */
     int64_t offset;          /* target of the latest truncation, or -1 */
     int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
-    /* Sequence number of the offset checkpoint write that must finish before the files are
-     * truncated. */
+    /* Sequence number of the offset checkpoint write that must precede the files' truncation. */
     uint64_t checkpoint;
     int64_t stable_offset; /* the last stable offset while the producer state is rebuilt, or 0 */
     struct list deferred;  /* batches appended during the truncation */

@@ -113,8 +113,7 @@ struct options {
     bool prints_commands;    /* --commands */
     int64_t sample_ms;       /* --sample: the longest time to observe groups. */
     bool has_default_sample;
-    /* --replay: the path of a recording, or "last" for the newest. NULL if not
-     * given. */
+    /* --replay: the path of a recording, or "last" for the newest. NULL if not given. */
     const char *replay;
     bool no_recording; /* --no-recording: do not save poll results to disk for later playback. */
     bool redact;       /* --redact: hash topic, group, host and client names in the recording. */

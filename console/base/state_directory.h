@@ -1,6 +1,4 @@
-/* Locates, creates and lists the directories of the console's change journal, recordings and muted
- * groups.
- */
+/* Locates, creates and lists the directories of the change journal, recordings and muted groups. */
 #pragma once
 
 #include "common/base/prelude.h"

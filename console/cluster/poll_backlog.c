@@ -47,7 +47,7 @@ static bool needs_record(const struct model_offset *o, const struct model_partit
     if (consuming && !opened && model_position(o) < tiering_of(p)->local_start_offset) {
         return false;
     }
-    /* The sampled high watermarks give no time lag for records that are older than it. */
+    /* The sampled high watermarks give no time lag for records that are older than them. */
     bool is_estimated = model_known(o->lag_ms) && !o->lag_read;
     if (consuming || (is_estimated && o->lag_ms < RECENT_MS && !opened)) {
         return !is_estimated;

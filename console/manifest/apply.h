@@ -29,8 +29,7 @@ struct apply_queried {
 };
 
 struct apply_spec {
-    /* An undo wants the change journal's old values. A `line` is then an index of
-     * spec->entry->rows. */
+    /* An undo wants the recorded old values. A `line` is then an index of spec->entry->rows. */
     struct manifest wanted;
     const char *prune_prefix; /* NULL unless pruning. */
 };

@@ -267,9 +267,9 @@ static int64_t estimate_watermark(const struct time_series *t, int64_t at_ms)
 }
 
 /* Estimates the stored bytes per offset. The growth between two size readings is preferred, because
- * the average over the whole log is too low after compaction. `history` may be NULL. */
+ * the average over the whole log is too low after compaction. `samples` may be NULL. */
 static void update_record_size(const struct trends *h, const struct model *m,
-                               struct model_partition *p, struct entry *history)
+                               struct model_partition *p, struct entry *samples)
 {
     const struct model_replica *leader = model_find_replica(p, p->leader);
     const struct model_broker *b = model_find_broker(m, p->leader);
@@ -281,22 +281,22 @@ static void update_record_size(const struct trends *h, const struct model *m,
     if (model_known(tiering_local_start(p)) && p->record_bytes == 0) {
         offsets = p->high_watermark - tiering_local_start(p);
     }
-    if (history != NULL && history->series.count >= 2 && h->last != NULL &&
+    if (samples != NULL && samples->series.count >= 2 && h->last != NULL &&
         b->dirs_read_ms > h->last->taken_ms) {
         /* Sizes and offsets are read at different moments, seconds apart on a slow broker. */
-        int64_t watermark = estimate_watermark(&history->series, b->dirs_read_ms);
-        bool has_grown = history->size_bytes > 0 && bytes > history->size_bytes;
-        bool ends_window = b->dirs_read_ms - history->size_ms >= MODEL_RATE_WINDOW_MS;
-        bool restarts = ends_window || bytes < history->size_bytes || history->size_bytes == 0;
-        if (has_grown && (ends_window || !history->has_sized_window)) {
-            history->has_sized_window = ends_window;
-            bytes -= history->size_bytes;
-            offsets = watermark - history->size_offset;
+        int64_t watermark = estimate_watermark(&samples->series, b->dirs_read_ms);
+        bool has_grown = samples->size_bytes > 0 && bytes > samples->size_bytes;
+        bool ends_window = b->dirs_read_ms - samples->size_ms >= MODEL_RATE_WINDOW_MS;
+        bool restarts = ends_window || bytes < samples->size_bytes || samples->size_bytes == 0;
+        if (has_grown && (ends_window || !samples->has_sized_window)) {
+            samples->has_sized_window = ends_window;
+            bytes -= samples->size_bytes;
+            offsets = watermark - samples->size_offset;
         }
         if (restarts) {
-            history->size_bytes = leader->size_bytes;
-            history->size_offset = watermark;
-            history->size_ms = b->dirs_read_ms;
+            samples->size_bytes = leader->size_bytes;
+            samples->size_offset = watermark;
+            samples->size_ms = b->dirs_read_ms;
         }
     }
     if (offsets > 0 && bytes / offsets < INT32_MAX) {

@@ -14,9 +14,7 @@ void trends_free(struct trends *h); /* Accepts NULL. */
 /* Adds the offsets in the new cluster snapshot `draft` to the samples, and fills in its rates,
  * trends and time lags. Call model_derive() first. Snapshots must be passed in time order. */
 void trends_update(struct trends *h, struct model *draft);
-/* Returns the memory that the samples are charged for. It stops growing at half of
- * draft->max_bytes.
- */
+/* Returns the memory charged to the samples. It stops growing at half of draft->max_bytes. */
 size_t trends_bytes(const struct trends *h);
 /* Keeps a reference to the cluster snapshot `m`, so that the next poll's result can be compared
  * with it. */

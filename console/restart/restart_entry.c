@@ -121,10 +121,9 @@ enum err restart_entry_read(const struct change_entry *entry, struct restart_pla
     for (size_t i = 0; is_valid && i < json_array_size(notes); i++) {
         is_valid = apply_note(plan, json_array_get(notes, i));
     }
-    err_set(
-        text,
-        "the change journal has no usable plan for restart %s; run `barnabas change forget %s` and "
-        "start again",
-        entry->id, entry->id);
+    err_set(text,
+            "the change journal has no usable plan for restart %s; run `barnabas change "
+            "forget %s` and start again",
+            entry->id, entry->id);
     return is_valid && plan->node_count > 0 ? ERR_NONE : ERR_CORRUPT;
 }

@@ -175,8 +175,7 @@ static bool move_selection(struct prompt *p, int key)
     return true;
 }
 
-/* Moves the input to the front of the prompt history, dropping its earlier copy or the oldest line.
- */
+/* Moves the input to the front of the history, dropping its earlier copy or the oldest line. */
 static void add_to_history(struct prompt *p)
 {
     char line[PROMPT_MAX_BYTES + 2];

@@ -1,6 +1,5 @@
 /* The console's user interface as a state machine: it takes key presses and polled cluster state,
- * and draws the screen. It has no event loop and does no I/O, except that actions read the change
- * journal.
+ * and draws the screen. It has no event loop and does no I/O, but actions read the change journal.
  *
  * The application sets `now_ms` before each call. Afterwards it acts on the output fields, such as
  * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
@@ -79,9 +78,8 @@ struct ui {
     struct leader_picker picker;
     struct action action;
     struct action_panel panel;
-    struct change_journal
-        *journal;   /* For actions that look up earlier ones; borrowed. May be NULL. */
-    int64_t now_ms; /* Current Unix time. */
+    struct change_journal *journal; /* Actions look up earlier ones; borrowed. May be NULL. */
+    int64_t now_ms;                 /* Current Unix time. */
     char saved_filter[TABLE_FILTER_BYTES]; /* The filter to restore if the prompt is cancelled. */
     char message[512]; /* Text of the message line; the next key press clears it. */
     enum style message_style;

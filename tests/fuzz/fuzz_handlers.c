@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static struct run run;
 static struct tenant tenant;
 static size_t step_count;
-static FILE *history;
+static FILE *step_file;
 
 /* The limit varies, because most mutations add a step, and all inputs would reach a fixed one. */
 struct step_limits step_mutator_limits(void)
@@ -44,8 +44,8 @@ static void replace_broker(void)
     step_count = 0;
     const char *path = getenv("FUZZ_STEPS");
     if (path != NULL) {
-        history = history == NULL ? fopen(path, "w") : freopen(path, "w", history);
-        ASSERT(history != NULL);
+        step_file = step_file == NULL ? fopen(path, "w") : freopen(path, "w", step_file);
+        ASSERT(step_file != NULL);
     }
 }
 
@@ -82,8 +82,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         replace_broker();
     }
     step_count += count;
-    if (history != NULL) {
-        ASSERT(fwrite(data, STEP_BYTES, count, history) == count && fflush(history) == 0);
+    if (step_file != NULL) {
+        ASSERT(fwrite(data, STEP_BYTES, count, step_file) == count && fflush(step_file) == 0);
     }
     FOR_EACH(step, (const struct step *)data, count) {
         handler_steps_run(&run, step);

@@ -75,7 +75,7 @@ class LintTest(unittest.TestCase):
         self.write(f"{self.build}/compile_commands.json", json.dumps(commands))
 
     def lint(self):
-        """The tree has no history; BaselineHistoryTest covers that notice."""
+        """The tree has no git history; BaselineHistoryTest covers that notice."""
         return [finding for finding in lint.run(self.root, self.build) if finding.rule != "history"]
 
     def found(self):

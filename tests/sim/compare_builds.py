@@ -17,7 +17,7 @@ MODES = [
     ('--transactions --share-groups --servers 1', 1),
     ('--tiering --damage --servers 3', 8),
     ('--dir-moves --undelete --unsynced --servers 1', 5),
-    ('--disk-loss --servers 4', 7),  # Every seventh seed implies --old-disks, which 0.12.0 calls otherwise.
+    ('--disk-loss --servers 4', 7),  # Seed 7 implies --old-disks, an option that 0.12.0 lacks.
     ('--disaster --servers 1', 1),
     ('--healing', 19),
     ('--full-follower --servers 3', 4),

@@ -2,8 +2,7 @@
  *
  * Happy path: the leader advances the log start offset of each partition, waits for the followers
  * to do the same and for the offset checkpoints, and responds with the low watermarks. On a topic
- * with a backup history, it first waits for the upload of the records, for up to half of the
- * timeout.
+ * with a backup history, it first waits for the upload of the records, for up to half the timeout.
  *
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */

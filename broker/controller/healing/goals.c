@@ -8,7 +8,7 @@
 
 enum {
     DONE_RETENTION_MS = 3600 * 1000,
-    ABSENCE_CHECKPOINTS = 15, /* A failover prolongs the delay by at most one part in this many. */
+    ABSENCE_SAVES = 15, /* A failover prolongs the delay by at most one part in this many. */
     RATE_SAMPLE_MS = 4000,
     /* The bits of goal.announced. Those below are the obstacles. */
     ANNOUNCED_PROPOSAL = 1 << OBSTACLE_COUNT,
@@ -361,13 +361,13 @@ static void conclude_goal(struct healing *healing, struct goal *goal)
     }
 }
 
-static void checkpoint_absence(struct healing *healing, struct goal *goal)
+static void save_absence(struct healing *healing, struct goal *goal)
 {
     int64_t delay_ms = healing->config.rebuild_delay_ms;
     int64_t absent_ms = healing_broker_of(healing, goal->id.broker_id)->absent_ms;
     if (goal->row.absent_ms < delay_ms &&
-        (absent_ms >= delay_ms || absent_ms - goal->row.absent_ms >=
-                                      MAX(delay_ms / ABSENCE_CHECKPOINTS, STEP_INTERVAL_MS))) {
+        (absent_ms >= delay_ms ||
+         absent_ms - goal->row.absent_ms >= MAX(delay_ms / ABSENCE_SAVES, STEP_INTERVAL_MS))) {
         goal->row.absent_ms = absent_ms;
         goal->is_stored = true;
     }
@@ -396,7 +396,7 @@ void goals_conclude(struct healing *healing)
             announce(healing, goal);
         }
         if (goal->id.trigger == HEALING_REBUILD && goal->is_wanted) {
-            checkpoint_absence(healing, goal);
+            save_absence(healing, goal);
         } else if (goal->id.trigger == HEALING_DRAIN && goal->is_wanted) {
             lift_drain_throttle(healing, goal);
         }

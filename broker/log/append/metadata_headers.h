@@ -1,10 +1,9 @@
 /* Protects the base offset and leader epoch of the metadata log's batches.
  *
- * The batch CRC covers neither, and after a crash no offset checkpoint confirms those of the last
- * batches. One flipped bit there could let a voter win an election without the committed records.
- * The offsets are known because this log has no gaps. A Barnabas leader repeats its epoch in the
- * base sequence, which Kafka ignores in a batch without a producer ID. Kafka's batches have no
- * copy. */
+ * The CRC covers neither. After a crash no offset checkpoint confirms those of the last batches.
+ * One flipped bit there could let a voter win an election without the committed records. The
+ * offsets are known because this log has no gaps. A Barnabas leader repeats its epoch in the base
+ * sequence, which Kafka ignores in a batch without a producer ID. Kafka's batches have no copy. */
 #pragma once
 
 #include "broker/env/env.h"

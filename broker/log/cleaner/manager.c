@@ -11,8 +11,8 @@
  * log.cleaner.backoff.ms.
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
- * (recover.c). The cleaner therefore has that offset checkpoint written before it compacts past it.
- */
+ * (recover.c). The cleaner therefore has that offset checkpoint written before compacting past
+ * it. */
 #include "broker/log/cleaner/manager.h"
 
 #include "broker/log/cleaner/compact.h"

@@ -172,8 +172,7 @@ static void removal_due(struct env_timer *timer)
     struct remove_task *task = task_new(sizeof *task, removal->dir, NULL, &task_ops);
     task->removal = removal;
     /* While the offset checkpoints name a deleted partition, only its directory shows that it is
-     * not lost.
-     */
+     * not lost. */
     task->keeps_directory =
         !removal->segment && removal->dir->checkpoints.completed < removal->dir->checkpoints.purge;
     list_remove(&removal->node);

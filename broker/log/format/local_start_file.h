@@ -1,6 +1,6 @@
 /* The file in which a tiered log records where its local part and the whole log begin. The former
  * tells lost segments from local retention while the remote log metadata is unavailable. The latter
- * explains the segments that retention deletes when the disk has no space for an offset checkpoint.
+ * explains the segments that retention deletes when there is no space for an offset checkpoint.
  * Kafka does not keep the file up to date, so its suffix makes Kafka remove it. Worker threads
  * only. */
 #pragma once

@@ -1,6 +1,5 @@
-/* Formats and parses offset checkpoint files: the version "0", the entry count, and one "topic
- * partition offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines
- * instead. */
+/* Formats and parses offset checkpoints: the version "0", the entry count, and one "topic partition
+ * offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines instead. */
 #include "broker/log/format/format.h"
 
 void offset_checkpoint_free(struct offset_checkpoint *c)

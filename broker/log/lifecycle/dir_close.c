@@ -1,5 +1,4 @@
-/* Closes a log directory: writes the offset checkpoints and the clean shutdown file, then unlocks
- * it. */
+/* Closes a log directory: writes offset checkpoints and the clean shutdown file, and unlocks it. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/state/missing_logs.h"

@@ -311,9 +311,7 @@ static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
                                            &t->entries[i].topic_id, &ignored);
         } else if (e == ERR_NONE) {
             /* An interrupted creation or deletion leaves at most staged files. Remove the
-             * directory, so that a new partition with this name does not inherit its offset
-             * checkpoints.
-             */
+             * directory, so that a new partition with this name does not inherit its offsets. */
             AUTO_FREE char *id_path = path_join(path, PARTITION_METADATA_FILE);
             checked_file_unstage(fs, id_path);
             t->entries[i].gone = env_fs_rmdir(fs, path, NULL) == ERR_NONE;

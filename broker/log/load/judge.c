@@ -330,8 +330,7 @@ static struct log_range judge_missing_start(const struct log_facts *facts, struc
     if (evidence == EVIDENCE_LOCAL_START) {
         return with_verdict(range, RANGE_UNKNOWN, evidence, ACTION_NONE);
     }
-    /* A log that restarted at a higher offset may have older offset checkpoints, but no commit
-     * point. */
+    /* A log that restarted further on may have older offset checkpoints, but no commit point. */
     bool was_synced = range.next_offset <= judge_synced_end(facts) ||
                       facts->checkpoints.commit.end_offset > range.first_offset;
     /* An index is written after the sync of its segment, and deleted before such a restart. */

@@ -323,8 +323,7 @@ static int64_t next_base_offset(const struct log_facts *facts, int64_t base_offs
     return next < bases->count ? bases->items[next] : INT64_MAX;
 }
 
-/* The segment checkpoints are read before any segment, because each also vouches for the earlier
- * ones. */
+/* All segment checkpoints are read first, because each also vouches for the earlier segments. */
 static void read_checkpoints(const struct survey *survey, struct log_facts *facts,
                              int64_t first_base)
 {

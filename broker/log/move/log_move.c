@@ -23,8 +23,7 @@ enum move_phase {
     MOVE_CREATING,
     MOVE_COPYING,
     MOVE_DRAINING,      /* the log is paused, and the last batches are being copied */
-    MOVE_CHECKPOINTING, /* the copy is complete, and the destination's offset checkpoints are
-                           pending */
+    MOVE_CHECKPOINTING, /* the copy is complete; the destination's offset checkpoints are not */
 };
 
 struct log_move {

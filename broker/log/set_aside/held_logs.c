@@ -219,8 +219,7 @@ static void hold_run(struct task *task, struct env_fs *fs)
         e = dir_remove_tree(fs, t->from, true, &task->text);
     }
     /* The offset checkpoint write that follows also syncs the log directory, but must not overtake
-     * this.
-     */
+     * this. */
     task->error =
         e == ERR_NONE && t->from != NULL ? env_fs_sync_dir(fs, task->path, &task->text) : e;
 }

@@ -203,8 +203,7 @@ char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t part
 }
 
 /* The request is deferred, so that one offset checkpoint serves all logs that a metadata change
- * affects.
- */
+ * affects. */
 void journal_request_checkpoint(struct log_dir *dir)
 {
     if (!list_empty(&dir->journal.logs)) {

@@ -36,8 +36,7 @@ struct dir_entry {
     bool moving_in; /* a move from another log directory has reserved the name */
     bool clean;     /* closed cleanly since it was last written */
     uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
-    /* The tag file of the closed log, which keeps its commit point until the last offset
-     * checkpoint. */
+    /* The closed log's tag file, which keeps its commit point until the last offset checkpoint. */
     uint32_t closed_tag;
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
@@ -333,8 +332,8 @@ extern const char *const offset_checkpoint_names[OFFSET_CHECKPOINTS];
 /* Starts a checkpoint of the journal soon, if there is anything to release. */
 void journal_request_checkpoint(struct log_dir *dir);
 /* Returns true if the log has no unreleased entry below `offset`, or if the directory is offline.
- * Otherwise it starts a journal checkpoint, after which the log's write queue and close step run
- * again. */
+ * Otherwise it starts a journal checkpoint, and then reruns the log's write queue and close
+ * step. */
 bool journal_release(struct log *log, int64_t offset);
 /* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);

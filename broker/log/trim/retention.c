@@ -144,7 +144,7 @@ static bool below_start(const struct log *log, size_t i)
 /* Returns true if retention may delete the segment now. Normally it must be flushed first, which
  * writes any producer snapshot. On a full disk this is not required, because the flush
  * itself needs space. The arbiter then waits for the journal, because a crash can undo the
- * deletion, and later checkpoints would not sync the file. */
+ * deletion, and later journal checkpoints would not sync the file. */
 static bool is_deletable(struct log *log, const struct segment *segment)
 {
     return (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written)) &&

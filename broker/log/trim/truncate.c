@@ -697,7 +697,7 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
         return offset;
     }
     /* A rebuild of the producer state removes no record, so it must not lower the offset
-     * checkpoints. If the log has no commit point, a crash would then make damage look like a torn
+     * checkpoints. Without a commit point, a crash would then make damage look like a torn
      * write. */
     const struct segment *last = last_segment_below(log, offset);
     if (last != NULL && last->end_offset == offset && ends_with_batch(log, last)) {

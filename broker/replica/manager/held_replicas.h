@@ -28,7 +28,7 @@ void held_replicas_catch_up(struct replica_manager *manager);
 void held_replicas_add_closed(struct replica *replica);
 /* Holds the files that a replica without a log has in `dir`. */
 void held_replicas_add_unopened(const struct replica *replica, struct log_dir *dir);
-/* Empty or old metadata also lacks a hold, so only its history shows whether the hold has ended. */
+/* Empty or old metadata also lacks a hold, so only the mark shows whether the hold has ended. */
 enum mark_relation held_replicas_compare_mark(const struct replica_manager *manager,
                                               struct held_mark mark);
 /* Returns the directory in which the replica's log is still open under a former name, or NULL. */

@@ -8,7 +8,7 @@
 
 #include "broker/metadata/image.h"
 
-/* How long a held log is kept if the metadata's history cannot be compared with its mark. */
+/* How long a held log is kept if the metadata log cannot be compared with its mark. */
 enum { INCOMPARABLE_HOLD_MS = 7 * 24 * 3600 * 1000 };
 
 static struct set_aside_verdict keep(enum set_aside_step step, const char *reason)
@@ -46,12 +46,12 @@ static struct set_aside_verdict judge_held_log(const struct set_aside_facts *fac
     }
     struct set_aside_verdict doubt = {SET_ASIDE_RECLAIMABLE, SET_ASIDE_STEP_WARN,
                                       "the metadata does not show the topic's deletion", -1};
-    if (facts->history == MARK_CONTRADICTED) {
+    if (facts->relation == MARK_CONTRADICTED) {
         return doubt;
     }
     doubt.expires_ms = item->since_ms + INCOMPARABLE_HOLD_MS;
     bool has_expired = facts->now_ms >= doubt.expires_ms;
-    bool has_ended = facts->history == MARK_PASSED || item->evidence.was_explained || has_expired;
+    bool has_ended = facts->relation == MARK_PASSED || item->evidence.was_explained || has_expired;
     return has_ended ? erase("the hold has ended") : doubt;
 }
 

@@ -5,7 +5,7 @@
 
 struct image_partition;
 
-/* How the metadata's history relates to the mark of a held log. */
+/* How the metadata log relates to the mark of a held log. */
 enum mark_relation { MARK_INCOMPARABLE, MARK_PASSED, MARK_CONTRADICTED };
 
 /* Times are Unix times. */
@@ -27,7 +27,7 @@ struct set_aside_facts {
     bool is_held;
     int64_t deleted_offset;
     int64_t hold_expires_ms;
-    enum mark_relation history;
+    enum mark_relation relation;
 };
 
 /* What the caller does, apart from giving the item its state. */

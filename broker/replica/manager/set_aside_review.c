@@ -203,7 +203,7 @@ static struct set_aside_facts gather_facts(struct replica_manager *manager,
         facts.hold_expires_ms = MAX(held->deleted_ms + hold_ms,
                                     backups_incomplete_until_ms(manager->image, &held->topic_id));
     } else if (item->kind == SET_ASIDE_HELD) {
-        facts.history = held_replicas_compare_mark(manager, item->mark);
+        facts.relation = held_replicas_compare_mark(manager, item->mark);
     }
     return facts;
 }

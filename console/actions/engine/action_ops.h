@@ -15,8 +15,7 @@ enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_
  * comment names a default may be NULL. A command that is only another way to specify an existing
  * kind has a table with nothing but `parse`, which calls action_spec_set_kind(). */
 struct action_ops {
-    const char
-        *name; /* The kind's name in the change journal, such as "elect". It must never change. */
+    const char *name; /* The name in the change journal, such as "elect". It must never change. */
     size_t data_size; /* The size of spec->data, which starts zeroed. */
 
     /* These read the arguments after NOUN VERB into `spec`: each of `arguments` reads one, if it is

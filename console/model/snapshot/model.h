@@ -680,8 +680,7 @@ struct model {
     struct model_group *groups;
     int group_count;
     const char *mute_error; /* Why the list of muted groups is unreadable, or NULL. */
-    /* The newest interrupted change in this user's change journal and what to do about it, or NULL.
-     */
+    /* This user's newest interrupted change and what to do about it, or NULL. */
     const char *interrupted;
     const char *interrupted_advice;
     struct model_quorum quorum;

@@ -527,8 +527,7 @@ static bool parse_policy(const struct parser *p)
     return true;
 }
 
-/* Lines also come from the change journal, so the parser does not rely on the command table's
- * checks. */
+/* Lines also come from the change journal, so the parser repeats the command table's checks. */
 static const struct {
     enum security_kind kind;
     const char *word;

@@ -331,8 +331,7 @@ void view_reload(struct view *v);
 /* Like table_filter(), and reloads the help, whose rows depend on its filter. */
 enum err view_filter(struct view *v, const char *expression, struct err_text *text);
 /* Refills a view of changes from the change journal. Only the application calls it, since it reads
- * files.
- */
+ * files. */
 void view_read_changes(struct view *v);
 /* Returns the open transaction that blocks the selected row, or NULL. */
 const struct model_transaction *view_blocking_transaction(const struct view *v);

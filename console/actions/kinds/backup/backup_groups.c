@@ -54,10 +54,8 @@ static void describe_resumption(const struct catalog *c, int64_t newest_ms, char
         }
         index = index < 0 ? index : index - t->partitions.count;
     }
-    text_add(
-        out,
-        ". Deleted records that they may need are restored too, if the backup history has them. "
-        "Exactly-once state may count repeated records twice");
+    text_add(out, ". Deleted records that they may need are restored too, if the backup history "
+                  "has them. Exactly-once state may count repeated records twice");
 }
 
 void backup_groups_preview(struct action_plan *plan, const struct catalog *c)
