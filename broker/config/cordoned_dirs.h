@@ -6,9 +6,6 @@
 
 struct broker_settings;
 
-/* Below this metadata.version (4.3-IV0), the controller does not learn of cordons. */
-enum { METADATA_VERSION_WITH_CORDONS = 30 };
-
 /* Matches the list against the log directories, for broker_settings_refresh(). */
 void cordoned_dirs_refresh(struct broker_settings *bs);
 /* Returns true if the effective value is "*" or lists the log directory `path`, in its absolute or

@@ -59,21 +59,24 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     WIRE_MESSAGE(begin_transaction_record, begin);
     begin.name = wire_str("Bootstrap records");
     record_list_add(records, RECORD_BEGIN_TRANSACTION, 0, &begin);
+    const struct image *bootstrap = controller->config.bootstrap;
     FOR_EACH(feature, controller->config.features, controller->config.feature_count) {
-        if (feature->bootstrap_level == 0) {
-            continue;
-        }
         WIRE_MESSAGE(feature_level_record, level);
         level.name = wire_str(feature->name);
-        level.feature_level = feature->bootstrap_level;
+        level.feature_level = bootstrap != NULL
+                                  ? image_feature_level(bootstrap, feature->name)
+                                  : feature_default_level(feature, METADATA_VERSION_MAX);
+        /* The quorum stores the level of kraft.version (KIP-853); it has no FeatureLevelRecord. */
+        if (level.feature_level == 0 || strcmp(feature->name, "kraft.version") == 0) {
+            continue;
+        }
         record_list_add(records, RECORD_FEATURE_LEVEL, 0, &level);
         if (strcmp(feature->name, "eligible.leader.replicas.version") == 0) {
             elr_add_required_configs(controller, records);
         }
         env_info(controller->env, "controller: finalized %s at level %d for the new cluster",
-                 feature->name, feature->bootstrap_level);
+                 feature->name, level.feature_level);
     }
-    const struct image *bootstrap = controller->config.bootstrap;
     for (enum image_entry_kind kind = 0; bootstrap != NULL && kind < IMAGE_ENTRY_KINDS; kind++) {
         FOR_EACH_ENTRY(entry, bootstrap, kind) {
             record_list_add_framed(records, entry->record);

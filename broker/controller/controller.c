@@ -8,27 +8,6 @@
 #include "broker/metadata/stored_tables.h"
 #include "common/base/guides.h"
 
-/* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
- * eligible leader replicas (KIP-966) and cordoned directories. */
-static const struct controller_feature default_features[] = {
-    {"metadata.version", METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_4_IV2,
-     METADATA_VERSION_4_4_IV2, 0},
-    {"eligible.leader.replicas.version", 0, 1, 1, METADATA_VERSION_4_0_IV1},
-    /* The quorum stores the level of kraft.version (KIP-853); it has no FeatureLevelRecord. */
-    {"kraft.version", 0, 1, 0, 0},
-    /* The remaining features affect only brokers. */
-    {"group.version", 0, 1, 1, 0},
-    {"transaction.version", 0, 2, 2, 0},
-    {"share.version", 0, 2, 2, 0},
-    {"streams.version", 0, 1, 1, 0},
-};
-
-const struct controller_feature *controller_default_features(size_t *count)
-{
-    *count = ARRAY_LENGTH(default_features);
-    return default_features;
-}
-
 struct controller_config controller_config_default(void)
 {
     struct controller_config config = {
@@ -41,7 +20,7 @@ struct controller_config controller_config_default(void)
         .delete_topic_enable = true,
         .leader_rebalance_interval_ms = 300000,
     };
-    config.features = controller_default_features(&config.feature_count);
+    config.features = feature_table(&config.feature_count);
     return config;
 }
 
@@ -67,8 +46,7 @@ struct controller *controller_new(struct env *env, const struct controller_confi
     controller->config = *config;
     controller->writer = *writer;
     if (controller->config.features == NULL) {
-        controller->config.features =
-            controller_default_features(&controller->config.feature_count);
+        controller->config.features = feature_table(&controller->config.feature_count);
     }
     if (controller->config.max_partitions_per_request == 0) {
         controller->config.max_partitions_per_request = CONTROLLER_RECORDS_PER_CALL_MAX;

@@ -14,6 +14,7 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
+#include "common/wire/features.h"
 #include "common/wire/request_response.h"
 
 struct controller;
@@ -21,16 +22,6 @@ struct ping_request;
 
 /* The number of unreachable brokers that one heartbeat can report. */
 enum { CONTROLLER_UNREACHABLE_MAX = 64 };
-
-/* A supported feature. A new cluster finalizes it at bootstrap_level, unless that is 0. */
-struct controller_feature {
-    const char *name;
-    int16_t min;
-    int16_t max;
-    int16_t bootstrap_level;
-    /* the lowest metadata.version that allows this feature to be enabled */
-    int16_t min_metadata_version;
-};
 
 struct controller_record {
     const void *data;
@@ -121,11 +112,11 @@ struct controller_config {
      * rebalancing. */
     int64_t leader_rebalance_interval_ms;
     /* The features that this controller supports. The array must outlive the controller. If it is
-     * NULL, controller_default_features() is used. */
-    const struct controller_feature *features;
+     * NULL, feature_table() is used. */
+    const struct feature *features;
     size_t feature_count;
-    /* Holds the SCRAM credentials of a new cluster (KIP-900), or is NULL. It must outlive the
-     * controller. */
+    /* Holds the feature levels and SCRAM credentials (KIP-900) of a new cluster, or is NULL for
+     * the default levels. It must outlive the controller. */
     const struct image *bootstrap;
     struct controller_config_hooks config_hooks;
     struct controller_token_config tokens;
@@ -135,7 +126,6 @@ struct controller_config {
 };
 
 struct controller_config controller_config_default(void); /* Returns Kafka 4.3.1's defaults. */
-const struct controller_feature *controller_default_features(size_t *count);
 
 /* Creates an inactive controller with an empty image. Copies `config` and `writer`; `env` must
  * outlive it. */

@@ -29,11 +29,6 @@ enum {
     /* The maximum number of log directories per broker. The check for duplicate directory ids is
      * O(n^2), so it needs a limit. */
     CONTROLLER_LOG_DIRS_MAX = 1000,
-    METADATA_VERSION_3_7_IV2 = 17, /* adds log directory ids (KIP-858) */
-    METADATA_VERSION_4_0_IV1 = 23, /* adds eligible leader replicas (KIP-966) */
-    METADATA_VERSION_4_3_IV0 = 30, /* adds cordoned log directories */
-    METADATA_VERSION_4_4_IV1 = 32, /* adds CIDR ranges as ACL hosts */
-    METADATA_VERSION_4_4_IV2 = 33, /* adds the unregistration of controllers */
     PARTITION_VERSION_DIRECTORIES = 1,
     PARTITION_VERSION_ELR = 2 /* first PartitionRecord version with ELR fields */
 };

@@ -36,7 +36,7 @@ static void reject_update(struct update *update, enum kafka_error error, const c
             update->level, reason);
 }
 
-static const struct controller_feature *feature_of(const struct update *update)
+static const struct feature *feature_of(const struct update *update)
 {
     const struct controller_config *config = &update->controller->config;
     return ARRAY_FIND(feature, config->features, config->feature_count,
@@ -83,14 +83,13 @@ static const char *check_nodes(const struct update *update)
     return NULL;
 }
 
-/* Returns true if a metadata.version in (below, up_to] changed a record format (Kafka's
- * MetadataVersion). */
+/* Returns true if a metadata.version in (below, up_to] changed a record format. Kafka may have
+ * finalized a level above the table's, which is not known to be harmless. */
 static bool records_changed(int16_t below, int16_t up_to)
 {
-    static const int16_t levels[] = {METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_0_IV1,
-                                     METADATA_VERSION_4_3_IV0, METADATA_VERSION_4_4_IV1,
-                                     METADATA_VERSION_4_4_IV2};
-    return ARRAY_ANY(level, levels, ARRAY_LENGTH(levels), below < *level && *level <= up_to);
+    struct feature metadata = feature_find(wire_str("metadata.version"));
+    return up_to > metadata.max ||
+           ARRAY_ANY(level, metadata.levels + below + 1, up_to - below, level->changes_records);
 }
 
 /* Returns the metadata.version that will be in effect after the whole request is applied. */
@@ -138,7 +137,7 @@ static void upgrade_quorum(struct update *update, bool validate_only)
 /* Returns the reason why the update is invalid, or NULL. */
 static const char *check_update(const struct update *update, int16_t current)
 {
-    const struct controller_feature *feature = feature_of(update);
+    const struct feature *feature = feature_of(update);
     if (update->type < UPGRADE || update->type > UNSAFE_DOWNGRADE) {
         return "unknown upgrade type";
     }
@@ -170,10 +169,10 @@ static const char *check_update(const struct update *update, int16_t current)
                    : "the downgrade might lose metadata stored in newer record formats";
     }
     if (feature != NULL && update->level > 0 &&
-        metadata_version_after(update) < feature->min_metadata_version) {
+        metadata_version_after(update) < feature->levels[update->level].needs) {
         return arena_printf(update->call->arena,
                             "this feature level requires metadata.version %d or later",
-                            feature->min_metadata_version);
+                            feature->levels[update->level].needs);
     }
     return check_nodes(update);
 }

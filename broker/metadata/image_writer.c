@@ -3,6 +3,7 @@
  * credentials. metadata.version comes first because it determines how the other records are read.
  */
 #include "broker/metadata/image_internal.h"
+#include "common/wire/features.h"
 #include "common/wire/messages/config_record.h"
 #include "common/wire/messages/feature_level_record.h"
 #include "common/wire/messages/partition_record.h"
@@ -11,21 +12,18 @@
 #include "common/wire/messages/register_controller_record.h"
 #include "common/wire/messages/topic_record.h"
 
-/* The metadata.version levels that added fields to the records. */
-enum { DIRECTORIES_SINCE = 17, ELR_SINCE = 23, CORDONED_SINCE = 30 };
-
 static const char version_feature[] = "metadata.version";
 
 int16_t image_broker_record_version(const struct image *image)
 {
     int16_t level = image_feature_level(image, version_feature);
-    return level >= CORDONED_SINCE ? 4 : level >= DIRECTORIES_SINCE ? 3 : 2;
+    return level >= METADATA_VERSION_4_3_IV0 ? 4 : level >= METADATA_VERSION_3_7_IV2 ? 3 : 2;
 }
 
 int16_t image_partition_record_version(const struct image *image)
 {
     int16_t level = image_feature_level(image, version_feature);
-    return level >= ELR_SINCE ? 2 : level >= DIRECTORIES_SINCE ? 1 : 0;
+    return level >= METADATA_VERSION_4_0_IV1 ? 2 : level >= METADATA_VERSION_3_7_IV2 ? 1 : 0;
 }
 
 struct writer {

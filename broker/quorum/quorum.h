@@ -54,6 +54,7 @@
 
 #include "common/base/runbooks.h"
 #include "common/base/uuid.h"
+#include "common/wire/features.h"
 #include "common/wire/request_response.h"
 
 struct env;
@@ -75,7 +76,7 @@ struct uuid quorum_topic_id(void);
 enum { QUORUM_VOTERS_MAX = 15, QUORUM_ENDPOINTS_MAX = 4 };
 
 /* The supported levels of kraft.version (KIP-853). */
-enum { QUORUM_KRAFT_VERSION_MIN = 0, QUORUM_KRAFT_VERSION_MAX = 1 };
+enum { QUORUM_KRAFT_VERSION_MIN = 0, QUORUM_KRAFT_VERSION_MAX = KRAFT_VERSION_MAX };
 
 struct quorum_endpoint {
     char name[64]; /* listener name; may be empty */

@@ -44,10 +44,6 @@ void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records
 bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
                      bool superseded)
 {
-    const struct controller_feature *defaults = controller_default_features(&broker->feature_count);
-    ASSERT(broker->feature_count <= NODE_FEATURES_MAX);
-    memcpy(broker->features, defaults, broker->feature_count * sizeof *defaults);
-
     struct err_text cause = records->text;
     enum err error = records->error;
     if (error == ERR_NONE && !metadata_supports_features(records->image, &cause)) {
@@ -77,8 +73,5 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         return false;
     }
     broker->bootstrap = image_clone(records->image);
-    FOR_EACH_MUTABLE(feature, broker->features, broker->feature_count) {
-        feature->bootstrap_level = image_feature_level(records->image, feature->name);
-    }
     return true;
 }

@@ -18,7 +18,7 @@ struct bootstrap_records {
  * so call it from a worker job. */
 void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
 
-/* Sets a new cluster's feature levels (broker->features) and users (broker->bootstrap) from the
+/* Sets a new cluster's feature levels and users (broker->bootstrap) from the
  * bootstrap records, or to the defaults if there are none. Stops the node and returns false if the
  * records are unreadable or unsupported.
  *

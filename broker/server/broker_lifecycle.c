@@ -442,7 +442,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     fill_unreachable_brokers(broker, request);
     request->slow_followers.items = replicas_list_slow_followers(
         broker->replicas, &self->request.arena, &request->slow_followers.count);
-    if (image_feature_level(broker->image, "metadata.version") >= METADATA_VERSION_WITH_CORDONS) {
+    if (image_feature_level(broker->image, "metadata.version") >= METADATA_VERSION_4_3_IV0) {
         fill_cordoned_dirs(broker, request);
     }
     request->broker_id = broker->node_id;

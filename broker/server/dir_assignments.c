@@ -14,8 +14,7 @@
 enum {
     ASSIGNMENTS_MAX = 2250, /* The limit per request, as in Kafka. */
     RETRY_MS = 100,
-    RETRY_DOUBLE_MAX = 7, /* The backoff grows to 12.8 seconds. */
-    METADATA_VERSION_WITH_DIRECTORIES = 17
+    RETRY_DOUBLE_MAX = 7 /* The backoff grows to 12.8 seconds. */
 };
 
 typedef struct assign_replicas_to_dirs_request_directory request_directory;
@@ -143,8 +142,7 @@ void dir_assignments_report(struct broker *broker)
     if (!controller_request_is_idle(&self->request) || broker->phase >= BROKER_STOPPING ||
         broker->registration.phase < REGISTRATION_FENCED ||
         broker->registration.phase == REGISTRATION_LOST ||
-        image_feature_level(broker->image, "metadata.version") <
-            METADATA_VERSION_WITH_DIRECTORIES) {
+        image_feature_level(broker->image, "metadata.version") < METADATA_VERSION_3_7_IV2) {
         return;
     }
     self->items = arena_array(&self->request.arena, ASSIGNMENTS_MAX, sizeof *self->items);

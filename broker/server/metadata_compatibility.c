@@ -5,18 +5,9 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 
-/* An unknown feature is supported at level 0 only, which means disabled (KIP-584). */
-static struct controller_feature supported_range(struct wire_str name)
-{
-    size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
-    int at = FIND_INDEX(i, count, wire_str_is(name, features[i].name));
-    return at >= 0 ? features[at] : (struct controller_feature){0};
-}
-
 bool metadata_supports_feature(struct wire_str name, int16_t level)
 {
-    struct controller_feature range = supported_range(name);
+    struct feature range = feature_find(name);
     return level >= range.min && level <= range.max;
 }
 
@@ -25,7 +16,7 @@ bool metadata_supports_features(const struct image *image, struct err_text *list
     struct err_text found = {""};
     FOR_EACH_FEATURE(feature, image) {
         if (!metadata_supports_feature(wire_str(feature->name), feature->level)) {
-            struct controller_feature range = supported_range(wire_str(feature->name));
+            struct feature range = feature_find(wire_str(feature->name));
             char levels[24] = "0";
             if (range.max > 0) {
                 snprintf(levels, sizeof levels, "%d to %d", range.min, range.max);
@@ -53,7 +44,7 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
         if (metadata_supports_feature(wire_str(feature->name), feature->level)) {
             continue;
         }
-        struct controller_feature range = supported_range(wire_str(feature->name));
+        struct feature range = feature_find(wire_str(feature->name));
         bool too_low = feature->level < range.min;
         bytes_printf(&commands, "%s`barnabas cluster %s-feature %s=%d`",
                      commands.size > 0 ? " and " : "", too_low ? "upgrade" : "downgrade",

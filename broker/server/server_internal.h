@@ -161,8 +161,6 @@ struct broker {
     struct warning_limit group_lag_warning;
 
     struct node_preflight *preflight; /* Set while the metadata on disk is being checked. */
-    struct controller_feature features[NODE_FEATURES_MAX];
-    size_t feature_count;
     struct quorum *quorum;
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
@@ -311,8 +309,8 @@ int64_t metadata_publisher_offset(const struct broker *broker);
 void metadata_publisher_free(struct broker *broker);
 
 /* Checks at startup that this build supports the metadata in log directory `dir`, without modifying
- * the directory. On success, sets broker->features and calls `then` asynchronously. Otherwise stops
- * the node. */
+ * the directory. On success, sets broker->bootstrap and calls `then` asynchronously. Otherwise
+ * stops the node. */
 void startup_check_begin(struct broker *broker, const char *dir,
                          void (*then)(struct broker *broker));
 /* Cancels the startup check of the metadata. Returns true if a worker thread is still reading the
@@ -358,7 +356,7 @@ void broker_lifecycle_stop(struct broker *broker);
             }                                                                                      \
         }                                                                                          \
         size_t count = 0;                                                                          \
-        const struct controller_feature *features = controller_default_features(&count);           \
+        const struct feature *features = feature_table(&count);                                    \
         __auto_type out = ITEMS_NEW_EXACT(arena, (request)->features, count + 2);                  \
         FOR_EACH(in, features, count) {                                                            \
             *out++ = (__typeof__(*out)){wire_str(in->name), in->min, in->max};                     \

@@ -510,16 +510,18 @@ static void init_api(struct broker *broker)
     api->controller_cancel = controller_client_cancel;
     api->controller_client = &broker->controller_client;
     api->features = broker->supported;
-    api->feature_count = (int32_t)broker->feature_count;
     api->describe_metrics = metrics_request_handle;
     api->render_numbers = scrape_render_numbers;
     api->relay = relay_handle;
     api->ping = failure_detector_handle_ping;
     api->describe_links = link_probes_describe;
     api->ctx = broker;
-    for (size_t i = 0; i < broker->feature_count; i++) {
-        const struct controller_feature *known = &broker->features[i];
-        broker->supported[i] = (struct image_feature_range){known->name, known->min, known->max};
+    size_t count = 0;
+    const struct feature *features = feature_table(&count);
+    ASSERT(count <= NODE_FEATURES_MAX);
+    FOR_EACH(known, features, count) {
+        broker->supported[api->feature_count++] =
+            (struct image_feature_range){known->name, known->min, known->max};
     }
     list_init(&api->orphans);
     list_init(&api->skips);
@@ -734,8 +736,6 @@ static void open_quorum(struct broker *broker)
     struct groups_config groups = module_config_groups(broker);
     struct controller_config controller = module_config_controller(broker);
     controller.bootstrap = broker->bootstrap;
-    controller.features = broker->features;
-    controller.feature_count = broker->feature_count;
     struct controller_writer writer = metadata_publisher_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);

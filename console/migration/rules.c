@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 
 #include "common/sasl/mechanism.h"
+#include "common/wire/features.h"
 
 /* Kafka's ConfigSource codes (KIP-226). */
 enum {
@@ -16,21 +17,9 @@ enum {
 
 void migration_check_feature(struct migration_report *report, const char *name, int level)
 {
-    static const struct {
-        const char *name;
-        int min, max;
-    } supported[] = {{"metadata.version", 17, 33},  {"eligible.leader.replicas.version", 0, 1},
-                     {"kraft.version", 0, 1},       {"group.version", 0, 1},
-                     {"transaction.version", 0, 2}, {"share.version", 0, 2},
-                     {"streams.version", 0, 1}};
-    int min = 0;
-    int max = 0;
-    for (size_t i = 0; i < ARRAY_LENGTH(supported); i++) {
-        if (strcmp(name, supported[i].name) == 0) {
-            min = supported[i].min;
-            max = supported[i].max;
-        }
-    }
+    struct feature supported = feature_find(wire_str(name));
+    int min = supported.min;
+    int max = supported.max;
     if (level >= min && level <= max) {
         return;
     }

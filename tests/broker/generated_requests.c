@@ -158,7 +158,7 @@ static const char *object_kind(const struct generator *g, struct place place)
 static const char *setting_name(const struct generator *g, struct place place)
 {
     size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
+    const struct feature *features = feature_table(&count);
     if (is_in(place.parent, "configs") && has_alternative(g, "resource_type")) {
         return arena_printf(g->arena, "listener.name.l%d.ssl.cipher.suites", place.object);
     }
@@ -348,7 +348,7 @@ static int32_t sample_count(const struct generator *g, const struct wire_field *
 {
     size_t features = 0;
     if (strcmp(field->name, "features") == 0) {
-        controller_default_features(&features);
+        feature_table(&features);
         return (int32_t)features;
     }
     if (!is_in(field->name, "forgotten_topics_data offline_log_dirs cordoned_log_dirs deletions "

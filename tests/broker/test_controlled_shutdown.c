@@ -69,7 +69,7 @@ static int64_t register_second(struct fixture *s)
 {
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &s->arena);
     size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
+    const struct feature *features = feature_table(&count);
     struct broker_registration_request_listener listener = {
         .name = wire_str("PLAINTEXT"), .host = wire_str("10.0.0.2"), .port = 9092};
     struct uuid dir = uuid_from_number(7777);

@@ -44,7 +44,7 @@ static int64_t register_second(struct fixture *p, struct raw_conn *controller)
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &p->arena);
     __typeof__(r->listeners.items) listener = arena_array(&p->arena, 1, sizeof *r->listeners.items);
     size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
+    const struct feature *features = feature_table(&count);
     r->broker_id = 2;
     r->cluster_id = wire_str(broker_cluster_id(p->server->broker));
     r->incarnation_id = uuid_from_number((uint64_t)sim_now_us(p->server->sim));

@@ -138,7 +138,7 @@ static void register_and_unfence(struct fixture *f, struct raw_conn *c)
 {
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &f->arena);
     size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
+    const struct feature *features = feature_table(&count);
     r->broker_id = 2;
     r->cluster_id = wire_str(broker_cluster_id(f->server->broker));
     r->incarnation_id = uuid_from_number((uint64_t)sim_now_us(f->server->sim));

@@ -298,7 +298,7 @@ static int16_t register_with_level(int32_t id, int16_t level, bool is_kafka)
 {
     struct broker_registration_request *request = request_new(WIRE_BROKER_REGISTRATION, &arena);
     size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
+    const struct feature *features = feature_table(&count);
     __auto_type out = ITEMS_NEW(&arena, request->features, count + (level > 0));
     FOR_EACH(in, features, count) {
         *out++ = (__typeof__(*out)){wire_str(in->name),

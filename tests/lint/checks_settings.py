@@ -29,8 +29,8 @@ GETTER = re.compile(rf'\bsettings_({"|".join(GETTER_TYPES)}|has_value|is_set|ori
 # for a setting. A Java class and a header do not match.
 NAME_FOLDERS = ("broker/", "common/tls_config/")
 DOTTED_NAME = re.compile(r'"(?:listener\.name\.metrics\.(?:plain\.)?)?([a-z]\w*(?:\.[a-z]\w*)+)(?<!\.h)"')
-FEATURES = {name + ".version" for name in
-            ("barnabas", "eligible.leader.replicas", "group", "kraft", "metadata", "share", "streams", "transaction")}
+FEATURE_TABLE = "common/wire/features.h"
+FEATURES = {"barnabas.version", "metadata.version"}
 FILES = {"barnabasd.service", "bootstrap.checkpoint", "meta.properties", "owner.marker", "partition.metadata"}
 
 # Only a topic setting has a field and synonyms.
@@ -109,6 +109,7 @@ def check_getters(tree):
 
 def check_names(tree):
     known = {row.key for row in rows(tree)} | broker_types(tree).keys() | FEATURES | FILES
+    known.update(KEY.findall(tree.text(FEATURE_TABLE)) if FEATURE_TABLE in tree.files else ())
     for path in tree.c_files():
         if path.startswith(NAME_FOLDERS):
             for literal in COMMENT_OR_LITERAL.finditer(tree.text(path)):

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import unittest
 from pathlib import Path
+from xml.etree import ElementTree
 
 from tests.support.programs import ROOT, need
 
@@ -65,19 +66,24 @@ def run_maven(folder, *arguments):
 
 
 @functools.cache
-def maven_jars(name):
-    """Returns the directory of the jars that tests/interop/NAME/pom.xml lists."""
+def maven_jars(name, *options):
+    """Returns the directory of the jars that tests/interop/NAME/pom.xml lists, given these options of Maven."""
     pom = INTEROP / name / 'pom.xml'
 
     def fill(folder):
         shutil.copy(pom, folder)
-        run_maven(folder, 'dependency:copy-dependencies')
-    return str(cached(name + '-jars', [pom], fill))
+        run_maven(folder, 'dependency:copy-dependencies', *options)
+    return str(cached(name + '-jars', [pom, *options], fill))
 
 
-def kafka_jars():
-    """Returns the directory of the jars of Apache Kafka's broker, clients and tools."""
-    return maven_jars('java')
+def kafka_version():
+    """Returns the release of Apache Kafka that Barnabas follows, such as '4.4.0'."""
+    return ElementTree.parse(INTEROP / 'java/pom.xml').findtext('properties/kafka.version')
+
+
+def kafka_jars(version=None):
+    """Returns the directory of the jars of Apache Kafka's broker, clients and tools. The default version is kafka_version()."""
+    return maven_jars('java') if version in (None, kafka_version()) else maven_jars('java', '-Dkafka.version=' + version)
 
 
 def apicurio_jar():

@@ -8,6 +8,7 @@
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/features.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_log_dirs.h"
 
@@ -197,7 +198,7 @@ static bool step(struct request *request)
 
 bool api_dir_is_cordoned(const struct api_context *api, const struct log_dir *dir)
 {
-    if (image_feature_level(api->image, "metadata.version") < METADATA_VERSION_WITH_CORDONS) {
+    if (image_feature_level(api->image, "metadata.version") < METADATA_VERSION_4_3_IV0) {
         return false;
     }
     /* A controller without self-healing ignores a drain, and leaves the registration uncordoned. */

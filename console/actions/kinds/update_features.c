@@ -11,14 +11,14 @@
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2 }; /* FeatureUpdate.UpgradeType */
 
-struct feature_level {
+struct requested_level {
     const char *name;
     int32_t level;
 };
 
 struct feature_update {
     bool upgrades;
-    struct feature_level *items; /* For an undo, one for each row of the change entry. */
+    struct requested_level *items; /* For an undo, one for each row of the change entry. */
     int count;
 };
 
@@ -61,7 +61,7 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
     u->items = arena_array(&spec->arena, (size_t)u->count + 1, sizeof *u->items);
     for (int i = 0; i < u->count; i++) {
         const struct action_row *row = &spec->entry->rows[i];
-        u->items[i] = (struct feature_level){row->topic, level_of(row->from_text)};
+        u->items[i] = (struct requested_level){row->topic, level_of(row->from_text)};
         u->upgrades = u->upgrades || level_of(row->from_text) > level_of(row->to_text);
     }
     return ERR_NONE;
@@ -81,7 +81,7 @@ static int32_t current_level(const struct model *m, const char *name)
 
 /* Adds a row, and explains in the plan's notice if the level cannot be set. */
 static void add_feature(struct action_plan *plan, const struct model *m, bool upgrades,
-                        const struct feature_level *to)
+                        const struct requested_level *to)
 {
     const struct model_feature *f = model_find_feature(m, to->name);
     int32_t level = current_level(m, to->name);

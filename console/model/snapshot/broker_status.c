@@ -1,6 +1,6 @@
 #include "console/model/snapshot/broker_status.h"
 
-#include "common/wire/metadata_version.h"
+#include "common/wire/features.h"
 #include "console/model/snapshot/storage/dir_contents.h"
 
 enum { OLD_METADATA_MS = 10000, FULL_DIVISOR = 50, FULL_BYTES = 256 << 20 };
@@ -38,16 +38,15 @@ char *model_product_text(const struct model *m, char out[TEXT_MAX])
                           out);
         }
     }
-    size_t index = (size_t)(level - METADATA_VERSION_FIRST_NAMED);
     if (level == 0) {
         return model_has_only_kafka_apis(m) ? text_format(out, "Kafka API") : out;
     }
     if (out[0] != '\0') {
         return text_format(out, "Barnabas and Apache Kafka");
     }
-    return index < ARRAY_LENGTH(METADATA_VERSION_NAMES)
-               ? text_format(out, "Apache Kafka %s", METADATA_VERSION_NAMES[index])
-               : text_format(out, "Apache Kafka, metadata.version %d", (int)level);
+    const char *name = feature_metadata_version_name(level);
+    return name != NULL ? text_format(out, "Apache Kafka %s", name)
+                        : text_format(out, "Apache Kafka, metadata.version %d", (int)level);
 }
 
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind)

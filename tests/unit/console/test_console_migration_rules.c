@@ -189,7 +189,7 @@ static void test_other_object_stores(void **state)
 static void test_feature_levels(void **state)
 {
     size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
+    const struct feature *features = feature_table(&count);
     (void)state;
     for (size_t i = 0; i < count; i++) {
         for (int level = 0; level <= features[i].max + 1; level++) {

@@ -158,7 +158,7 @@ static void register_again(bool is_clean)
     request->listeners.items->host = wire_str("h");
     request->listeners.items->port = 9092;
     ITEMS(request->features, 2)->name = wire_str("metadata.version");
-    request->features.items[0].max_supported_version = METADATA_VERSION_4_4_IV2;
+    request->features.items[0].max_supported_version = METADATA_VERSION_MAX;
     request->features.items[1].name = wire_str("eligible.leader.replicas.version");
     request->features.items[1].max_supported_version = 1;
     request->log_dirs.items = dirs;

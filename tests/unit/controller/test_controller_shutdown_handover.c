@@ -32,7 +32,7 @@ static void add_broker(int32_t id)
     __typeof__(*request.listeners.items) listener = {
         .name = wire_str("PLAINTEXT"), .host = wire_str("h"), .port = 9092};
     __typeof__(*request.features.items) features[] = {
-        {wire_str("metadata.version"), 0, METADATA_VERSION_4_4_IV2},
+        {wire_str("metadata.version"), 0, METADATA_VERSION_MAX},
         {wire_str("eligible.leader.replicas.version"), 0, 1},
         {wire_str(BARNABAS_FEATURE), 0, BARNABAS_LEVEL_LATEST}};
     dirs[id][0] = uuid_from_number(900 + (uint64_t)id);
