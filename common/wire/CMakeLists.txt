@@ -4,8 +4,9 @@ list(TRANSFORM schemas REPLACE "^.*/(.*)\\.msg$" "${generated}/messages/\\1.h" O
 add_custom_command(
   OUTPUT ${generated}/messages.c
   BYPRODUCTS ${generated}/message_keys.h ${headers}
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated} ${schemas}
-  DEPENDS generate.py schema.py ${schemas}
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated}
+          ${CMAKE_CURRENT_SOURCE_DIR}/api_versions.txt ${schemas}
+  DEPENDS generate.py schema.py api_versions.txt ${schemas}
   COMMENT "Generating messages from schemas"
   VERBATIM)
 

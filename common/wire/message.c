@@ -71,7 +71,7 @@ int16_t wire_api_advertised_min(const struct wire_api *api)
 
 int16_t wire_api_advertised_max(const struct wire_api *api)
 {
-    return api->latest_unstable >= 0 ? (int16_t)(api->latest_unstable - 1) : api->request->max;
+    return api->request->max;
 }
 
 static struct wire_str get_client_id(struct wire_in *in)

@@ -90,7 +90,7 @@ class Message:
             raise SchemaError("unknown message kind '%s': expected one of %s" % (
                 self.kind, ', '.join(KINDS)))
         self.name = tokens.take('the name')
-        self.key, self.unstable, self.flexible, self.range = -1, False, NONE, None
+        self.key, self.flexible, self.range = -1, NONE, None
         self.kafka = pascal(self.name)
         self.structs = {}  # maps the name of each nested struct to its list of fields
         self.fields = []
@@ -102,8 +102,6 @@ class Message:
                 self.flexible = versions(tokens.take('the flexible versions'))
             elif word == 'key':
                 self.key = int(tokens.take('the key'))
-            elif word == 'unstable':
-                self.unstable = True
             elif word == 'kafka':
                 self.kafka = tokens.take("Kafka's name")
             else:
@@ -203,3 +201,23 @@ def parse(path):
     for message in reader.messages:
         message.check()
     return reader.messages
+
+
+def implemented_versions(path, messages):
+    """Reads api_versions.txt, and returns {message name: (first, last)} for every request and response among `messages`."""
+    described = {m.name: m.range for m in messages if m.kind in ('request', 'response')}
+    found = {}
+    with open(path, encoding='utf-8') as file:
+        rows = [line.split('#', 1)[0].split() for line in file]
+    for api, *rest in filter(None, rows):
+        first, last = versions(' '.join(rest))
+        for name in api + '_request', api + '_response':
+            low, high = described.get(name, NONE)
+            if name in found:
+                raise SchemaError('%s: %s has two rows' % (path, api))
+            if not low <= first <= last <= high:
+                raise SchemaError('%s: no schema describes versions %s of %s' % (path, rest[0], name))
+            found[name] = (first, last)
+    if missing := sorted(described.keys() - found.keys()):
+        raise SchemaError('%s: add a row for the API of %s' % (path, missing[0]))
+    return found

@@ -115,6 +115,7 @@ struct wire_message; /* the schema of a message, such as wire_fetch_request */
 struct wire_struct;  /* the schema of a nested struct */
 
 const char *wire_message_name(const struct wire_message *m); /* e.g. "fetch_request" */
+/* For a request or a response, these return the range in api_versions.txt, not the schema's. */
 int16_t wire_message_min(const struct wire_message *m);
 int16_t wire_message_max(const struct wire_message *m);
 bool wire_message_flexible(const struct wire_message *m, int16_t version);
@@ -160,7 +161,6 @@ struct wire_api {
     const char *name; /* Kafka's name for the API, such as "Metadata" */
     const struct wire_message *request;
     const struct wire_message *response;
-    int16_t latest_unstable; /* an unstable version that is not advertised, or -1 */
 };
 
 /* These return the version range for ApiVersions responses. For Produce, the advertised minimum is

@@ -6,6 +6,7 @@
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/produce.h"
 #include "tests/support/test_main.h"
@@ -239,6 +240,35 @@ static void test_unknown_api_and_version(void **state)
     one_broker_free(b);
 }
 
+/* The schema of InitProducerId describes version 6, but its row in api_versions.txt ends at 5.
+ * Kafka 4.4.0 closes the connection too. */
+static void test_version_that_only_the_schema_has(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(7, NULL);
+    for (int16_t version = 5; version <= 6; version++) {
+        WIRE_MESSAGE(init_producer_id_request, request);
+        LOCAL_WIRE_OUT(out);
+        wire_put_i32(&out, 0);
+        wire_put_request_header(
+            &out, &(struct wire_request_header){WIRE_INIT_PRODUCER_ID, version, 7, wire_str("x")});
+        assert_int_equal(wire_encode(&wire_init_producer_id_request, 5, &request, &out), ERR_NONE);
+        if (version == 6) {
+            wire_put_i16(&out, 0); /* Two more booleans, which are 0 like the count of tags. */
+        }
+        wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
+        struct raw_conn *c = raw_conn_new(b);
+        struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
+        struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
+        env_send(sim_node_env(b->client), c->conn, &piece, 1);
+        buf_unref(buf);
+        one_broker_run(b, 100);
+        assert_int_equal(c->closed, version == 6);
+        raw_conn_free(c);
+    }
+    one_broker_free(b);
+}
+
 /* The broker shuts down cleanly while a fetch is delayed. */
 static void test_stop_with_delayed_fetch(void **state)
 {
@@ -264,6 +294,7 @@ TEST_MAIN()
         cmocka_unit_test(test_auto_create),
         cmocka_unit_test(test_describe_configs),
         cmocka_unit_test(test_unknown_api_and_version),
+        cmocka_unit_test(test_version_that_only_the_schema_has),
         cmocka_unit_test(test_describe_log_dirs),
         cmocka_unit_test(test_produce),
         cmocka_unit_test(test_stop_with_delayed_fetch),

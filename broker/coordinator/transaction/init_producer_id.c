@@ -119,8 +119,6 @@ void txn_init_producer_id(struct transactions *service, struct coordinator_call 
         error = KAFKA_INVALID_REQUEST;
     } else if (request->transactional_id.size < 0) {
         error = assign_new_id(service, call->response);
-    } else if (request->enable2_pc || request->keep_prepared_txn) {
-        error = KAFKA_UNSUPPORTED_VERSION;
     } else if (request->transaction_timeout_ms <= 0 ||
                request->transaction_timeout_ms > service->config.max_timeout_ms) {
         error = KAFKA_INVALID_TRANSACTION_TIMEOUT;

@@ -1,4 +1,4 @@
-request init_producer_id_request versions 0-6 flexible 2- key 22 unstable
+request init_producer_id_request versions 0-6 flexible 2- key 22
   transactional_id string 0- null 0-
   transaction_timeout_ms int32 0-
   producer_id int64 3- default -1

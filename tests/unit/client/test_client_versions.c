@@ -5,6 +5,7 @@
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/messages/metadata.h"
 #include "tests/support/test_main.h"
@@ -154,6 +155,7 @@ static void a_request_goes_at_the_highest_common_version(void **state)
         client_request_of(WIRE_METADATA, &body, TIMEOUT_MS, record_completion, &t);
     fake_versions_set(&r->versions, WIRE_METADATA, 0, 9);
     fake_versions_set(&r->versions, WIRE_DESCRIBE_CLUSTER, 0, 100);
+    fake_versions_set(&r->versions, WIRE_INIT_PRODUCER_ID, 0, 6);
     conn_handshake(r);
     assert_int_equal(sent_version(r, &q, WIRE_METADATA), 9); /* capped by the broker's range */
     q.max_version = 5;
@@ -165,6 +167,10 @@ static void a_request_goes_at_the_highest_common_version(void **state)
     /* The client must use the newest version that it supports. */
     assert_int_equal(sent_version(r, &d, WIRE_DESCRIBE_CLUSTER),
                      wire_message_max(&wire_describe_cluster_request));
+    /* The schema describes version 6, but api_versions.txt does not list it. */
+    WIRE_MESSAGE(init_producer_id_request, init);
+    d = client_request_of(WIRE_INIT_PRODUCER_ID, &init, TIMEOUT_MS, record_completion, &t);
+    assert_int_equal(sent_version(r, &d, WIRE_INIT_PRODUCER_ID), 5);
     assert_int_equal(t.count, 0);
 }
 

@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 """Tests of the schema parser and its error messages."""
 import os
+import subprocess
+import sys
 import tempfile
 import unittest
+from pathlib import Path
 
 from common.wire import schema
 
@@ -26,10 +29,10 @@ class SchemaParserTest(unittest.TestCase):
         self.assertIn(message, str(caught.exception))
 
     def test_a_message(self):
-        m = self.parse('# words\n\n' + HEAD.replace('key', 'unstable key') +
+        m = self.parse('# words\n\n' + HEAD +
                        '  throttle_time_ms int32 1- default -1 ignorable # more words\n')[0]
-        self.assertEqual((m.kind, m.name, m.kafka, m.key, m.unstable),
-                         ('request', 'a_request', 'ARequest', 9, True))
+        self.assertEqual((m.kind, m.name, m.kafka, m.key),
+                         ('request', 'a_request', 'ARequest', 9))
         self.assertEqual((m.range, m.flexible), ((0, 3), (2, schema.LAST)))
         f = m.fields[0]
         self.assertEqual((f.kafka, f.type, f.range, f.default, f.ignorable, f.null, f.tag),
@@ -66,6 +69,28 @@ class SchemaParserTest(unittest.TestCase):
                 (HEAD + '  x p 0-\n    y p 0-\n', 0, 'contains itself')):
             with self.subTest(text=text):
                 self.assert_rejected(text, line, message)
+
+
+class ApiVersionsTest(unittest.TestCase):
+    def generate(self, rows):
+        """Returns the generated tables, or the error, for an API whose schema has versions 0 to 3."""
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, 'rows').write_text(rows)
+            Path(folder, 'a.msg').write_text(HEAD + '  x []int32 3-\n' + HEAD.replace('request', 'response'))
+            done = subprocess.run([sys.executable, Path(schema.__file__).with_name('generate.py'), '.', 'rows', 'a.msg'],
+                                  cwd=folder, capture_output=True, text=True)
+            return done.stderr if done.returncode else Path(folder, 'messages.c').read_text()
+
+    def test_the_row_limits_the_versions(self):
+        tables = self.generate('# words\n\na 1-2  # words\n')
+        self.assertIn('{"a_request", 1, 2,', tables)
+        self.assertIn('{"a_response", 1, 2,', tables)
+
+    def test_wrong_rows(self):
+        for rows, message in (('', 'add a row'), ('a 0-4', 'no schema'), ('a 0-', 'no schema'), ('a 0\nb 0', 'no schema'),
+                              ('a 0\na 1', 'two rows'), ('a', 'not a version range')):
+            with self.subTest(rows=rows):
+                self.assertIn(message, self.generate(rows))
 
 
 if __name__ == '__main__':
