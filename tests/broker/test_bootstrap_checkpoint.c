@@ -166,8 +166,8 @@ static void expect_rejected(const void *file, size_t size, const char *message)
 static void test_invalid_checkpoint_is_rejected(void **state)
 {
     (void)state;
-    struct bytes file = build_checkpoint("metadata.version", 34);
-    expect_rejected(file.data, file.size, "metadata.version=34");
+    struct bytes file = build_checkpoint("metadata.version", 999);
+    expect_rejected(file.data, file.size, "metadata.version=999");
     bytes_free(&file);
     file = build_checkpoint("metadata.version", 16);
     expect_rejected(file.data, file.size, "metadata.version=16");

@@ -14,8 +14,8 @@ unit_tests(console_action_tests TESTS ${actions}
     ../../console/driver/simulated_clock.c
   USES ${console} LINKS ${FAKE_ADMIN_CLIENT} PkgConfig::JANSSON)
 
-# This test also links the controller, which has some function names in common with the console.
-unit_tests(test_console_migration_rules TESTS test_console_migration_rules USES console_migration controller config)
+# This test also links the broker's settings.
+unit_tests(test_console_migration_rules TESTS test_console_migration_rules USES console_migration config)
 
 unit_tests(console_tests SOURCES screen_fixture.c cluster_snapshot_fixture.c USES ${console} console_mock
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/config/broker_config.h"
-#include "broker/controller/controller.h"
+#include "common/wire/features.h"
 #include "common/wire/messages/describe_configs.h"
 #include "console/migration/rules.h"
 #include "tests/support/broker_settings.h"

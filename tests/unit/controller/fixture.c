@@ -182,7 +182,7 @@ void fixture_call_free(struct fixture_call *call)
     arena_free(&call->arena);
 }
 
-static const struct broker_release current_release = {4, 7, 33, true};
+static const struct broker_release current_release = {4, 7, METADATA_VERSION_MAX, true};
 
 static int16_t register_broker(struct fixture *fixture, const struct broker_release *release,
                                int32_t id, const char *rack, uint64_t incarnation,

@@ -168,7 +168,7 @@ static void restart_with_different_listeners_waits(void **state)
         request.listeners.items = listeners;
         request.listeners.count = endpoints[i].count;
         __typeof__(request.features.items[0]) features[] = {
-            {wire_str("metadata.version"), 7, 33},
+            {wire_str("metadata.version"), 7, METADATA_VERSION_MAX},
             {wire_str("eligible.leader.replicas.version"), 0, 1}};
         request.features.items = features;
         request.features.count = 2;

@@ -214,7 +214,7 @@ static void send_registration(struct chaos *c)
     ALLOC_ITEMS(r->features, 2);
     r->features.items[0].name = wire_str("metadata.version");
     r->features.items[0].min_supported_version = 7;
-    r->features.items[0].max_supported_version = 33;
+    r->features.items[0].max_supported_version = METADATA_VERSION_MAX;
     r->features.items[1].name = wire_str("eligible.leader.replicas.version");
     r->features.items[1].max_supported_version = 1;
     ALLOC_ITEMS(r->log_dirs, 1 + random_below(c, 3));

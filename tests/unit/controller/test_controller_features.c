@@ -57,7 +57,7 @@ static void upgrades_and_lossless_downgrades_succeed(void **state)
     (void)state;
     struct fixture fixture;
     fixture_start_at(&fixture, 20);
-    fixture_add_broker(&fixture, 1, NULL); /* The broker supports metadata.version 7 to 33. */
+    fixture_add_broker(&fixture, 1, NULL); /* The broker supports every metadata.version. */
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP, .validate_only = true), 0);
     assert_int_equal(level(&fixture, "metadata.version"), 20);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 29, .type = UP), 0);
@@ -143,7 +143,8 @@ static void unsupported_levels_are_rejected(void **state)
     struct fixture fixture;
     fixture_start_at(&fixture, 20);
     struct record_list records = {0};
-    assert_int_equal(UPDATE_FEATURE(&fixture, .to = 34, .type = UP), KAFKA_INVALID_UPDATE_VERSION);
+    assert_int_equal(UPDATE_FEATURE(&fixture, .to = METADATA_VERSION_MAX + 1, .type = UP),
+                     KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 16, .type = DOWN),
                      KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 0, .type = DOWN), KAFKA_INVALID_UPDATE_VERSION);
@@ -189,7 +190,8 @@ static void open_transaction_is_aborted_on_activation(void **state)
         controller_activate(fixture.controller, ++fixture.epoch);
         fixture_commit(&fixture);
         assert_false(image_in_transaction(controller_committed_image(fixture.controller)));
-        assert_int_equal(level(&fixture, "metadata.version"), bootstrapped ? 25 : 33);
+        assert_int_equal(level(&fixture, "metadata.version"),
+                         bootstrapped ? 25 : METADATA_VERSION_MAX);
         fixture_add_broker(&fixture, 1, NULL);
         assert_int_equal(fixture_create_topic(&fixture, "a", 1, 1), 0);
         fixture_stop(&fixture);

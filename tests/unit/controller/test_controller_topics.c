@@ -19,7 +19,8 @@ static void a_new_cluster_gets_its_bootstrap_records(void **state)
     fixture_start(&fixture, NULL, true);
     assert_int_equal(fixture.count, 1);
     assert_int_equal(fixture.batches[0].records, 8);
-    assert_int_equal(image_feature_level(image_of(&fixture), "metadata.version"), 33);
+    assert_int_equal(image_feature_level(image_of(&fixture), "metadata.version"),
+                     METADATA_VERSION_MAX);
     assert_int_equal(image_feature_level(image_of(&fixture), "eligible.leader.replicas.version"),
                      1);
     assert_string_equal(

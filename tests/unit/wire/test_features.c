@@ -1,4 +1,9 @@
 /* The table of feature levels. tests/interop/compare_release compares its rows with Kafka's. */
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
 #include "common/wire/features.h"
 #include "tests/support/test_main.h"
 
