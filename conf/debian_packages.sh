@@ -15,7 +15,7 @@ PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils o
     curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1 python3-pytest python3-pytest-xdist python3-pytest-timeout'
 # Additional packages for tests/run.sh --ci and --all, and for tests/long.sh.
 PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 lld-14 systemd systemd-container debootstrap lintian
-    ccache python3-pip zsh'
+    clang-tools-14 ccache python3-pip zsh'
 if grep -qsx UBUNTU_CODENAME=jammy /etc/os-release; then
     PACKAGES_DEMO=kafkacat${PACKAGES_DEMO#kcat} PACKAGES_TEST=kafkacat${PACKAGES_TEST#kcat}
     PATH=$PATH:$PWD/conf/demo/ubuntu-22.04

@@ -388,7 +388,7 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
 #define ADD_OFFSETS(commit, arena, request, response)                                              \
     ALLOC_ITEMS(arena, (response)->topics, (request)->topics.count);                               \
     for (int32_t i = 0; i < (request)->topics.count; i++) {                                        \
-        __typeof__((request)->topics.items) in = &(request)->topics.items[i];                      \
+        const __typeof__(*(request)->topics.items) *in = &(request)->topics.items[i];              \
         __typeof__((response)->topics.items) out = &(response)->topics.items[i];                   \
         const struct image_topic *topic = find_topic(commit, in->name, &in->topic_id);             \
         out->name = in->name;                                                                      \

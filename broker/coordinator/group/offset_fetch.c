@@ -141,7 +141,7 @@ static struct requested_topic requested_topic_at(struct coordinator_call *call, 
         return (struct requested_topic){in->name, uuid_zero(), in->partition_indexes.items,
                                         in->partition_indexes.count, KAFKA_NONE};
     }
-    __typeof__(request->groups.items->topics.items) in =
+    const __typeof__(*request->groups.items->topics.items) *in =
         &request->groups.items[fetch->loop.index].topics.items[index];
     struct requested_topic topic = {in->name, in->topic_id, in->partition_indexes.items,
                                     in->partition_indexes.count, KAFKA_NONE};
