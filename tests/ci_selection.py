@@ -59,7 +59,7 @@ TESTS_BY_SOURCE = {
     'common/sasl': 'integration/sasl differential/sasl secure_connection',
     'common/secrets': 'bundle',
     'common/tls_config': 'tls jks',
-    'common/wire': 'responses message_schemas',
+    'common/wire': 'responses kafka_tables',
     'conf': 'demo systemd prometheus',
     'console/actions': 'admin_commands consequences replica_consequences connector_actions evacuate_broker change_journal topic_copy',
     'console/app': 'command_line kafka_files bundle',

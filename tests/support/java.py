@@ -23,11 +23,11 @@ def compiled(folder, jars=None):
     return str(downloads.cached('classes', [jars, *sources], fill))
 
 
-def java(*arguments, options=JVM_OPTIONS, class_path=(), log_level='info'):
-    """Returns the command line of a JVM with Kafka's jars, followed by the entries of `class_path`."""
+def java(*arguments, options=JVM_OPTIONS, class_path=(), log_level='info', jars=None):
+    """Returns the command line of a JVM with `jars` (default: Kafka's), followed by the entries of `class_path`."""
     downloads.need('java')
     return ['java', *options, '-Dorg.slf4j.simpleLogger.defaultLogLevel=' + log_level,
-            '-cp', ':'.join([downloads.kafka_jars() + '/*', *map(str, class_path)]), *map(str, arguments)]
+            '-cp', ':'.join([(jars or downloads.kafka_jars()) + '/*', *map(str, class_path)]), *map(str, arguments)]
 
 
 def java_client(*arguments, log_level='off'):

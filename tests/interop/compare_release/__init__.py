@@ -1,0 +1,1 @@
+"""Compares Barnabas with a release of Apache Kafka. See __main__.py."""
