@@ -1,8 +1,6 @@
 #include "broker/metadata/release_level.h"
 
-/* The first release had no private feature. Its range of metadata.version tells it from Apache
- * Kafka, which up to the same maximum (4.4-IV2) also supports the levels from 7 on. */
-enum { FIRST_RELEASE_MIN_LEVEL = 17, FIRST_RELEASE_MAX_LEVEL = 33 };
+#include "common/wire/features.h"
 
 int release_level_of(const struct image_feature_range *features, int32_t count)
 {
@@ -16,8 +14,10 @@ bool release_level_is_obsolete(const struct image_feature_range *features, int32
     if (level > 0) {
         return level < BARNABAS_LEVEL_OLDEST;
     }
+    /* The first release had no private feature. Its range of metadata.version tells it from Apache
+     * Kafka, which up to the same maximum also supports the levels from 7 on. */
     return ARRAY_ANY(feature, features, count,
                      strcmp(feature->name, "metadata.version") == 0 &&
-                         feature->min == FIRST_RELEASE_MIN_LEVEL &&
-                         feature->max <= FIRST_RELEASE_MAX_LEVEL);
+                         feature->min == METADATA_VERSION_3_7_IV2 &&
+                         feature->max <= METADATA_VERSION_4_4_IV2);
 }
