@@ -210,7 +210,7 @@ void quorum_handle_begin_epoch(struct quorum *quorum, struct quorum_pending *pen
 }
 
 /* Returns this node's rank among the resigning leader's preferred successors. An unlisted node
- * ranks last. */
+ * ranks last, and so does one whose disk is not the one that the leader ranked. */
 static int32_t successor_rank(const struct quorum *quorum, int16_t version,
                               const struct end_quorum_epoch_request_partition *partition)
 {
@@ -219,7 +219,10 @@ static int32_t successor_rank(const struct quorum *quorum, int16_t version,
     for (int32_t i = 0; i < count; i++) {
         int32_t id = version >= 1 ? partition->preferred_candidates.items[i].candidate_id
                                   : partition->preferred_successors.items[i];
-        if (id == quorum->config.node_id) {
+        struct uuid directory_id =
+            version >= 1 ? partition->preferred_candidates.items[i].candidate_directory_id
+                         : uuid_zero();
+        if (id >= 0 && is_local_voter_key(quorum, id, directory_id)) {
             return i;
         }
     }
