@@ -18,25 +18,23 @@ enum {
 void migration_check_feature(struct migration_report *report, const char *name, int level)
 {
     struct feature supported = feature_find(wire_str(name));
-    int min = supported.min;
-    int max = supported.max;
-    if (level >= min && level <= max) {
+    if (level >= supported.min && level <= supported.max) {
         return;
     }
     struct arena *a = &report->arena;
     const char *remedy =
-        max == 0 ? arena_printf(a,
-                                "Stop the clients that use it, and run `barnabas cluster "
-                                "downgrade-feature %s=0`.",
-                                name)
-        : level < min
+        supported.max == 0 ? arena_printf(a,
+                                          "Stop the clients that use it, and run `barnabas cluster "
+                                          "downgrade-feature %s=0`.",
+                                          name)
+        : level < supported.min
             ? arena_printf(a, "Upgrade Kafka, and run `barnabas cluster upgrade-feature %s=%d`.",
-                           name, min)
+                           name, supported.min)
             : arena_printf(
                   a,
                   "Run `barnabas cluster downgrade-feature %s=%d`. If Kafka rejects that, copy "
                   "the topics to a new cluster.",
-                  name, max);
+                  name, supported.max);
     migration_report_add(report, MIGRATION_BLOCKER, "cluster", remedy,
                          "The feature level %s=%d is not supported.", name, level);
 }
