@@ -3,7 +3,7 @@
  * request, then an invalid value, then a missing topic. */
 #include "broker/config/login_settings.h"
 #include "broker/config/resource_config.h"
-#include "broker/controller/backup_rows.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/controller/topics/capacity.h"
 #include "broker/controller/group_config_limit.h"

@@ -14,7 +14,7 @@
 #include "broker/controller/brokers/disk_usage.h"
 #include "broker/controller/brokers/evidence.h"
 #include "broker/env/audit.h"
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"

@@ -1,7 +1,7 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
 #include "broker/controller/topics/adopt_topic.h"
 #include "broker/controller/brokers/broker_failover.h"
-#include "broker/controller/backup_rows.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/security/policies.h"

@@ -15,7 +15,7 @@
 #include "broker/forwarding/envelope.h"
 #include "broker/forwarding/node_config_check.h"
 #include "broker/forwarding/relay.h"
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/kafka_error.h"

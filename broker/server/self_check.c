@@ -14,7 +14,7 @@
 #include "broker/security/own_login.h"
 #include "broker/server/bootstrap_check.h"
 #include "broker/server/hung_disks.h"
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"

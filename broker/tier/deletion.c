@@ -12,7 +12,7 @@
  * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
 #include "broker/log/log.h"
 #include "broker/metrics/counters.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 #include "common/base/quantity.h"
 
 /* How long a fenced broker is assumed to be paused, and able to continue an upload. */

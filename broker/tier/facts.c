@@ -2,7 +2,7 @@
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/min_isr.h"
 #include "broker/metadata/restores.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 
 static int64_t inherited_mapped_offset(const struct tiered_partition *partition)
 {

@@ -1,6 +1,6 @@
 /* The table of tiered partitions, and the operations on one that every other file may use. */
 #include "broker/log/log.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 
 _Static_assert(sizeof(struct tiered_key) == sizeof(struct uuid) + sizeof(int32_t),
                "a hash key must have no padding");

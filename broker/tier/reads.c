@@ -2,7 +2,7 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 
 static struct remote_reader_limits get_limits(const struct tier *tier)
 {

@@ -9,7 +9,7 @@
  * a failure, a crash or a leader change has interrupted is simply found again. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/restores.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 
 void tiered_partition_free(struct tiered_partition *partition)
 {

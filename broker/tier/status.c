@@ -1,5 +1,5 @@
 /* What a partition reports about its remote segments and its failures. */
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 
 enum { BACKLOG_WARNING_MS = 600000 };
 

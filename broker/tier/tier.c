@@ -11,7 +11,7 @@
 #include "broker/metadata/release_level.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
 
 enum {

@@ -3,7 +3,7 @@
 
 #include "broker/env/worker_task.h"
 #include "broker/log/trim/tiering.h"
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/plan/plan.h"
@@ -351,7 +351,7 @@ bool upload_is_running(const struct tiered_partition *partition, const struct uu
 void upload_dispatch(struct tier *tier);
 
 /* references.c */
-/* These return a topic's effective settings; see metadata/backups.h. The first may run on any
+/* These return a topic's effective settings; see metadata/remote_data.h. The first may run on any
  * thread. */
 int64_t tier_backup_target_ms(const struct tier *tier, const struct image_configs *configs);
 int64_t tier_history_ms(const struct tier *tier, const struct image_configs *configs);

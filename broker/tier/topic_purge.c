@@ -8,7 +8,7 @@
  * the metadata after the listing, and deletes the listed objects if there are still no segments. If
  * the store forbids listing, the metadata is the only evidence. */
 #include "broker/log/lifecycle/purge_pass.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
 
 enum { KEYS_MAX_BYTES = 4 << 20 }; /* A later pass finds the other objects. */

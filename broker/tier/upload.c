@@ -16,7 +16,7 @@
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 
 enum { REBUILD_PAUSE_MS = 10000 };
 

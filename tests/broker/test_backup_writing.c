@@ -4,7 +4,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_client_quotas.h"
 #include "common/wire/messages/backup_description.h"

@@ -2,9 +2,9 @@
  * a key and an object, each after a 16-bit size. The objects get a correct CRC.
  *
  * Every response must be encodable, explain its error, and advance the cursor. */
-#include "broker/tier/format/backup_catalog.h"
-#include "broker/tier/format/backup_objects.h"
-#include "broker/tier/format/backup_settings.h"
+#include "broker/backup/format/backup_catalog.h"
+#include "broker/backup/format/backup_objects.h"
+#include "broker/backup/format/backup_settings.h"
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"

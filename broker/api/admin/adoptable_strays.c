@@ -3,7 +3,7 @@
 #include "broker/api/handlers.h"
 #include "broker/log/read/inspect_stray.h"
 #include "broker/log/set_aside/held_logs.h"
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/manager/held_replicas.h"

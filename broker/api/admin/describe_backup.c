@@ -1,6 +1,6 @@
 /* DescribeBackup, a private API, lists what a key prefix of the object store can restore. */
 #include "broker/api/handlers.h"
-#include "broker/tier/catalog.h"
+#include "broker/backup/catalog.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_backup.h"
 

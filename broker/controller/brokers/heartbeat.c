@@ -6,7 +6,7 @@
  * hangs while it also leads partitions. */
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/controller/brokers/cordons.h"
-#include "broker/controller/backup_rows.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/topics/final_uploads.h"
 #include "broker/controller/healing/healing.h"

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/regex/regex.h"

@@ -15,7 +15,7 @@
  * - A node's memory fills up. A principal that deletes more loses its oldest (held_memory.h). */
 #include "broker/controller/topics/deleted_topics.h"
 
-#include "broker/controller/backup_rows.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/topics/capacity.h"
 #include "broker/controller/topics/final_uploads.h"
 #include "broker/controller/topics/held_memory.h"

@@ -11,7 +11,7 @@
  *   no request of the active controller needs it. */
 #include "broker/controller/topics/final_uploads.h"
 
-#include "broker/controller/backup_rows.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/messages/broker_heartbeat.h"

@@ -7,7 +7,7 @@
  * place, so that a removed broker or disk that returns still erases its copy. */
 #include "broker/controller/topics/topic_purges.h"
 
-#include "broker/controller/backup_rows.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/release_level.h"
 #include "broker/metadata/restores.h"

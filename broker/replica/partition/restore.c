@@ -3,7 +3,7 @@
 #include "broker/metadata/restores.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/partition/leader_recovery.h"
-#include "broker/tier/restore/restore.h"
+#include "broker/backup/restore/restore.h"
 
 static void on_restored_log_changed(void *ctx, bool is_complete)
 {

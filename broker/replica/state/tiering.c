@@ -1,5 +1,5 @@
 /* Connects the online replicas of tiered topics to the tier module (KIP-405). */
-#include "broker/metadata/backups.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/replica/replica_internal.h"
 
 const char replica_tiering_disabled_message[] =

@@ -6,7 +6,7 @@
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
-#include "broker/tier/format/backup_history.h"
+#include "broker/backup/format/backup_history.h"
 #include "broker/tier/metadata/remote_metadata.h"
 #include "broker/tier/plan/mode.h"
 #include "broker/tier/tier.h"

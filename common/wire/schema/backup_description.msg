@@ -1,4 +1,4 @@
-# The objects from which a cluster can be restored. See broker/tier/format/backup_objects.h.
+# The objects from which a cluster can be restored. See broker/backup/format/backup_objects.h.
 # Times are Unix times. An offset named "end" is exclusive unless its comment says otherwise.
 
 # Precedes each of the other messages, and repeats the object's key.
@@ -127,7 +127,7 @@ data backup_cluster versions 0 flexible 0- key 20002
       partition int32 0-
       offset int64 0-
       metadata string 0-
-    owner_id int64 0- tag 10010 0-  # See broker/tier/saved_groups.h.
+    owner_id int64 0- tag 10010 0-  # See broker/backup/saved_groups.h.
     is_outdated bool 0- tag 10011 0-  # The offsets are older than the ranges' start offsets.
   acls []acl 0-
     resource_type int8 0-
@@ -159,7 +159,7 @@ data backup_cluster versions 0 flexible 0- key 20002
     topic_id uuid 0-
     partition_count int32 0-
     deleted_ms int64 0-
-  # See broker/tier/format/backup_checkpoints.h. The id is positive, and rises when the content changes.
+  # See broker/backup/format/backup_checkpoints.h. The id is positive, and rises when the content changes.
   checkpoint_id int64 0- tag 10050 0-
   changed_ms int64 0- tag 10051 0-  # The time of the first description with this id.
   ranges []range 0- tag 10052 0-  # Of the backed-up partitions, by topic id and partition.
@@ -180,7 +180,7 @@ data backup_owner versions 0 flexible 0- key 20003
   generation int64 0-
   time_ms int64 0-
 
-# An encrypted description. See broker/tier/format/backup_envelope.h.
+# An encrypted description. See broker/backup/format/backup_envelope.h.
 data backup_envelope versions 0 flexible 0- key 20030
   key_pair_id string 0-
   wrapped_key bytes 0-  # The data key, under that key pair.

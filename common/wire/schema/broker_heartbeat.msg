@@ -52,7 +52,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     partitions []uploaded_partition 0-  # those that the broker leads, and whose backup has the whole log
       partition int32 0-
       leader_epoch int32 0-
-  unknown_backups []unknown_backup 0- tag 10490 0- ignorable  # topics that only the store has; see tier/backup_timeline.c
+  unknown_backups []unknown_backup 0- tag 10490 0- ignorable  # topics that only the store has; see backup/divergence.c
     topic_id uuid 0-
     name string 0-
     partition_count int32 0-

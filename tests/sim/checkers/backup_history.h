@@ -7,7 +7,7 @@
  *   - After the last fault, the descriptions catch up with the logs and the groups. */
 #pragma once
 
-#include "broker/tier/format/backup_objects.h"
+#include "broker/backup/format/backup_objects.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/backup_description.h"
 #include "tests/sim/simulation.h"

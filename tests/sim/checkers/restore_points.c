@@ -3,7 +3,7 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/backup.h"
+#include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/stored_points.h"

@@ -3,7 +3,7 @@
  * it has all such records, with their transactions' outcomes. */
 #pragma once
 
-#include "broker/tier/format/backup_checkpoints.h"
+#include "broker/backup/format/backup_checkpoints.h"
 
 struct known_topic;
 struct restore_plan;

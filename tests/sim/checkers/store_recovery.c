@@ -2,7 +2,7 @@
 
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/restore/restore_internal.h"
+#include "broker/backup/restore/restore_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/workloads/tiering.h"

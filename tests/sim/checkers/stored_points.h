@@ -3,7 +3,7 @@
  * its objects, because faults/object_damage.c has its own checks. */
 #pragma once
 
-#include "broker/tier/format/backup_objects.h"
+#include "broker/backup/format/backup_objects.h"
 #include "tests/sim/env/sim_object_store.h"
 
 struct simulation;

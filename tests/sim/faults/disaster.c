@@ -3,7 +3,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
-#include "broker/tier/format/backup_points.h"
+#include "broker/backup/format/backup_points.h"
 #include "broker/tier/format/remote_objects.h"
 #include <stdio.h>
 #include <string.h>

@@ -5,7 +5,7 @@
  * Happy path: the live replicas report their logs, and the most complete one is chosen. barnabasd's
  * controller makes the same choice, but Apache Kafka elects the first live
  * replica. So the chosen replica is the first in the assignment while the election lasts. If the
- * object store has a better copy, the elected broker loads it (broker/tier/plan/comparison.c).
+ * object store has a better copy, the elected broker loads it (broker/backup/restore/comparison.c).
  *
  * Failure modes: a partition is skipped if its logs cannot be compared or the choice cannot be
  * enforced. If the controller elects another replica, the outcome says so and counts that loss. */

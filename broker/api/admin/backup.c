@@ -1,0 +1,111 @@
+/* The private APIs RestoreTopic, ClaimPrefix and DescribeRestores. */
+#include "broker/api/handlers.h"
+#include "broker/env/audit.h"
+#include "broker/metadata/restores.h"
+#include "broker/metadata/stored_tables.h"
+#include "broker/backup/restore/restore.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/claim_prefix.h"
+#include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/restore_topic.h"
+#include "common/wire/reflection.h"
+
+static void on_restore_request_done(void *ctx, const void *response, const char *change)
+{
+    struct request *request = ctx;
+    const struct restore_topic_response *restore = response;
+    const struct claim_prefix_response *claim = response;
+    if (change != NULL) {
+        bool is_claim = request->header.api_key == WIRE_CLAIM_PREFIX;
+        struct audit_batch audit = {0};
+        audit_add(&audit, api_requester(request), "%s", change);
+        audit_write(request->api->env, &audit,
+                    (is_claim ? claim->error_code : restore->error_code) == KAFKA_NONE);
+    }
+    request_respond(request, response);
+}
+
+static void cancel_restore_request(struct request *request)
+{
+    restore_request_cancel(request->state);
+}
+
+void api_restore_or_claim(struct request *request)
+{
+    struct tier *tier = request->api->tier;
+    const void *body = request->header.api_key == WIRE_RESTORE_TOPIC ? request->body : NULL;
+    request->state =
+        tier != NULL ? restore_request_start(tier, body, on_restore_request_done, request) : NULL;
+    if (request->state != NULL) {
+        request->cancel = cancel_restore_request;
+        request->must_finish = true;
+    } else if (tier != NULL) {
+        api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                          "the broker is busy with other restores; try again");
+    } else {
+        api_respond_error(request, KAFKA_INVALID_REQUEST, API_NO_OBJECT_STORE_MESSAGE);
+    }
+}
+
+/* Replaces the request's body, because a worker sees nothing else and cannot authorize. */
+struct restore_listing {
+    struct describe_restores_request body;
+    struct uuid *items;
+    size_t count;
+};
+
+static void list_restores(struct request *request, void *message)
+{
+    const struct restore_listing *listing = request->body;
+    struct describe_restores_response *response = message;
+    const struct image *image = request_image(request);
+    struct arena *arena = &request->arena;
+    struct wire_value topics =
+        wire_value_field(wire_value_of(&wire_describe_restores_response, 0, response), "topics");
+    FOR_EACH_ITEM(id, *listing) {
+        const restored_topic *topic = restores_get_topic(image, id, arena);
+        if (topic == NULL) {
+            continue;
+        }
+        struct describe_restores_response_topic *out = API_APPEND(request, response->topics);
+        *out = (struct describe_restores_response_topic){0};
+        ITEMS_NEW(arena, out->partitions, topic->partition_count);
+        struct wire_value entry = wire_value_item(topics, response->topics.count - 1);
+        wire_value_copy(entry, wire_value_view(&wire_stored_restore, 0, topic), arena);
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            restored_partition progress = restores_get_partition(image, id, i, arena);
+            wire_value_copy(wire_value_item(wire_value_field(entry, "partitions"), i),
+                            wire_value_view(&wire_stored_restore_progress, 0, &progress), arena);
+        }
+    }
+}
+
+/* The row and its messages also name the source. */
+static bool may_describe_restore(const struct request *request, const struct stored_row *row)
+{
+    LOCAL_ARENA(arena);
+    restored_topic topic;
+    return stored_row_read(row, &arena, &topic) &&
+           api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic.name) &&
+           api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic.source_name);
+}
+
+void api_describe_restores(struct request *request)
+{
+    const struct image *image = request_image(request);
+    struct restore_listing *listing = arena_alloc(&request->arena, sizeof *listing);
+    listing->body = *(const struct describe_restores_request *)request->body;
+    const struct uuid *wanted = &listing->body.topic_id;
+    bool sees_all = api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    ITEMS_RESERVE(&request->arena, *listing, stored_table_count(image, STORED_RESTORES));
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        if ((uuid_is_zero(wanted) || uuid_equal(&row->parts.topic_id, wanted)) &&
+            (sees_all || may_describe_restore(request, row))) {
+            listing->items[listing->count++] = row->parts.topic_id;
+        }
+    }
+    request->body = listing;
+    request_respond_from_image(request,
+                               stored_table_count(request->api->image, STORED_RESTORED_PARTITIONS),
+                               list_restores);
+}

@@ -1,0 +1,210 @@
+/* Private declarations of the part of the tier module that keeps the store restorable. The objects
+ * are described in format/backup_objects.h. */
+#pragma once
+
+#include "broker/backup/format/backup_objects.h"
+#include "broker/tier/tier_internal.h"
+#include "common/wire/messages/backup_description.h"
+
+/* The transactions that are open at an offset, by ascending producer id. */
+struct open_transactions {
+    struct backup_partition_transaction *items;
+    size_t count;
+    size_t capacity;
+    int64_t offset;
+    int64_t max_producer_id;
+};
+
+/* A leader's checks of the stored backup. Times are monotonic, unless they are those of a point. */
+struct description_check {
+    struct list node;   /* In tier->backup_checks.waiting. */
+    int64_t started_ms; /* Of the last check of either kind. */
+    int64_t
+        confirmed_ms; /* The same for the last one without a failure, or the start of the epoch. */
+    int64_t sequence; /* The cursor's at that time, or 0. */
+    int64_t complete_ms; /* The start of the last complete check that has ended, or -1. */
+    bool is_suspect;     /* A probe has not found its object, so a complete check is due. */
+    bool is_denied;      /* The store has refused the last check. */
+    bool is_encrypted;   /* The form in which the description was written. */
+    struct backoff backoff;
+    /* From the last complete check. See struct backup_scrub and struct backup_health. */
+    char *problem;
+    int64_t purge_before_ms;
+    int64_t read_archive_ms;
+    size_t listed_count;
+    int32_t unknown_objects;
+};
+
+/* A leader's knowledge of its partition's description, for one leader epoch. */
+struct description_state {
+    struct list node; /* In tier->descriptions.waiting. */
+    struct tiered_partition *partition;
+    int32_t leader_epoch;
+    struct backup_cursor cursor;
+    struct stamp_doubt doubt;
+    bool is_running;       /* A job uses the struct. */
+    bool is_retired;       /* The epoch has ended, the replica was detached, or a reload is due. */
+    bool is_to_be_deleted; /* The topic was deleted, or is no longer backed up. */
+    bool is_loaded;        /* `stored` has been read or written. */
+    bool is_written;       /* This leader has written `stored`. */
+    bool is_in_doubt;      /* The store may have a later version than `stored`. */
+    bool is_unlisted;      /* The store denied the read, as it may for a topic without a target. */
+    bool has_stale_memory; /* The store has shown that this leader was resumed from a snapshot. */
+    bool has_loss;         /* The log lacks records of `content`. */
+    /* `content` is from another history, which may have other records with the same offsets and
+     * leader epochs. The next write compares them. */
+    bool may_have_loss;
+    bool shares_last_epoch; /* The last leader epoch of that history began before the two parted. */
+    struct chain stored;    /* That of the newest point. */
+    /* The description as it was last read or written, with a partition count of 0 if there was
+     * none. It changes only when a job ends, so the running job may read it. */
+    struct backup_partition content;
+    struct arena content_arena;
+    struct history_segments
+        needed;             /* By the restore points. Its items are NULL until it is loaded. */
+    int64_t min_end_offset; /* No shorter chain may replace the stored one of a mirrored log. */
+    int64_t written_ms;
+    int64_t current_ms; /* When `stored` last had the log start offset, or the epoch began. */
+    struct open_transactions at_end;   /* At the end of the chain. */
+    struct open_transactions uploaded; /* At the end of the last uploaded segment. */
+    bool has_new_outcome;
+    struct retention_limits limits; /* At the last review. */
+    bool has_raised_limits;         /* The store must have them in case the cluster is reverted. */
+    /* The last copy that omitted damage below the log start offset, and its local segment's size.
+     */
+    struct uuid partial_upload_id;
+    int64_t partial_upload_bytes;
+    int64_t upload_offset; /* In the next segment of a mirrored log to copy, or -1. */
+    struct description_check check;
+    struct backoff backoff;
+};
+
+/* backup_description.c */
+/* Creates or ends partition->description, as the replica's role requires. */
+void description_update_role(struct tiered_partition *partition);
+/* Queues a write if the stored description is outdated. */
+void description_review(struct tiered_partition *partition);
+void description_dispatch(struct tier *tier);
+/* Frees the partition's description, if any, which no job may be using. */
+void description_free(struct tiered_partition *partition);
+/* Fills the zeroed `out` from the producer snapshot at `offset`. Any thread. */
+void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
+                                struct open_transactions *out);
+/* Reports an upload, and takes over the content of `open`, so that a write needs no download.
+ * `clean_offset` is the log's highest one when the export began. */
+void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
+                             int64_t clean_offset, const struct log_export *files,
+                             struct open_transactions *open);
+/* Deletes a partition's description, unless the store forbids listing. Jobs only. */
+enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
+                            struct err_text *text);
+
+/* backup_scrubber.c */
+/* Queues a check of the leader's backup if one is due. */
+void backup_scrubber_review(struct tiered_partition *partition);
+void backup_scrubber_dispatch(struct tier *tier);
+
+/* backup_target.c */
+/* Begins to note when the records of a newly attached replica arrive. */
+void backup_target_attach(struct tiered_partition *partition);
+/* Rolls the replica's log in time for its target, and notes when its records arrive. */
+void backup_target_review(struct tiered_partition *partition);
+
+/* backup_cluster.c */
+/* Starts writing the cluster's description, if that is due and up to this broker. */
+void cluster_description_review(struct tier *tier);
+void cluster_description_free(struct tier *tier);
+
+/* backup_ownership.c */
+/* Starts reading the owner object, if that is due. */
+void ownership_review(struct tier *tier);
+/* Returns true if this broker may write and delete objects. */
+bool ownership_permits(const struct tier *tier);
+
+/* backup_timeline.c */
+enum stamp_verdict {
+    STAMP_OWN,    /* The image has passed the record, as far as can be told. */
+    STAMP_AHEAD,  /* The image may only be behind; ask again later. */
+    STAMP_FOREIGN /* The cluster's metadata log does not have the record. */
+};
+
+#define STAMP_OF(description)                                                                      \
+    ((struct metadata_stamp){(description)->metadata_offset, (description)->metadata_epoch,        \
+                             (description)->epoch_checksum})
+
+/* The owner frees `items`. */
+struct lost_topics {
+    struct lost_topic {
+        struct uuid id;
+        char name[BACKUP_TOPIC_MAX_BYTES + 1];
+        int32_t partition_count;
+        struct metadata_stamp stamp; /* Of one of its partitions. */
+        bool needs_foreign_stamp; /* Nothing else suggests that this deleted topic was undeleted. */
+    } * items;
+    size_t count;
+    size_t capacity;
+};
+
+struct metadata_stamp timeline_own_stamp(const struct tier *tier);
+/* Judges a stamp that was read from the store. The caller passes the same `doubt` for each read of
+ * one description, and ends it before freeing it. */
+enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp,
+                                  struct stamp_doubt *doubt);
+void timeline_end_doubt(struct stamp_doubt *doubt);
+/* Returns false if an unrelated cluster with the same id has written the description. */
+bool timeline_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored);
+/* Gives the watch the cluster's description, or NULL if there is no intact one. `read_ms` is the
+ * monotonic time at which the read began. */
+void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
+                               int64_t read_ms);
+/* Judges the watched description again by the current image. */
+void timeline_review(struct tier *tier);
+/* Starts the watch again if a write has met a later writer, which may be a copy of the cluster. */
+void timeline_note_error(struct tier *tier, enum err error);
+/* Returns why the watch keeps this broker from writing. */
+struct tier_failure timeline_failure(const struct tier *tier);
+/* Sets *is_shared if the last batch of `foreign`, which must have a segment, is also in `own`.
+ * Downloads a segment of each; a damaged one shares nothing. Returns store errors. Jobs only. */
+enum err timeline_compare_end(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_partition *foreign,
+                              const struct backup_partition *own, bool *is_shared,
+                              struct err_text *text);
+/* Adds the topics that the store has and `image` may have lost, given the cluster's description,
+ * which is zeroed if there is none. Returns store errors. Jobs only. */
+enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
+                                   const struct image *image, const struct backup_cluster *stored,
+                                   struct lost_topics *out, struct err_text *text);
+/* Reduces the result of that search to at most 500 topics that the metadata has lost. `own` is the
+ * cluster's description, or NULL if that is foreign. Returns false if the image may be behind, and
+ * the search must be repeated with the same `doubt`. */
+bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
+                                  struct lost_topics *topics, struct stamp_doubt *doubt);
+
+static inline int64_t tier_backup_interval_ms(const struct tier *tier)
+{
+    return settings_int(tier->config.settings->values, "remote.backup.interval.ms");
+}
+
+/* The time within which a running cluster reads the owner object, and writes its description. */
+static inline int64_t ownership_permit_ms(const struct tier *tier)
+{
+    return 2 * tier_backup_interval_ms(tier) + TIER_TRANSIT_MS;
+}
+
+static inline struct backup_location tier_locate_description(const struct tier *tier,
+                                                             struct tiered_key key)
+{
+    return (struct backup_location){tier->storage.key_prefix, tier->backup_id, key.topic_id,
+                                    key.partition};
+}
+
+static inline struct backup_cursor tier_new_cursor(const struct tier *tier)
+{
+    return (struct backup_cursor){.writer_id = env_now_ms(tier->env) + 1};
+}
+
+static inline struct remote_call tier_call(const struct tier *tier, struct env_fs *fs)
+{
+    return (struct remote_call){{.store = tier->store, .fs = fs}, &tier->storage};
+}

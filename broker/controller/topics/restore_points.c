@@ -1,0 +1,401 @@
+/* Happy path: the batch that deletes a topic also keeps its restore points, until they expire or
+ * the topic is purged. A purge of an existing topic is a row that each partition's leader applies.
+ *
+ * Failure modes: a partition may have no leader for a long time, so that row stays as long as its
+ * topic. It names a metadata offset, because the leaders' clocks may be wrong. */
+#include "broker/controller/topics/restore_points.h"
+
+#include "broker/config/broker_config.h"
+#include "broker/config/tiered_topic_config.h"
+#include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/metadata/restores.h"
+#include "common/wire/backup.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/purge_backup.h"
+
+enum { PRUNED_BACKUPS_MAX = 2000, LOST_BACKUPS_MAX = 500, NAMED_BORROWERS_MAX = 20 };
+
+static const char history_key[] = "remote.backup.history.ms";
+
+/* Reads the dynamic values from `image`, because the settings follow only committed records. */
+static int64_t default_history_ms(const struct controller *controller, const struct image *image)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    struct setting_info info;
+    bool is_in_file = settings != NULL && settings_info_of(settings->values, history_key, &info) &&
+                      info.text != NULL;
+    int64_t cluster_ms = backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, ""),
+                                            is_in_file ? strtoll(info.text, NULL, 10) : -1);
+    char node[16];
+    snprintf(node, sizeof node, "%d", (int)controller->config.node_id);
+    return backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, node), cluster_ms);
+}
+
+bool backup_rows_has_target(const struct controller *controller, const struct image_topic *topic)
+{
+    return internal_topic_by_name(topic->name) == NULL &&
+           strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) != 0 &&
+           backups_target_ms(image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name),
+                             backups_default_target_ms(controller->image)) > 0;
+}
+
+static int64_t configured_history_ms(const struct controller *controller,
+                                     const struct image_topic *topic)
+{
+    const struct image *image = controller->image;
+    return backup_rows_has_target(controller, topic)
+               ? backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
+                                    default_history_ms(controller, image))
+               : 0;
+}
+
+/* Returns the topic's row of STORED_BACKUP_PURGES, which is zeroed if there is no readable one. */
+static struct stored_purge read_purge_row(const struct image *image, const struct uuid *id,
+                                          struct arena *arena)
+{
+    struct stored_purge row;
+    return stored_row_read(stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(id)), arena,
+                           &row)
+               ? row
+               : (struct stored_purge){0};
+}
+
+int64_t backup_rows_history_ms(const struct controller *controller, const struct image_topic *topic)
+{
+    if (!backup_rows_has_target(controller, topic)) {
+        return 0;
+    }
+    LOCAL_ARENA(arena);
+    int64_t until_ms = read_purge_row(controller->image, &topic->id, &arena).kept_until_ms;
+    int64_t now_ms = env_expiry_ms(controller->env);
+    int64_t former_ms = until_ms > now_ms ? MIN(until_ms - now_ms, INT64_MAX / 4) : 0;
+    return MAX(configured_history_ms(controller, topic), former_ms);
+}
+
+static bool lowers_history(const struct controller *controller, const struct image *next_image,
+                           const struct image_topic *topic)
+{
+    return backups_history_ms(next_image,
+                              image_configs(next_image, IMAGE_RESOURCE_TOPIC, topic->name),
+                              default_history_ms(controller, next_image)) <
+           configured_history_ms(controller, topic);
+}
+
+static void keep_topic_history(const struct controller *controller, const struct image_topic *topic,
+                               struct record_list *records)
+{
+    const struct image *image = controller->image;
+    /* Half of the table stays free for purges. */
+    if (stored_table_room(image, STORED_BACKUP_PURGES) >
+        stored_table_count(image, STORED_BACKUP_PURGES)) {
+        LOCAL_ARENA(arena);
+        struct stored_purge row = read_purge_row(image, &topic->id, &arena);
+        row.kept_until_ms = MAX(row.kept_until_ms, env_retention_start_ms(controller->env) +
+                                                       configured_history_ms(controller, topic));
+        stored_table_put(records, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+    }
+}
+
+/* One row for the cluster would also delay the erasure of the topics that are created later. */
+enum kafka_error backup_rows_keep_former_history(const struct controller *controller,
+                                                 const struct image *next_image,
+                                                 enum image_resource type, const char *name,
+                                                 struct record_list *records, struct err_text *text)
+{
+    const struct image *image = controller->image;
+    if (type == IMAGE_RESOURCE_TOPIC) {
+        const struct image_topic *topic = image_topic_by_name(image, name);
+        /* The same request may lower the default that the topic now inherits. */
+        bool inherits = image_config_value(next_image, type, name, history_key) == NULL &&
+                        image_config_value(image, type, name, history_key) != NULL;
+        if (lowers_history(controller, next_image, topic) ||
+            (inherits && configured_history_ms(controller, topic) > 0)) {
+            keep_topic_history(controller, topic, records);
+        }
+    } else if (default_history_ms(controller, next_image) < default_history_ms(controller, image)) {
+        FOR_EACH_TOPIC(topic, image) {
+            if (!lowers_history(controller, next_image, topic)) {
+                continue;
+            }
+            if (records->count > CONTROLLER_RECORDS_PER_CALL_MAX) {
+                return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                                "one request cannot lower %s for over %d backed-up topics; first "
+                                "give some of them their own value",
+                                history_key, CONTROLLER_RECORDS_PER_CALL_MAX);
+            }
+            keep_topic_history(controller, topic, records);
+        }
+    }
+    return KAFKA_NONE;
+}
+
+const char *backup_rows_describe_erasure(const struct controller *controller,
+                                         const struct image *next_image, enum image_resource type,
+                                         const char *name)
+{
+    const struct image *image = controller->image;
+    int64_t default_ms = default_history_ms(controller, image);
+    if (type == IMAGE_RESOURCE_BROKER) {
+        const char *value = image_config_value(next_image, type, name, history_key);
+        if (backups_default_target_ms(image) > 0 && backups_default_target_ms(next_image) <= 0) {
+            return "; that ends the backups of the topics that use this default";
+        }
+        /* The controller does not know the values in the brokers' files. */
+        if (value == NULL && image_config_value(image, type, name, history_key) != NULL) {
+            return "; that later erases any restore points beyond the remaining default";
+        }
+        return value != NULL &&
+                       strtoll(value, NULL, 10) < backups_history_ms(image, NULL, default_ms)
+                   ? "; that later erases the older restore points of the topics that use this "
+                     "default"
+                   : "";
+    }
+    const struct image_topic *topic =
+        type == IMAGE_RESOURCE_TOPIC ? image_topic_by_name(image, name) : NULL;
+    if (topic == NULL || !backup_rows_has_target(controller, topic)) {
+        return "";
+    }
+    const struct image_configs *next = image_configs(next_image, type, name);
+    if (backups_target_ms(next, backups_default_target_ms(next_image)) <= 0) {
+        return "; that ends the topic's backup";
+    }
+    return lowers_history(controller, next_image, topic)
+               ? "; that later erases the topic's older restore points"
+               : "";
+}
+
+static bool is_config_true(const struct image_configs *configs, const char *name)
+{
+    const char *value = image_configs_value(configs, name);
+    return value != NULL && strcasestr(value, "true") != NULL;
+}
+
+/* Applies the rules for a topic's own target to the topics that inherit the default. */
+static enum kafka_error check_inheriting_topics(const struct controller *controller,
+                                                bool has_target, struct err_text *text)
+{
+    FOR_EACH_TOPIC(topic, controller->image) {
+        const struct image_configs *configs =
+            image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name);
+        if (image_configs_value(configs, "remote.backup.target.ms") != NULL) {
+            continue;
+        }
+        if (has_target && is_config_true(configs, "remote.log.copy.disable")) {
+            return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                            "topic %s has remote.log.copy.disable=true, so it cannot be backed up; "
+                            "first give it remote.backup.target.ms=-1",
+                            topic->name);
+        }
+        if (!has_target && backup_rows_has_target(controller, topic) &&
+            !is_config_true(configs, "remote.storage.enable") &&
+            !is_config_true(configs, "remote.log.delete.on.disable")) {
+            return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                            "removing the default of remote.backup.target.ms deletes the backups "
+                            "of topics such as %s; give each its own target, or confirm that with "
+                            "its remote.log.delete.on.disable=true",
+                            topic->name);
+        }
+    }
+    return KAFKA_NONE;
+}
+
+enum kafka_error backup_rows_check_config(const struct controller *controller,
+                                          enum image_resource type, const char *name,
+                                          const char *key, const char *value, struct err_text *text)
+{
+    if (type != IMAGE_RESOURCE_BROKER || strcmp(key, "remote.backup.target.ms") != 0) {
+        return KAFKA_NONE;
+    }
+    if (name[0] != '\0') {
+        return value == NULL
+                   ? KAFKA_NONE
+                   : ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                              "%s cannot be set for one broker; set it for the cluster", key);
+    }
+    struct topic_settings topic = {.backup_target_ms =
+                                       value != NULL ? strtoll(value, NULL, 10) : -1};
+    if (controller->config.settings != NULL &&
+        tiered_topic_config_check(controller->config.settings, &topic, text) != ERR_NONE) {
+        return KAFKA_INVALID_CONFIG;
+    }
+    return check_inheriting_topics(controller, topic.backup_target_ms > 0, text);
+}
+
+void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
+                              struct wire_str deleted_by, int32_t incomplete_count,
+                              struct record_list *records)
+{
+    int64_t now_ms = env_retention_start_ms(controller->env);
+    struct stored_deleted_backup row = {.expires_ms =
+                                            now_ms + backup_rows_history_ms(controller, topic),
+                                        .deleted_ms = now_ms,
+                                        .name = wire_str(topic->name),
+                                        .deleted_by = deleted_by,
+                                        .incomplete_partition_count = incomplete_count,
+                                        .partition_count = topic->partition_count};
+    stored_table_put(records, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id), &row);
+}
+
+void backup_rows_on_heartbeat(struct controller *controller,
+                              const struct broker_heartbeat_request *request,
+                              struct record_list *records)
+{
+    const struct image *image = controller->image;
+    int32_t count = MIN(request->unknown_backups.count, LOST_BACKUPS_MAX);
+    size_t room = count > 0 ? stored_table_room(image, STORED_DELETED_BACKUPS) : 0;
+    FOR_EACH(topic, request->unknown_backups.items, count) {
+        const struct uuid *id = &topic->topic_id;
+        if (room == 0 || uuid_is_zero(id) || !backups_may_be_lost(image, id) ||
+            topic->partition_count <= 0 || !topic_name_valid(topic->name, &(struct err_text){""})) {
+            continue;
+        }
+        room--;
+        stored_table_put(
+            records, STORED_DELETED_BACKUPS, UUID_TEXT(id),
+            &(struct stored_deleted_backup){.expires_ms = BACKUP_LOST_EXPIRY_MS,
+                                            .deleted_ms = env_retention_start_ms(controller->env),
+                                            .name = topic->name,
+                                            .deleted_by = wire_str("(lost with metadata)"),
+                                            .partition_count = topic->partition_count});
+        env_error(controller->env,
+                  "controller: the metadata has lost topic %.*s with id %s. Its backup is kept "
+                  "until it is purged; restore it with `barnabas backup restore %s`",
+                  topic->name.size, topic->name.data, UUID_TEXT(id), UUID_TEXT(id));
+    }
+}
+
+void backup_rows_prune(const struct controller *controller, struct record_list *records)
+{
+    const struct image *image = controller->image;
+    int count = 0;
+    FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
+        if (row->number <= env_expiry_ms(controller->env) && count++ < PRUNED_BACKUPS_MAX) {
+            env_info(controller->env,
+                     "controller: giving up the restore points of deleted topic id %s: "
+                     "remote.backup.history.ms has passed",
+                     row->key);
+            stored_table_delete(records, STORED_DELETED_BACKUPS, row->key);
+        }
+    }
+    FOR_EACH_ROW(row, image, STORED_BACKUP_PURGES, "") {
+        if (image_topic_by_id(image, &row->parts.topic_id) == NULL &&
+            !held_topic_exists(image, &row->parts.topic_id) && count++ < PRUNED_BACKUPS_MAX) {
+            stored_table_delete(records, STORED_BACKUP_PURGES, row->key);
+        }
+    }
+}
+
+struct borrower_ids {
+    struct uuid items[NAMED_BORROWERS_MAX];
+    int count;
+};
+
+static void collect_borrower(void *ctx, const struct borrower *borrower)
+{
+    struct borrower_ids *ids = ctx;
+    if (ids->count < NAMED_BORROWERS_MAX &&
+        !ARRAY_ANY(id, ids->items, ids->count, uuid_equal(id, &borrower->topic_id))) {
+        ids->items[ids->count++] = borrower->topic_id;
+    }
+}
+
+const char *backup_rows_name_borrowers(const struct restore_sources *sources,
+                                       const struct image *image, const struct uuid *id,
+                                       int32_t partition_count, struct arena *arena)
+{
+    struct borrower_ids ids = {0};
+    const char *names = "";
+    for (int32_t i = 0; i < partition_count && backups_is_source(sources, id); i++) {
+        backups_each_borrower(sources, image, id, i, collect_borrower, &ids);
+    }
+    FOR_EACH_ITEM(borrower, ids) {
+        restored_topic row;
+        if (stored_row_read(stored_table_find(image, STORED_RESTORES, UUID_TEXT(borrower)), arena,
+                            &row)) {
+            names = arena_printf(
+                arena, "%s%s%.*s%s", names, names[0] != '\0' ? ", " : "", row.name.size,
+                row.name.data,
+                image_topic_by_id(image, borrower) == NULL ? " (deleted, but not purged)" : "");
+        }
+    }
+    return names;
+}
+
+DEFINE_REJECT(purge_backup)
+
+static enum kafka_error check_purge(const struct controller *controller,
+                                    const struct purge_backup_request *request,
+                                    struct err_text *text)
+{
+    const struct image *image = controller->image;
+    int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
+                                            BARNABAS_LEVEL_0_12);
+    if (older >= 0) {
+        return ERR_FAIL(
+            text, KAFKA_UNSUPPORTED_VERSION,
+            "node %d has not registered yet, or runs Apache Kafka; start, upgrade or unregister it",
+            (int)older);
+    }
+    if (backups_is_being_restored(image, &request->topic_id)) {
+        return ERR_FAIL(text, KAFKA_INVALID_REQUEST,
+                        "a topic is being restored from this backup; wait for the restore, or "
+                        "delete that topic");
+    }
+    if (stored_table_room(image, STORED_BACKUP_PURGES) == 0 &&
+        !stored_table_has(image, STORED_BACKUP_PURGES, UUID_TEXT(&request->topic_id))) {
+        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                        "too many existing topics have had their backups purged; delete some");
+    }
+    return KAFKA_NONE;
+}
+
+/* A purge of fewer points must not cancel one that an offline partition has yet to apply. The
+ * requests are by descending time, so those that erase the most stay within the limit. */
+static void keep_earlier_purges(const struct image *image, const struct uuid *id,
+                                struct stored_purge *row, struct arena *arena)
+{
+    struct stored_purge old = read_purge_row(image, id, arena);
+    row->kept_until_ms = row->before_ms < INT64_MAX ? old.kept_until_ms : 0;
+    struct stored_purge_request last = {old.metadata_offset, old.before_ms};
+    ITEMS_RESERVE(arena, row->earlier, BACKUP_EARLIER_PURGES_MAX);
+    for (int32_t i = 0; i <= old.earlier.count && i < BACKUP_EARLIER_PURGES_MAX; i++) {
+        struct stored_purge_request purge = i < old.earlier.count ? old.earlier.items[i] : last;
+        if (purge.before_ms > row->before_ms) {
+            row->earlier.items[row->earlier.count++] = purge;
+        }
+    }
+}
+
+void purge_backup_handle(struct controller *controller, struct api_call *call,
+                         struct record_list *records)
+{
+    const struct purge_backup_request *request = call->request;
+    struct purge_backup_response *response = call->response;
+    const struct image *image = controller->image;
+    const struct image_topic *topic = image_topic_by_id(image, &request->topic_id);
+    struct err_text text = {"the topic does not exist; for a deleted one, use `topic purge`"};
+    enum kafka_error error =
+        topic != NULL ? check_purge(controller, request, &text) : KAFKA_UNKNOWN_TOPIC_ID;
+    if (error != KAFKA_NONE) {
+        purge_backup_reject(call, error, arena_strdup(call->arena, text.text));
+        return;
+    }
+    struct stored_purge row = {image_offset(image) + 1, .before_ms = request->before_ms};
+    keep_earlier_purges(image, &topic->id, &row, call->arena);
+    backups_index_sources(&controller->restore_sources, image);
+    response->metadata_offset = row.metadata_offset;
+    response->borrowers = wire_str(backup_rows_name_borrowers(
+        &controller->restore_sources, image, &topic->id, topic->partition_count, call->arena));
+    if (!request->validate_only) {
+        stored_table_put(records, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+        audit_about_topic(&controller->audit, topic->name);
+        controller_audit(
+            controller, call, "purged the earlier restore points of topic %s%s", topic->name,
+            row.before_ms == INT64_MAX
+                ? ""
+                : arena_printf(call->arena, " before Unix time %lld ms", (long long)row.before_ms));
+    }
+}
