@@ -119,7 +119,7 @@ static const struct option_row recovery_options[] = {
      .help = "a directory with one subdirectory for each other node, holding a copy of its "
              "meta.properties and __cluster_metadata-0"},
     {"--execute", NULL, STORE(recovery.execute), .help = "carry out the plan; requires --backup"},
-    {"--backup", "DIR", STORE(recovery.backup),
+    {"--backup", "DIR", STORE(recovery.copy_dir),
      .help = "first copy the metadata log to this new directory, outside log.dirs"},
     {0},
 };
@@ -399,7 +399,7 @@ static enum err check_command(const struct parser *p, const struct options *opti
     if (options->is_setup && options->path_count > 1) {
         return ERR_FAIL(text, ERR_INVALID, "setup takes only the directory of this host's node");
     }
-    if (options->recovery.execute && options->recovery.backup == NULL) {
+    if (options->recovery.execute && options->recovery.copy_dir == NULL) {
         return ERR_FAIL(text, ERR_INVALID, "--execute requires --backup DIR");
     }
     return ERR_NONE;

@@ -21,6 +21,7 @@ HAS_SLOW_TESTS = re.compile(r'''pytest\.mark\.(slow|interop)\b|Variant\([^)]*['"
 # For each module, the files test_NAME.py whose slow tests cover it most directly. An ambiguous name has its folder before it.
 TESTS_BY_SOURCE = {
     'broker/api': 'one_broker responses client_isolation dropped_responses resource_limits',
+    'broker/backup': 'backup backup_status restore restore_settings restore_points store_recovery backup_tenants disaster',
     'broker/config': 'operations_guide kafka_tables memory_plan',
     'broker/connections': 'client_isolation resource_limits network_faults',
     'broker/controller': 'multi_node_cluster reassign integration/self_healing drain_and_spread unclean_election policy_usage',
@@ -43,7 +44,7 @@ TESTS_BY_SOURCE = {
     'broker/setup': 'setup securing_guide',
     'broker/share': 'tenants responses',
     'broker/telemetry': 'tenants',
-    'broker/tier': 'backup backup_status restore restore_settings restore_points store_recovery topic_purge backup_tenants disaster',
+    'broker/tier': 'backup restore topic_purge',
     'broker/docs': 'operations_guide securing_guide',
     'common/acl': 'security',
     'common/aws': 's3_contract',

@@ -1,1 +1,1 @@
-module(api FOLDERS . admin fetch statistics USES share transaction_coordinator group_coordinator share_coordinator coordinator_runtime replica tier tier_reader rpc controller quorum history log telemetry security metrics metadata config memory env acl wire base)
+module(api FOLDERS . admin fetch statistics USES share transaction_coordinator group_coordinator share_coordinator coordinator_runtime backup replica tier tier_reader rpc controller quorum history log telemetry security metrics metadata config memory env acl wire base)

@@ -147,8 +147,8 @@ void api_describe_set_aside(struct request *request);
 void api_read_set_aside(struct request *request);
 void api_purge_set_aside(struct request *request);
 void api_describe_statistics(struct request *request);
-#define API_NO_OBJECT_STORE_MESSAGE                                                                \
-    "the broker has no object store; set remote.log.storage.system.enable and rsm.config.*"
+/* Returns the age of the oldest record of an online leader that its backup lacks, or 0. */
+int64_t api_exposure_ms(const struct api_context *api, const struct replica *leader);
 void api_describe_backup(struct request *request);
 void api_restore_or_claim(struct request *request);
 void api_describe_restores(struct request *request);

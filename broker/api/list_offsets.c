@@ -240,9 +240,7 @@ static void fill_latest(struct request *request, struct list_offsets_response_pa
     set_epoch(request, out, replica_leader_epoch(replica));
     const struct list_offsets_request *body = request->body;
     if (body->include_exposure && body->replica_id >= 0) {
-        struct backup_status backup = replica_backup(replica).status;
-        out->exposure_ms =
-            backup.is_exposed ? env_now_ms(request->api->env) - backup.exposed_since_ms : 0;
+        out->exposure_ms = api_exposure_ms(request->api, replica);
     }
 }
 

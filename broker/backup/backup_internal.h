@@ -1,10 +1,75 @@
-/* Private declarations of the part of the tier module that keeps the store restorable. The objects
- * are described in format/backup_objects.h. */
+/* Private declarations of the backup module. format/backup_objects.h describes its objects. */
 #pragma once
 
+#include "broker/backup/backup.h"
+#include "broker/backup/format/backup_history.h"
 #include "broker/backup/format/backup_objects.h"
-#include "broker/tier/tier_internal.h"
+#include "broker/metadata/remote_data.h"
+#include "broker/metadata/restores.h"
+#include "broker/tier/extension.h"
 #include "common/wire/messages/backup_description.h"
+
+/* Identifies the last record of an image. */
+struct metadata_stamp {
+    int64_t offset;
+    int32_t epoch; /* 0 if only the offset is known. */
+    /* quorum_epoch_checksum(), or -1. Bits 32 to 62 identify the record's batch unless they are 0.
+     */
+    int64_t epoch_checksum;
+};
+
+/* Whether the image is merely behind a stamp. Start with a zeroed struct. */
+struct stamp_doubt {
+    enum { DOUBT_NONE, DOUBT_NOTED, DOUBT_SYNCING, DOUBT_SYNCED } state;
+    int64_t offset;
+    int64_t since_ms;
+    struct image_wait wait;
+};
+
+enum watch_state {
+    WATCH_UNREAD,
+    WATCH_CLEAR,        /* The broker has no sign of a second writer, and does not look. */
+    WATCH_JUDGING,      /* The description is ahead of the image. */
+    WATCH_QUIET,        /* It is from another history, and has not changed since the start. */
+    WATCH_SECOND_WRITER /* It has. A pause of that writer does not end this state. */
+};
+
+/* What a broker has seen of the cluster's description since it started (divergence.c). */
+struct writer_watch {
+    enum watch_state state;
+    struct metadata_stamp stamp;
+    int64_t time_ms;    /* The description's. */
+    int64_t changed_ms; /* Monotonic. */
+    int64_t entered_ms; /* Likewise, of the state. */
+    struct stamp_doubt doubt;
+};
+
+struct ownership {
+    bool is_running;
+    int64_t read_ms; /* When the last read of the owner object began. */
+    int64_t permitted_until_ms;
+    int64_t denied_since_ms; /* 0 unless the store has denied the last read. */
+    char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
+    struct backoff backoff;
+    struct logger_limit warning;
+    struct writer_watch watch;
+};
+
+enum { ARRIVALS_MAX = 16 };
+
+/* What a replica knows about the age of its records. It outlasts changes of the role. */
+struct exposure {
+    /* The records from `offset` on reached the replica after the monotonic time `ms`. */
+    struct arrival {
+        int64_t offset;
+        int64_t ms;
+    } arrivals[ARRIVALS_MAX];
+    size_t count;
+    /* The end of the description that the replica last read or wrote, in this leader epoch or -1.
+     */
+    int64_t described_end;
+    int64_t described_epoch;
+};
 
 /* The transactions that are open at an offset, by ascending producer id. */
 struct open_transactions {
@@ -17,7 +82,7 @@ struct open_transactions {
 
 /* A leader's checks of the stored backup. Times are monotonic, unless they are those of a point. */
 struct description_check {
-    struct list node;   /* In tier->backup_checks.waiting. */
+    struct list node;   /* In backup_of(tier)->checks.waiting. */
     int64_t started_ms; /* Of the last check of either kind. */
     int64_t
         confirmed_ms; /* The same for the last one without a failure, or the start of the epoch. */
@@ -37,7 +102,7 @@ struct description_check {
 
 /* A leader's knowledge of its partition's description, for one leader epoch. */
 struct description_state {
-    struct list node; /* In tier->descriptions.waiting. */
+    struct list node; /* In backup_of(tier)->descriptions.waiting. */
     struct tiered_partition *partition;
     int32_t leader_epoch;
     struct backup_cursor cursor;
@@ -79,22 +144,93 @@ struct description_state {
     struct backoff backoff;
 };
 
-/* backup_description.c */
-/* Creates or ends partition->description, as the replica's role requires. */
+/* The hook_state of a struct tiered_partition. */
+struct partition_backup {
+    struct description_state *description; /* NULL unless the replica leads, or just did. */
+    int64_t roll_ms; /* When the log was last rolled for its backup target, or 0. */
+    struct token_bucket forced_rolls;
+    struct exposure exposure;
+    struct open_transactions uploading; /* The job of a running upload has this to itself. */
+    int64_t reported[6];                /* The values of the status at the last review. */
+};
+
+/* The hook_state of a struct tier. */
+struct backup {
+    struct tier *tier;
+    struct backup_config config;
+    /* The cluster's id in descriptions and owner objects. The first image sets it. It has a
+     * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
+    char cluster_id[80];
+    _Atomic int64_t default_target_ms; /* The image's, for jobs. */
+    struct restore_sources restore_sources;
+    bool has_older_broker; /* A broker of Apache Kafka is registered. */
+    struct job_slots descriptions;
+    struct job_slots checks;
+    struct cluster_description *cluster; /* NULL unless this broker writes it. */
+    struct backoff cluster_backoff;
+    struct list group_requests;
+    struct ownership ownership;
+    struct env_timer timer;
+    struct {
+        int32_t requests, comparisons, attempts, downloads;
+    } restore_counts;             /* Those that are running. */
+    int64_t recovery_progress_ms; /* When any store recovery last advanced. */
+    struct {
+        struct batch_checksum *items;
+        size_t count;
+        size_t capacity;
+    } recent_batches; /* Of the metadata log, by offset. */
+};
+
+static inline struct backup *backup_of(const struct tier *tier)
+{
+    return tier->hook_state;
+}
+
+static inline struct partition_backup *backup_state(const struct tiered_partition *partition)
+{
+    return partition->hook_state;
+}
+
+/* Returns the description if the replica leads in its epoch, and otherwise NULL. */
+static inline struct description_state *
+description_of_leader(const struct tiered_partition *partition)
+{
+    struct description_state *description = backup_state(partition)->description;
+    if (description == NULL || description->is_retired) {
+        return NULL;
+    }
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    return state.is_leader && state.leader_epoch == description->leader_epoch ? description : NULL;
+}
+
+/* references.c */
+/* These return a topic's effective settings; see metadata/remote_data.h. The first may run on any
+ * thread. */
+int64_t references_target_ms(const struct tier *tier, const struct image_configs *configs);
+int64_t references_backup_history_ms(const struct tier *tier, const struct image_configs *configs);
+/* Requires a replica. */
+struct retention_limits references_retention_limits(const struct tiered_partition *partition);
+/* Requires a loaded description. */
+struct history_policy references_history_policy(const struct tiered_partition *partition);
+struct lent_range references_lent_range(const struct tiered_partition *partition);
+const char *references_explain_need(const struct tier *tier, const struct uuid *id,
+                                    int32_t partition_count);
+
+/* description.c */
+/* Creates or ends the description, as the replica's role requires. */
 void description_update_role(struct tiered_partition *partition);
 /* Queues a write if the stored description is outdated. */
 void description_review(struct tiered_partition *partition);
 void description_dispatch(struct tier *tier);
 /* Frees the partition's description, if any, which no job may be using. */
 void description_free(struct tiered_partition *partition);
-/* Fills the zeroed `out` from the producer snapshot at `offset`. Any thread. */
-void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
-                                struct open_transactions *out);
-/* Reports an upload, and takes over the content of `open`, so that a write needs no download.
- * `clean_offset` is the log's highest one when the export began. */
+/* The hooks `uploading` and `uploaded`. They keep the open transactions, so that a write needs no
+ * download. */
+void description_read_upload(const struct tiered_partition *partition, const struct bytes *snapshot,
+                             int64_t end_offset);
 void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
-                             int64_t clean_offset, const struct log_export *files,
-                             struct open_transactions *open);
+                             int64_t clean_offset, const struct log_export *files);
 /* Deletes a partition's description, unless the store forbids listing. Jobs only. */
 enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
                             struct err_text *text);
@@ -109,19 +245,24 @@ void backup_scrubber_dispatch(struct tier *tier);
 void backup_target_attach(struct tiered_partition *partition);
 /* Rolls the replica's log in time for its target, and notes when its records arrive. */
 void backup_target_review(struct tiered_partition *partition);
+/* See struct replica_store_hooks. */
+int64_t backup_target_retention_limit(const struct tiered_partition *partition,
+                                      int64_t high_watermark);
+bool backup_target_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
+bool backup_target_finish_upload(struct tiered_partition *partition);
 
-/* backup_cluster.c */
+/* cluster_description.c */
 /* Starts writing the cluster's description, if that is due and up to this broker. */
 void cluster_description_review(struct tier *tier);
 void cluster_description_free(struct tier *tier);
 
-/* backup_ownership.c */
+/* ownership.c */
 /* Starts reading the owner object, if that is due. */
 void ownership_review(struct tier *tier);
 /* Returns true if this broker may write and delete objects. */
 bool ownership_permits(const struct tier *tier);
 
-/* backup_timeline.c */
+/* divergence.c */
 enum stamp_verdict {
     STAMP_OWN,    /* The image has passed the record, as far as can be told. */
     STAMP_AHEAD,  /* The image may only be behind; ask again later. */
@@ -181,7 +322,7 @@ enum err timeline_find_lost_topics(const struct remote_call *call, struct backup
 bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
                                   struct lost_topics *topics, struct stamp_doubt *doubt);
 
-static inline int64_t tier_backup_interval_ms(const struct tier *tier)
+static inline int64_t backup_interval_ms(const struct tier *tier)
 {
     return settings_int(tier->config.settings->values, "remote.backup.interval.ms");
 }
@@ -189,22 +330,22 @@ static inline int64_t tier_backup_interval_ms(const struct tier *tier)
 /* The time within which a running cluster reads the owner object, and writes its description. */
 static inline int64_t ownership_permit_ms(const struct tier *tier)
 {
-    return 2 * tier_backup_interval_ms(tier) + TIER_TRANSIT_MS;
+    return 2 * backup_interval_ms(tier) + TIER_TRANSIT_MS;
 }
 
-static inline struct backup_location tier_locate_description(const struct tier *tier,
-                                                             struct tiered_key key)
+static inline struct backup_location description_locate(const struct tier *tier,
+                                                        struct tiered_key key)
 {
-    return (struct backup_location){tier->storage.key_prefix, tier->backup_id, key.topic_id,
-                                    key.partition};
+    return (struct backup_location){tier->storage.key_prefix, backup_of(tier)->cluster_id,
+                                    key.topic_id, key.partition};
 }
 
-static inline struct backup_cursor tier_new_cursor(const struct tier *tier)
+static inline struct backup_cursor backup_new_cursor(const struct tier *tier)
 {
     return (struct backup_cursor){.writer_id = env_now_ms(tier->env) + 1};
 }
 
-static inline struct remote_call tier_call(const struct tier *tier, struct env_fs *fs)
+static inline struct remote_call backup_call(const struct tier *tier, struct env_fs *fs)
 {
     return (struct remote_call){{.store = tier->store, .fs = fs}, &tier->storage};
 }

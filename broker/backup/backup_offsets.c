@@ -53,7 +53,7 @@ static void merge_offsets(struct backup_offsets *offsets, const struct image *im
     FOR_EACH(offset, old, old_count) {
         bool may_return = group->absent_rounds < ABSENT_ROUNDS_MAX &&
                           image_topic_by_id(image, &offset->topic_id) != NULL;
-        if ((may_return || backups_keep_deleted(image, &offset->topic_id)) &&
+        if ((may_return || remote_data_is_kept(image, &offset->topic_id)) &&
             ARRAY_SEARCH(offset, current.items, sorted_count, compare_saved_offsets) == NULL) {
             *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
             has_absent |= may_return;
@@ -95,7 +95,7 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
             const struct image_topic *topic =
                 image_topic_by_text(image, named->name.data, (size_t)named->name.size);
             if (topic == NULL || !backup_describes_topic(topic) ||
-                !tier_is_backed_up(offsets->tier,
+                !tier_stores_topic(offsets->tier,
                                    image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
                 continue;
             }
@@ -135,7 +135,8 @@ static void fetch_next_groups(struct backup_offsets *offsets)
     struct tier *tier = offsets->tier;
     for (int i = 0; i < FETCH_WINDOW && offsets->groups.cursor != NULL; i++) {
         struct saved_group *group = offsets->groups.cursor;
-        struct rpc_entry *entry = rpc_enqueue(tier->config.batcher, &type, &tier->group_requests);
+        struct rpc_entry *entry =
+            rpc_enqueue(tier->config.batcher, &type, &backup_of(tier)->group_requests);
         entry->coordinator = &internal_topics[COORDINATOR_GROUP];
         entry->key = (struct wire_str){arena_dup(&entry->arena, group->id, group->hh.keylen),
                                        (int32_t)group->hh.keylen};
@@ -169,7 +170,8 @@ static void list_groups_of(struct backup_offsets *offsets, int32_t broker_id)
                                                .build_request = build_group_request,
                                                .done = on_groups_listed};
     struct tier *tier = offsets->tier;
-    struct rpc_entry *entry = rpc_enqueue(tier->config.batcher, &type, &tier->group_requests);
+    struct rpc_entry *entry =
+        rpc_enqueue(tier->config.batcher, &type, &backup_of(tier)->group_requests);
     entry->broker_id = broker_id;
     entry->ctx = offsets;
 }
@@ -226,12 +228,13 @@ static struct ranges_entry *get_ranges_entry(struct backup_offsets *offsets, int
                                                .build_request = build_ranges_request,
                                                .done = on_log_offsets};
     struct tier *tier = offsets->tier;
-    LIST_FOREACH_ENTRY(entry, &tier->group_requests, struct rpc_entry, owner_node) {
+    LIST_FOREACH_ENTRY(entry, &backup_of(tier)->group_requests, struct rpc_entry, owner_node) {
         if (entry->broker_id == leader) {
             return CONTAINER_OF(entry, struct ranges_entry, entry);
         }
     }
-    struct ranges_entry *e = rpc_enqueue(tier->config.batcher, &type, &tier->group_requests);
+    struct ranges_entry *e =
+        rpc_enqueue(tier->config.batcher, &type, &backup_of(tier)->group_requests);
     e->entry.broker_id = leader;
     e->entry.ctx = offsets;
     /* A broker gets the log end offset, which includes the output of producers with acks=1. */
@@ -244,7 +247,7 @@ static struct ranges_entry *get_ranges_entry(struct backup_offsets *offsets, int
 static void fetch_log_offsets(struct backup_offsets *offsets, enum offsets_step step)
 {
     const struct image *image = offsets->tier->config.image;
-    ASSERT(list_empty(&offsets->tier->group_requests));
+    ASSERT(list_empty(&backup_of(offsets->tier)->group_requests));
     offsets->step = step;
     FOR_EACH(range, offsets->ranges, offsets->range_count) {
         const struct image_partition *state =
@@ -273,7 +276,7 @@ static void fetch_log_offsets(struct backup_offsets *offsets, enum offsets_step 
 static void continue_round(struct backup_offsets *offsets)
 {
     ASSERT(offsets->step != OFFSETS_IDLE);
-    while (list_empty(&offsets->tier->group_requests)) {
+    while (list_empty(&backup_of(offsets->tier)->group_requests)) {
         if (offsets->step == OFFSETS_LOG_STARTS) {
             offsets->step = OFFSETS_GROUPS;
             offsets->groups.cursor = offsets->groups.by_id;
@@ -302,7 +305,7 @@ static void reset_ranges(struct backup_offsets *offsets, const struct image *ima
     FOR_EACH_TOPIC(topic, image) {
         bool is_backed_up =
             backup_describes_topic(topic) &&
-            tier_is_backed_up(offsets->tier,
+            tier_stores_topic(offsets->tier,
                               image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name));
         for (int32_t i = 0; is_backed_up && i < topic->partition_count; i++) {
             *MEM_PUSH(offsets->ranges, offsets->range_count, offsets->range_capacity) =

@@ -28,7 +28,7 @@ struct backup_offsets {
     struct err_text problem;  /* Why some offsets are not current, or "". */
 };
 
-/* Starts a round, whose requests are in tier->group_requests. Calls `done`, possibly at once. */
+/* Starts a round, whose requests are in backup.group_requests. Calls `done`, possibly at once. */
 void backup_offsets_fetch(struct backup_offsets *offsets);
 /* Adds the offsets of an earlier writer's description that the round has not found. */
 void backup_offsets_adopt(struct backup_offsets *offsets, const struct image *image,

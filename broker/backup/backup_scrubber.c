@@ -75,7 +75,7 @@ static bool needs_complete_check(const struct description_state *description)
 /* Returns true if the store should have exactly description->content, and no job uses that. */
 static bool is_at_rest(const struct description_state *description)
 {
-    return tiered_partition_description(description->partition) == description &&
+    return description_of_leader(description->partition) == description &&
            tiered_partition_may_delete(description->partition) && description->is_written &&
            !description->is_in_doubt && !description->is_running && list_empty(&description->node);
 }
@@ -89,7 +89,7 @@ static void request_rewrite(struct description_state *description)
 
 void backup_scrubber_review(struct tiered_partition *partition)
 {
-    struct description_state *description = tiered_partition_description(partition);
+    struct description_state *description = description_of_leader(partition);
     if (description == NULL) {
         return;
     }
@@ -105,7 +105,7 @@ void backup_scrubber_review(struct tiered_partition *partition)
     } else if (check_due_ms(description) > env_now_ms(partition->tier->env)) {
         tiered_partition_wake_at(partition, check_due_ms(description));
     } else if (list_empty(&check->node)) {
-        list_push(&partition->tier->backup_checks.waiting, &check->node);
+        list_push(&backup_of(partition->tier)->checks.waiting, &check->node);
     }
 }
 
@@ -135,7 +135,7 @@ static enum err probe_store(struct scrub_task *task, const struct remote_call *c
 static void scrub_task_run(void *ctx, struct env_fs *fs)
 {
     struct scrub_task *task = ctx;
-    struct remote_call call = tier_call(task->description->partition->tier, fs);
+    struct remote_call call = backup_call(task->description->partition->tier, fs);
     task->error = task->is_probe ? probe_store(task, &call)
                                  : backup_scrub_run(&call, &task->scrub, &task->text);
 }
@@ -183,7 +183,7 @@ static void scrub_task_finished(void *ctx)
     struct tier *tier = description->partition->tier;
     ASSERT(description->is_running && !description->is_in_doubt);
     description->is_running = false;
-    tier->backup_checks.running_count--;
+    backup_of(tier)->checks.running_count--;
     tiered_partition_wake(description->partition);
     check->confirmed_ms = task->error == ERR_NONE ? check->started_ms : check->confirmed_ms;
     check->is_suspect = task->is_probe && task->error != ERR_NONE;
@@ -229,7 +229,7 @@ static void start_scrub(struct description_state *description)
     task->description = description;
     task->is_probe = !needs_complete_check(description);
     task->probes_description = check->sequence == description->cursor.sequence;
-    task->scrub = (struct backup_scrub){.location = tier_locate_description(tier, partition->key),
+    task->scrub = (struct backup_scrub){.location = description_locate(tier, partition->key),
                                         .topic = partition->remote->topic,
                                         .written = &description->content,
                                         .needed = description->needed,
@@ -241,14 +241,15 @@ static void start_scrub(struct description_state *description)
     check->started_ms = env_now_ms(tier->env);
     check->sequence = description->cursor.sequence;
     description->is_running = true;
-    tier->backup_checks.running_count++;
+    backup_of(tier)->checks.running_count++;
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
 }
 
 void backup_scrubber_dispatch(struct tier *tier)
 {
-    struct job_slots *slots = &tier->backup_checks;
-    while (slots->running_count < slots->limit && !list_empty(&slots->waiting) &&
+    struct job_slots *slots = &backup_of(tier)->checks;
+    int32_t limit = (tier->verifications.limit + 1) / 2; /* They share the threads. */
+    while (slots->running_count < limit && !list_empty(&slots->waiting) &&
            ownership_permits(tier)) {
         struct description_state *description =
             CONTAINER_OF(list_pop(&slots->waiting), struct description_state, check.node);
@@ -272,10 +273,10 @@ static enum backup_check_state check_state_of(const struct description_state *de
     return check->complete_ms < 0 || check->is_suspect ? BACKUP_STATE_PENDING : BACKUP_STATE_PASSED;
 }
 
-struct backup_health tiered_partition_backup_health(const struct tiered_partition *partition)
+struct backup_health backup_health(const struct tiered_partition *partition)
 {
     const struct description_state *description =
-        partition != NULL ? tiered_partition_description(partition) : NULL;
+        partition != NULL ? description_of_leader(partition) : NULL;
     if (description == NULL) {
         return (struct backup_health){BACKUP_STATE_PENDING, .checked_ms = -1};
     }
@@ -286,7 +287,8 @@ struct backup_health tiered_partition_backup_health(const struct tiered_partitio
         .message = check->problem != NULL ? check->problem : check->backoff.message,
         .purge_before_ms = check->purge_before_ms,
         .unknown_objects = check->unknown_objects,
-        .is_history_at_risk = partition->tier->has_older_broker && description->content.has_target};
+        .is_history_at_risk =
+            backup_of(partition->tier)->has_older_broker && description->content.has_target};
     FOR_EACH_ITEM(archive, description->content.archives) {
         if (archive->precedes_loss &&
             (health.loss_point_ms == 0 || archive->time_ms < health.loss_point_ms)) {

@@ -19,7 +19,7 @@ enum { DELETION_GRACE_MS = 3600000 }; /* How far beyond its target a backup may 
  * assumes that the copied segments are described. */
 static int64_t exposed_offset(const struct tiered_partition *partition)
 {
-    const struct exposure *exposure = &partition->exposure;
+    const struct exposure *exposure = &backup_state(partition)->exposure;
     bool is_known =
         exposure->described_epoch == partition->ops->state(partition->replica).leader_epoch;
     int64_t end =
@@ -43,9 +43,9 @@ static void drop_arrival(struct exposure *exposure, int64_t offset)
 
 static void note_arrival(struct tiered_partition *partition, struct arrival arrival)
 {
-    struct exposure *exposure = &partition->exposure;
+    struct exposure *exposure = &backup_state(partition)->exposure;
     ASSERT(exposure->count > 0 && exposure->count <= ARRIVALS_MAX);
-    if (tiered_partition_description(partition) == NULL &&
+    if (description_of_leader(partition) == NULL &&
         arrival.offset < exposure->arrivals[exposure->count - 1].offset) {
         return; /* A follower may fetch the same records again after a truncation. */
     }
@@ -61,7 +61,7 @@ static void note_arrival(struct tiered_partition *partition, struct arrival arri
 
 void backup_target_attach(struct tiered_partition *partition)
 {
-    struct exposure *exposure = &partition->exposure;
+    struct exposure *exposure = &backup_state(partition)->exposure;
     int64_t now_ms = env_now_ms(partition->tier->env);
     if (exposure->count == 0) { /* Enabling tiering attaches a backed-up replica again. */
         exposure->arrivals[exposure->count++].ms =
@@ -79,24 +79,26 @@ void backup_target_review(struct tiered_partition *partition)
     if (target_ms <= 0) {
         return;
     }
-    if (partition->roll_ms == 0 || now_ms - partition->roll_ms >= target_ms / 2) {
-        partition->roll_ms = now_ms;
+    if (backup_state(partition)->roll_ms == 0 ||
+        now_ms - backup_state(partition)->roll_ms >= target_ms / 2) {
+        backup_state(partition)->roll_ms = now_ms;
         log_roll(partition->log);
     }
     tiered_partition_wake_at(partition,
                              now_ms + MAX(target_ms / REVIEWS_PER_TARGET, REVIEW_PAUSE_MIN_MS));
 }
 
-struct backup_status tiered_partition_backup(const struct tiered_partition *partition)
+struct backup_status backup_status(const struct tiered_partition *partition)
 {
-    const struct description_state *description = tiered_partition_description(partition);
+    const struct description_state *description = description_of_leader(partition);
     struct env *env = partition->tier->env;
     bool is_written = description != NULL && description->is_written;
     struct backup_status status = {.end_offset = is_written ? description->stored.end_offset : -1,
                                    .exposed_since_ms = env_now_ms(env)};
     status.is_exposed = log_end(partition->log) > MAX(status.end_offset, log_start(partition->log));
     int64_t offset = exposed_offset(partition);
-    FOR_EACH(arrival, partition->exposure.arrivals, partition->exposure.count) {
+    FOR_EACH(arrival, backup_state(partition)->exposure.arrivals,
+             backup_state(partition)->exposure.count) {
         status.exposed_since_ms = arrival->offset <= offset ? arrival->ms : status.exposed_since_ms;
     }
     if (description != NULL && !is_written) { /* The assumption must not hide a lasting failure. */
@@ -120,24 +122,24 @@ static void force_roll(struct tiered_partition *partition, int64_t target_ms)
 {
     int64_t now_ms = env_now_ms(partition->tier->env);
     double rate = 1000.0 * FORCED_ROLLS_PER_TARGET / (double)MAX(target_ms, 1);
-    token_bucket_set_rate(&partition->forced_rolls, rate, FORCED_ROLLS_BURST, now_ms);
-    if (partition->forced_rolls.balance >= 1) {
-        token_bucket_take(&partition->forced_rolls, 1);
+    token_bucket_set_rate(&backup_state(partition)->forced_rolls, rate, FORCED_ROLLS_BURST, now_ms);
+    if (backup_state(partition)->forced_rolls.balance >= 1) {
+        token_bucket_take(&backup_state(partition)->forced_rolls, 1);
         log_roll(partition->log);
     }
 }
 
-bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset)
+bool backup_target_prepare_deletion(struct tiered_partition *partition, int64_t *offset)
 {
     struct tier *tier = partition->tier;
     const char *topic = tiered_partition_topic(partition);
     const struct image_configs *configs =
         image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, topic);
     int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
-    struct backup_status status = tiered_partition_backup(partition);
+    struct backup_status status = backup_status(partition);
     int64_t safe_offset = MAX(status.end_offset, log_start(partition->log));
-    if (*offset <= safe_offset || target_ms <= 0 || tier_history_ms(tier, configs) == 0 ||
-        log_disk_is_full(partition->log) ||
+    if (*offset <= safe_offset || target_ms <= 0 ||
+        references_backup_history_ms(tier, configs) == 0 || log_disk_is_full(partition->log) ||
         env_now_ms(tier->env) - status.exposed_since_ms - DELETION_GRACE_MS > target_ms) {
         return false;
     }
@@ -155,12 +157,12 @@ bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64
     return true;
 }
 
-bool tiered_partition_finish_backup(struct tiered_partition *partition)
+bool backup_target_finish_upload(struct tiered_partition *partition)
 {
     if (!partition->ops->state(partition->replica).is_leader) {
         return false;
     }
-    int64_t end_offset = tiered_partition_backup(partition).end_offset;
+    int64_t end_offset = backup_status(partition).end_offset;
     if (end_offset >= 0 &&
         MAX(end_offset, log_start(partition->log)) >= log_assigned_end(partition->log)) {
         return true;
@@ -189,7 +191,7 @@ static bool expects_take_over(const struct tiered_partition *partition, int64_t 
 static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partition,
                                          int64_t target_ms, int64_t limit)
 {
-    const struct description_state *description = tiered_partition_description(partition);
+    const struct description_state *description = description_of_leader(partition);
     const struct remote_log *remote = partition->remote;
     if (!remote->may_borrow || description == NULL) {
         return limit;
@@ -213,26 +215,23 @@ static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partitio
  * while its log has the last backed-up offset. Damage can prevent the write that settles this. */
 static bool awaits_comparison(const struct tiered_partition *partition, int64_t target_ms)
 {
-    const struct description_state *description = tiered_partition_description(partition);
+    const struct description_state *description = description_of_leader(partition);
     if (env_now_ms(partition->tier->env) - partition->start.attached_ms >= DELETION_GRACE_MS ||
         log_disk_is_full(partition->log) || log_damage_count(partition->log) > 0 ||
         partition->damage.count > 0) {
         return false;
     }
     if (description == NULL || !description->is_loaded) {
-        return target_ms > 0 || partition->tier->ownership.watch.state > WATCH_CLEAR;
+        return target_ms > 0 || backup_of(partition->tier)->ownership.watch.state > WATCH_CLEAR;
     }
     return description->may_have_loss ||
            (target_ms > 0 && !description->is_written && description->stored.count > 0);
 }
 
 /* An outage of the store must not fill the disk, so the wait ends with the target. */
-int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
-                                         int64_t high_watermark)
+int64_t backup_target_retention_limit(const struct tiered_partition *partition,
+                                      int64_t high_watermark)
 {
-    if (partition == NULL) {
-        return high_watermark;
-    }
     const struct tier *tier = partition->tier;
     const struct image_configs *configs =
         image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition));
@@ -240,10 +239,11 @@ int64_t tiered_partition_retention_limit(const struct tiered_partition *partitio
     if (awaits_comparison(partition, target_ms)) {
         return MIN(high_watermark, log_start(partition->log));
     }
-    if (target_ms <= 0 || tier_history_ms(tier, configs) == 0 || log_disk_is_full(partition->log)) {
+    if (target_ms <= 0 || references_backup_history_ms(tier, configs) == 0 ||
+        log_disk_is_full(partition->log)) {
         return high_watermark;
     }
-    struct backup_status status = tiered_partition_backup(partition);
+    struct backup_status status = backup_status(partition);
     bool waits = env_now_ms(tier->env) - status.exposed_since_ms < target_ms;
     int64_t limit =
         adjust_limit_for_borrowed(partition, target_ms, waits ? status.end_offset : high_watermark);

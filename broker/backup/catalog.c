@@ -1,8 +1,8 @@
 #include "broker/backup/catalog.h"
 
+#include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_catalog.h"
 #include "broker/backup/format/backup_settings.h"
-#include "broker/tier/tier_internal.h"
 #include "common/wire/reflection.h"
 
 enum { CATALOG_QUERIES_MAX = 2 }; /* They share their threads with the consumers' remote reads. */
@@ -28,7 +28,7 @@ static void run_query(void *task, struct env_fs *fs)
     backup_describe(&call, &query->settings, query->now_ms, &query->request, query->response,
                     &query->arena);
     FOR_EACH_MUTABLE(cluster, query->response->clusters.items, query->response->clusters.count) {
-        cluster->is_own = wire_str_is(cluster->cluster_id, query->tier->backup_id);
+        cluster->is_own = wire_str_is(cluster->cluster_id, backup_of(query->tier)->cluster_id);
     }
 }
 

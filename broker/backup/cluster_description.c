@@ -8,7 +8,7 @@
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
- * A description from another history of the metadata proves no deletion (backup_timeline.c). */
+ * A description from another history of the metadata proves no deletion (divergence.c). */
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/security_entries.h"
@@ -88,7 +88,7 @@ struct cluster_task {
 
 void cluster_description_free(struct tier *tier)
 {
-    struct cluster_description *cluster = tier->cluster;
+    struct cluster_description *cluster = backup_of(tier)->cluster;
     if (cluster != NULL) {
         backup_offsets_free(&cluster->offsets);
         mem_free(cluster->checkpoints.items);
@@ -97,9 +97,9 @@ void cluster_description_free(struct tier *tier)
         timeline_end_doubt(&cluster->doubt);
         timeline_end_doubt(&cluster->topic_doubt);
         mem_free(cluster);
-        tier->cluster = NULL;
+        backup_of(tier)->cluster = NULL;
     }
-    tier_reset_backoff(&tier->cluster_backoff);
+    tier_reset_backoff(&backup_of(tier)->cluster_backoff);
 }
 
 static void add_config(struct cluster_task *task, struct backup_cluster_topic *topic,
@@ -123,7 +123,7 @@ static void add_topic(struct cluster_task *task, const struct image_topic *topic
     out->name = wire_str(topic->name);
     out->topic_id = topic->id;
     out->partition_count = topic->partition_count;
-    out->is_backed_up = tier_is_backed_up(task->cluster->tier, configs);
+    out->is_backed_up = tier_stores_topic(task->cluster->tier, configs);
     for (int32_t i = 0; i < topic->partition_count && topic->partitions[i] != NULL; i++) {
         const struct image_partition *partition = topic->partitions[i];
         out->replication_factor = (int16_t)(partition->replicas.count - partition->adding.count);
@@ -447,9 +447,9 @@ static void load_run(void *ctx, struct env_fs *fs)
 {
     struct cluster_task *task = ctx;
     struct predecessor *old = &task->old;
-    struct remote_call call = tier_call(task->cluster->tier, fs);
+    struct remote_call call = backup_call(task->cluster->tier, fs);
     struct backup_location location =
-        tier_locate_description(task->cluster->tier, (struct tiered_key){0});
+        description_locate(task->cluster->tier, (struct tiered_key){0});
     struct backup_names names = {0};
     task->error = list_checkpoints(task, &call, &location);
     if (task->error != ERR_NONE) {
@@ -469,9 +469,8 @@ static void cluster_run(void *ctx, struct env_fs *fs)
 {
     struct cluster_task *task = ctx;
     struct cluster_description *cluster = task->cluster;
-    struct remote_call call = tier_call(cluster->tier, fs);
-    struct backup_location location =
-        tier_locate_description(cluster->tier, (struct tiered_key){0});
+    struct remote_call call = backup_call(cluster->tier, fs);
+    struct backup_location location = description_locate(cluster->tier, (struct tiered_key){0});
     task->error = cluster->is_written ? list_checkpoints(task, &call, &location)
                                       : succeed_predecessor(task, &call, &location);
     if (task->error != ERR_NONE) {
@@ -502,7 +501,7 @@ static void note_later_version(struct cluster_description *cluster, enum err err
     if (error == ERR_STALE || (error == ERR_IN_USE && cluster->is_written)) {
         cluster->foreign_offset =
             MAX(cluster->written_offset, cluster->first_offset) + (error == ERR_IN_USE);
-        cluster->cursor = tier_new_cursor(cluster->tier);
+        cluster->cursor = backup_new_cursor(cluster->tier);
         cluster->is_written = false;
         cluster->has_listed_checkpoints = false;
         timeline_note_error(cluster->tier, error);
@@ -520,15 +519,16 @@ static void cluster_finished(void *ctx)
     cluster->lost = task->lost;
     task->lost.items = NULL;
     if (text->text[0] == '\0' || tier->is_stopping) {
-        tier_reset_backoff(&tier->cluster_backoff);
+        tier_reset_backoff(&backup_of(tier)->cluster_backoff);
         return;
     }
     note_later_version(cluster, task->error);
     cluster->started_ms = -1;
     err_wrap(text, "cannot update the description of the cluster");
-    env_log(tier->env, tier->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
+    env_log(tier->env,
+            backup_of(tier)->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
             "tiered storage: %s", text->text);
-    tier_back_off(tier, &tier->cluster_backoff, text->text);
+    tier_back_off(tier, &backup_of(tier)->cluster_backoff, text->text);
 }
 
 static void cluster_release(void *ctx)
@@ -550,13 +550,13 @@ static bool is_replaced(const struct cluster_description *cluster)
 
 static int64_t longest_history_ms(const struct tier *tier)
 {
-    int64_t history_ms = tier_history_ms(tier, NULL);
+    int64_t history_ms = references_backup_history_ms(tier, NULL);
     int64_t target_ms = 0;
     FOR_EACH_TOPIC(topic, tier->config.image) {
         const struct image_configs *configs =
             image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, topic->name);
-        history_ms = MAX(history_ms, tier_history_ms(tier, configs));
-        target_ms = MAX(target_ms, tier_backup_target_ms(tier, configs));
+        history_ms = MAX(history_ms, references_backup_history_ms(tier, configs));
+        target_ms = MAX(target_ms, references_target_ms(tier, configs));
     }
     return env_deadline_ms(history_ms, target_ms);
 }
@@ -567,7 +567,7 @@ static int64_t longest_history_ms(const struct tier *tier)
 static bool may_begin_round(const struct cluster_description *cluster)
 {
     return ownership_permits(cluster->tier) ||
-           (!cluster->is_written && cluster->tier->ownership.watch.state == WATCH_QUIET);
+           (!cluster->is_written && backup_of(cluster->tier)->ownership.watch.state == WATCH_QUIET);
 }
 
 /* Returns NULL, and ends the round, if this broker may not go on. */
@@ -603,7 +603,7 @@ static void submit_write(struct cluster_description *cluster, struct predecessor
     task->content.metadata_offset = stamp.offset;
     task->content.metadata_epoch = stamp.epoch;
     task->content.epoch_checksum = stamp.epoch_checksum;
-    task->interval_ms = tier_backup_interval_ms(tier);
+    task->interval_ms = backup_interval_ms(tier);
     task->expiry_ms = env_expiry_ms(tier->env);
     task->history_ms = longest_history_ms(tier);
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
@@ -613,7 +613,7 @@ static enum err judge_predecessor(struct cluster_task *task)
 {
     struct tier *tier = task->cluster->tier;
     const struct backup_cluster *old = &task->old.content;
-    struct backup_location location = tier_locate_description(tier, (struct tiered_key){0});
+    struct backup_location location = description_locate(tier, (struct tiered_key){0});
     const char *folder = backup_folder(&location, BACKUP_OF_DESCRIPTION, &task->arena);
     if (uuid_is_zero(&old->metadata_topic_id)) {
         return ERR_NONE;
@@ -691,14 +691,16 @@ static void on_offsets_fetched(struct backup_offsets *offsets)
     }
 }
 
-void tier_fill_heartbeat(const struct tier *tier, struct broker_heartbeat_request *request,
-                         struct arena *arena)
+void cluster_description_fill_heartbeat(const struct tier *tier,
+                                        struct broker_heartbeat_request *request,
+                                        struct arena *arena)
 {
-    if (tier == NULL || tier->cluster == NULL || tier->cluster->lost.count == 0) {
+    if (tier == NULL || backup_of(tier)->cluster == NULL ||
+        backup_of(tier)->cluster->lost.count == 0) {
         return;
     }
-    ITEMS_RESERVE(arena, request->unknown_backups, tier->cluster->lost.count);
-    FOR_EACH_ITEM(topic, tier->cluster->lost) {
+    ITEMS_RESERVE(arena, request->unknown_backups, backup_of(tier)->cluster->lost.count);
+    FOR_EACH_ITEM(topic, backup_of(tier)->cluster->lost) {
         request->unknown_backups.items[request->unknown_backups.count++] =
             (struct broker_heartbeat_request_unknown_backup){
                 topic->id, wire_str(arena_strdup(arena, topic->name)), topic->partition_count};
@@ -712,16 +714,16 @@ void cluster_description_review(struct tier *tier)
     const struct image_partition *first =
         topic != NULL ? image_partition_of(image, &topic->id, 0) : NULL;
     bool leads = first != NULL && first->leader == tier->config.settings->node_id;
-    struct cluster_description *cluster = tier->cluster;
+    struct cluster_description *cluster = backup_of(tier)->cluster;
     int64_t now_ms = env_now_ms(tier->env);
     if (cluster == NULL && leads) {
-        cluster = tier->cluster = mem_zalloc(sizeof *cluster);
+        cluster = backup_of(tier)->cluster = mem_zalloc(sizeof *cluster);
         *cluster = (struct cluster_description){
             .leader_epoch = first->leader_epoch,
             .started_ms = -1,
             .tier = tier,
             .topic_id = topic->id,
-            .cursor = tier_new_cursor(tier),
+            .cursor = backup_new_cursor(tier),
             .first_offset = image_offset(image),
             .offsets = {.tier = tier, .done = on_offsets_fetched},
             .current.id = image_offset(image) * CHECKPOINT_IDS_PER_WRITER};
@@ -731,9 +733,9 @@ void cluster_description_review(struct tier *tier)
     }
     if (is_replaced(cluster)) {
         cluster_description_free(tier);
-    } else if (may_begin_round(cluster) && now_ms >= tier->cluster_backoff.due_ms &&
+    } else if (may_begin_round(cluster) && now_ms >= backup_of(tier)->cluster_backoff.due_ms &&
                (cluster->started_ms < 0 ||
-                now_ms - cluster->started_ms >= tier_backup_interval_ms(tier))) {
+                now_ms - cluster->started_ms >= backup_interval_ms(tier))) {
         cluster->is_running = true;
         cluster->started_ms = now_ms;
         backup_offsets_fetch(&cluster->offsets);

@@ -40,9 +40,9 @@ struct description_task {
 
 void description_free(struct tiered_partition *partition)
 {
-    struct description_state *description = partition->description;
+    struct description_state *description = backup_state(partition)->description;
     if (description != NULL) {
-        partition->description = NULL;
+        backup_state(partition)->description = NULL;
         list_remove(&description->node);
         list_remove(&description->check.node);
         timeline_end_doubt(&description->doubt);
@@ -58,8 +58,8 @@ void description_free(struct tiered_partition *partition)
     }
 }
 
-void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
-                                struct open_transactions *out)
+static void parse_snapshot(const struct bytes *snapshot, int64_t offset,
+                           struct open_transactions *out)
 {
     struct producers producers = {0};
     struct producer_iterator iterator = {0};
@@ -86,11 +86,19 @@ static void move_transactions(struct open_transactions *to, struct open_transact
     *from = (struct open_transactions){0};
 }
 
-void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
-                             int64_t clean_offset, const struct log_export *files,
-                             struct open_transactions *open)
+void description_read_upload(const struct tiered_partition *partition, const struct bytes *snapshot,
+                             int64_t end_offset)
 {
-    struct description_state *description = tiered_partition_description(partition);
+    struct open_transactions open = {0};
+    parse_snapshot(snapshot, end_offset, &open);
+    move_transactions(&backup_state(partition)->uploading, &open);
+}
+
+void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
+                             int64_t clean_offset, const struct log_export *files)
+{
+    struct open_transactions *open = &backup_state(partition)->uploading;
+    struct description_state *description = description_of_leader(partition);
     if (description == NULL) {
         return;
     }
@@ -191,8 +199,8 @@ static bool is_last_trace(const struct description_state *description)
 
 static bool may_describe(const struct tiered_partition *partition)
 {
-    return tiered_partition_description(partition) != NULL &&
-           tiered_partition_may_delete(partition) && log_last_stable_known(partition->log) &&
+    return description_of_leader(partition) != NULL && tiered_partition_may_delete(partition) &&
+           log_last_stable_known(partition->log) &&
            image_partition_of(partition->tier->config.image, &partition->key.topic_id,
                               partition->key.partition) != NULL;
 }
@@ -200,7 +208,7 @@ static bool may_describe(const struct tiered_partition *partition)
 /* After a revert, the comparison with the backup needs batches that compaction could remove. */
 static void delay_compaction(struct tiered_partition *partition, bool is_needed)
 {
-    bool delays = is_needed || partition->tier->ownership.watch.state == WATCH_QUIET;
+    bool delays = is_needed || backup_of(partition->tier)->ownership.watch.state == WATCH_QUIET;
     log_delay_compaction(partition->log, delays ? COMPACTION_DELAY_MAX_MS : 0);
 }
 
@@ -293,24 +301,25 @@ static enum description_step prepare_step(struct description_state *description,
 
 void description_review(struct tiered_partition *partition)
 {
-    struct description_state *description = partition->description;
+    struct description_state *description = backup_state(partition)->description;
     struct chain chain = {0};
-    if (partition->log != NULL && partition->tier->ownership.watch.state == WATCH_QUIET) {
+    if (partition->log != NULL &&
+        backup_of(partition->tier)->ownership.watch.state == WATCH_QUIET) {
         delay_compaction(partition, true);
     }
     if (description != NULL && prepare_step(description, &chain) != STEP_NONE &&
         !description->is_running && list_empty(&description->node)) {
-        list_push(&partition->tier->descriptions.waiting, &description->node);
+        list_push(&backup_of(partition->tier)->descriptions.waiting, &description->node);
     }
     mem_free(chain.items);
 }
 
 void description_update_role(struct tiered_partition *partition)
 {
-    struct description_state *description = partition->description;
+    struct description_state *description = backup_state(partition)->description;
     int32_t stale_epoch =
         description != NULL && description->has_stale_memory ? description->leader_epoch : -1;
-    if (description != NULL && tiered_partition_description(partition) == NULL) {
+    if (description != NULL && description_of_leader(partition) == NULL) {
         description->is_retired = true;
         description->is_to_be_deleted &= partition->log == NULL;
         if (description->is_running || description->is_to_be_deleted) {
@@ -319,16 +328,16 @@ void description_update_role(struct tiered_partition *partition)
         }
         description_free(partition);
     }
-    if (partition->log == NULL || partition->description != NULL) {
+    if (partition->log == NULL || backup_state(partition)->description != NULL) {
         return;
     }
     struct tiered_replica_state state = partition->ops->state(partition->replica);
     delay_compaction(partition, false);
     if (state.is_leader) {
-        description = partition->description = mem_zalloc(sizeof *description);
+        description = backup_state(partition)->description = mem_zalloc(sizeof *description);
         description->partition = partition;
         description->leader_epoch = state.leader_epoch;
-        description->cursor = tier_new_cursor(partition->tier);
+        description->cursor = backup_new_cursor(partition->tier);
         description->has_stale_memory = stale_epoch == state.leader_epoch;
         description->current_ms = env_now_ms(partition->tier->env);
         description->upload_offset = -1;
@@ -336,16 +345,17 @@ void description_update_role(struct tiered_partition *partition)
         description->check =
             (struct description_check){.confirmed_ms = description->current_ms, .complete_ms = -1};
         list_init(&description->check.node);
-        partition->roll_ms = 0; /* The previous leader's last records may be due already. */
+        backup_state(partition)->roll_ms =
+            0; /* The previous leader's last records may be due already. */
     }
 }
 
 static void end_step(struct description_state *description, enum err error, struct err_text *text)
 {
     struct tiered_partition *partition = description->partition;
-    ASSERT(description->is_running && partition->tier->descriptions.running_count > 0);
+    ASSERT(description->is_running && backup_of(partition->tier)->descriptions.running_count > 0);
     description->is_running = false;
-    partition->tier->descriptions.running_count--;
+    backup_of(partition->tier)->descriptions.running_count--;
     tiered_partition_wake(partition);
     if (error != ERR_NONE) {
         err_wrap(text, "cannot update the description of the backup");
@@ -357,11 +367,10 @@ static void end_step(struct description_state *description, enum err error, stru
 
 static void on_producers_replayed(struct remote_replay *replay)
 {
-    struct description_state *description = replay->partition->description;
+    struct description_state *description = backup_state(replay->partition)->description;
     if (replay->files.error == ERR_NONE) {
         description->at_end.count = 0;
-        description_parse_snapshot(&replay->files.producer_snapshot, replay->offset,
-                                   &description->at_end);
+        parse_snapshot(&replay->files.producer_snapshot, replay->offset, &description->at_end);
     }
     end_step(description, replay->files.error, &replay->files.text);
 }
@@ -369,8 +378,8 @@ static void on_producers_replayed(struct remote_replay *replay)
 enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
                             struct err_text *text)
 {
-    struct backup_location location = tier_locate_description(tier, key);
-    struct remote_call call = tier_call(tier, fs);
+    struct backup_location location = description_locate(tier, key);
+    struct remote_call call = backup_call(tier, fs);
     enum err error = backup_delete(&call, &location, INT64_MAX, text);
     return object_store_forbids_listing(tier->store, error) ? ERR_NONE : error;
 }
@@ -433,8 +442,8 @@ static void description_run(void *ctx, struct env_fs *fs)
 {
     struct description_task *task = ctx;
     const struct tiered_partition *partition = task->description->partition;
-    struct remote_call call = tier_call(partition->tier, fs);
-    struct backup_location location = tier_locate_description(partition->tier, partition->key);
+    struct remote_call call = backup_call(partition->tier, fs);
+    struct backup_location location = description_locate(partition->tier, partition->key);
     if (task->step == STEP_DELETE) {
         task->error = description_delete(partition->tier, fs, partition->key, &task->text);
     } else if (task->step == STEP_WRITE) {
@@ -526,8 +535,9 @@ static void set_content(struct description_state *description, struct descriptio
     description->is_unlisted = task->was_denied;
     if (!task->was_denied) {
         set_needed(description, task->needed);
-        description->partition->exposure.described_end = description->stored.end_offset;
-        description->partition->exposure.described_epoch = description->leader_epoch;
+        backup_state(description->partition)->exposure.described_end =
+            description->stored.end_offset;
+        backup_state(description->partition)->exposure.described_epoch = description->leader_epoch;
     }
 }
 
@@ -809,7 +819,7 @@ static void start_step(struct description_state *description)
     ASSERT(!description->is_running);
     ASSERT(step == STEP_NONE || description->is_retired == (step == STEP_DELETE));
     description->is_running = step != STEP_NONE;
-    tier->descriptions.running_count += description->is_running;
+    backup_of(tier)->descriptions.running_count += description->is_running;
     if (step == STEP_REPLAY) {
         remote_replay_start(&(struct remote_replay){.partition = description->partition,
                                                     .offset = chain.end_offset,
@@ -840,7 +850,7 @@ static void start_step(struct description_state *description)
 
 void description_dispatch(struct tier *tier)
 {
-    struct job_slots *slots = &tier->descriptions;
+    struct job_slots *slots = &backup_of(tier)->descriptions;
     int32_t limit = tier->check.backoff.message != NULL ? 1 : tier->verifications.limit;
     while (slots->running_count < limit && !list_empty(&slots->waiting) &&
            ownership_permits(tier)) {

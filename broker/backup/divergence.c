@@ -8,8 +8,6 @@
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
  * writer keeps what it finds, and goes on in the next timeline (format/backup_objects.h). The
  * controller records the topics that only the store has as deleted topics that never expire. */
-#include "broker/backup/divergence.h"
-
 #include "broker/metadata/held_topics.h"
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_catalog.h"
@@ -34,7 +32,7 @@ void timeline_note_batches(struct tier *tier, const uint8_t *batches, size_t siz
     if (tier == NULL) {
         return;
     }
-    __auto_type recent = &tier->recent_batches;
+    __auto_type recent = &backup_of(tier)->recent_batches;
     struct batch batch;
     /* The caller reports a malformed batch when it applies the records. */
     for (size_t at = 0;
@@ -53,8 +51,8 @@ void timeline_note_batches(struct tier *tier, const uint8_t *batches, size_t siz
 /* Returns 0 if the batch with that record is unknown. */
 static int64_t find_batch_checksum(const struct tier *tier, int64_t offset)
 {
-    const struct batch_checksum *items = tier->recent_batches.items;
-    size_t count = tier->recent_batches.count;
+    const struct batch_checksum *items = backup_of(tier)->recent_batches.items;
+    size_t count = backup_of(tier)->recent_batches.count;
     size_t at = BISECT(i, count, items[i].base_offset + items[i].last_offset_delta < offset);
     return at < count && items[at].base_offset <= offset ? items[at].checksum : 0;
 }
@@ -63,7 +61,7 @@ struct metadata_stamp timeline_own_stamp(const struct tier *tier)
 {
     int64_t offset = image_offset(tier->config.image);
     int32_t epoch = image_epoch(tier->config.image);
-    int64_t checksum = tier->config.epoch_checksum(tier->config.ctx, epoch);
+    int64_t checksum = backup_of(tier)->config.epoch_checksum(backup_of(tier)->config.ctx, epoch);
     return (struct metadata_stamp){
         offset, epoch, checksum < 0 ? -1 : find_batch_checksum(tier, offset) << 32 | checksum};
 }
@@ -74,8 +72,9 @@ static bool is_contradicted(const struct tier *tier, struct metadata_stamp stamp
     int64_t theirs = is_known ? stamp.epoch_checksum >> 32 : 0;
     int64_t ours = find_batch_checksum(tier, stamp.offset);
     return (theirs != 0 && ours != 0 && theirs != ours) ||
-           tier->config.is_contradicted(tier->config.ctx, stamp.offset, stamp.epoch,
-                                        is_known ? stamp.epoch_checksum & UINT32_MAX : -1);
+           backup_of(tier)->config.is_contradicted(
+               backup_of(tier)->config.ctx, stamp.offset, stamp.epoch,
+               is_known ? stamp.epoch_checksum & UINT32_MAX : -1);
 }
 
 void timeline_end_doubt(struct stamp_doubt *doubt)
@@ -119,7 +118,7 @@ enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp
 bool timeline_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored)
 {
     const struct image *image = tier->config.image;
-    bool has_unique_id = !str_equal(tier->backup_id, tier->config.cluster_id);
+    bool has_unique_id = !str_equal(backup_of(tier)->cluster_id, tier->config.cluster_id);
     return has_unique_id || image_topic_by_id(image, &stored->metadata_topic_id) != NULL ||
            ARRAY_ANY(topic, stored->topics.items, stored->topics.count,
                      image_topic_by_id(image, &topic->topic_id) != NULL);
@@ -127,7 +126,7 @@ bool timeline_is_same_cluster(const struct tier *tier, const struct backup_clust
 
 static void enter(struct tier *tier, enum watch_state state)
 {
-    struct writer_watch *watch = &tier->ownership.watch;
+    struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     if (state == watch->state) {
         return;
     }
@@ -153,7 +152,7 @@ static void enter(struct tier *tier, enum watch_state state)
 
 void timeline_review(struct tier *tier)
 {
-    struct writer_watch *watch = &tier->ownership.watch;
+    struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     if (watch->state == WATCH_UNREAD || watch->state == WATCH_CLEAR) {
         return;
     }
@@ -168,7 +167,7 @@ void timeline_review(struct tier *tier)
 void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
                                int64_t read_ms)
 {
-    struct writer_watch *watch = &tier->ownership.watch;
+    struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     ASSERT(watch->state != WATCH_CLEAR);
     if (stored == NULL || !timeline_is_same_cluster(tier, stored)) {
         enter(tier, WATCH_CLEAR);
@@ -196,14 +195,15 @@ void timeline_note_description(struct tier *tier, const struct backup_cluster *s
 
 void timeline_note_error(struct tier *tier, enum err error)
 {
-    if ((error == ERR_IN_USE || error == ERR_STALE) && tier->ownership.watch.state == WATCH_CLEAR) {
+    if ((error == ERR_IN_USE || error == ERR_STALE) &&
+        backup_of(tier)->ownership.watch.state == WATCH_CLEAR) {
         enter(tier, WATCH_UNREAD);
     }
 }
 
 struct tier_failure timeline_failure(const struct tier *tier)
 {
-    const struct writer_watch *watch = &tier->ownership.watch;
+    const struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     if (watch->state < WATCH_QUIET) {
         return (struct tier_failure){.since_ms = -1};
     }
@@ -275,12 +275,12 @@ enum err timeline_compare_end(const struct remote_call *call,
 static bool may_be_lost(const struct image *image, const struct backup_cluster *stored,
                         const struct uuid *id, bool *needs_foreign_stamp)
 {
-    if (!backups_may_be_lost(image, id)) {
+    if (!remote_data_may_be_lost(image, id)) {
         return false;
     }
     const struct backup_cluster_topic *listed = ARRAY_FIND(
         topic, stored->topics.items, stored->topics.count, uuid_equal(&topic->topic_id, id));
-    bool is_deleted = backups_keep_deleted(image, id);
+    bool is_deleted = remote_data_is_kept(image, id);
     *needs_foreign_stamp = is_deleted && (listed == NULL || listed->deleted_ms > 0);
     return !is_deleted || listed != NULL || held_topic_exists(image, id);
 }
@@ -350,7 +350,7 @@ bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster
     bool is_decided = true;
     size_t count = 0;
     FOR_EACH_ITEM(topic, *topics) {
-        if (count < LOST_TOPICS_MAX && backups_may_be_lost(tier->config.image, &topic->id)) {
+        if (count < LOST_TOPICS_MAX && remote_data_may_be_lost(tier->config.image, &topic->id)) {
             enum stamp_verdict verdict = judge_topic(tier, own, topic, doubt);
             is_decided &= verdict != STAMP_AHEAD;
             topics->items[count] = *topic;

@@ -6,7 +6,7 @@
  *
  * Failure modes: another cluster's owner object stops the broker until its own cluster claims the
  * prefix. A permission expires, so that a cluster which was cut off reads the owner object before
- * it goes on. The same job reads the cluster's description for backup_timeline.c, which can also
+ * it goes on. The same job reads the cluster's description for divergence.c, which can also
  * stop it. */
 #include "broker/backup/backup_internal.h"
 #include "common/wire/messages/backup_description.h"
@@ -28,22 +28,22 @@ struct ownership_task {
 
 bool ownership_permits(const struct tier *tier)
 {
-    ASSERT(tier->ownership.foreign_owner == NULL || tier->ownership.permitted_until_ms == 0);
-    return env_now_ms(tier->env) < tier->ownership.permitted_until_ms &&
-           tier->ownership.watch.state <= WATCH_CLEAR;
+    ASSERT(backup_of(tier)->ownership.foreign_owner == NULL ||
+           backup_of(tier)->ownership.permitted_until_ms == 0);
+    return env_now_ms(tier->env) < backup_of(tier)->ownership.permitted_until_ms &&
+           backup_of(tier)->ownership.watch.state <= WATCH_CLEAR;
 }
 
 static void ownership_run(void *ctx, struct env_fs *fs)
 {
     struct ownership_task *task = ctx;
-    struct remote_call call = tier_call(task->tier, fs);
+    struct remote_call call = backup_call(task->tier, fs);
     task->error = backup_read_owner(&call, task->tier->storage.key_prefix, &task->owner,
                                     &task->arena, &task->text);
     task->reads_description &= task->error == ERR_ACCESS || task->error == ERR_NONE ||
                                backup_classify_error(task->error, &(int8_t){0});
     if (task->reads_description) {
-        struct backup_location location =
-            tier_locate_description(task->tier, (struct tiered_key){0});
+        struct backup_location location = description_locate(task->tier, (struct tiered_key){0});
         task->description_error =
             backup_read(&call, &location, &task->description, &(struct backup_problems){0},
                         &task->arena, &task->description_text);
@@ -56,12 +56,12 @@ static void note_description(struct ownership_task *task)
 {
     struct tier *tier = task->tier;
     enum err error = task->description_error;
-    if (!task->reads_description || tier->ownership.watch.state == WATCH_CLEAR) {
+    if (!task->reads_description || backup_of(tier)->ownership.watch.state == WATCH_CLEAR) {
         return;
     }
     if (error == ERR_NONE || error == ERR_NOT_FOUND || error == ERR_CORRUPT) {
         timeline_note_description(tier, error == ERR_NONE ? &task->description : NULL,
-                                  tier->ownership.read_ms);
+                                  backup_of(tier)->ownership.read_ms);
     } else if (error != ERR_ACCESS && error != ERR_INVALID) {
         task->error = ERR_FAIL(&task->text, error, "%s", task->description_text.text);
     }
@@ -72,14 +72,14 @@ static void note_description(struct ownership_task *task)
 static bool may_be_concealed(const struct tier *tier, enum err error)
 {
     return object_store_is_narrow_denial(tier->store, error) &&
-           tier->check.finished_ms > tier->ownership.denied_since_ms;
+           tier->check.finished_ms > backup_of(tier)->ownership.denied_since_ms;
 }
 
 static void ownership_finished(void *ctx)
 {
     struct ownership_task *task = ctx;
     struct tier *tier = task->tier;
-    struct ownership *ownership = &tier->ownership;
+    struct ownership *ownership = &backup_of(tier)->ownership;
     bool was_stopped = ownership->foreign_owner != NULL;
     ASSERT(ownership->is_running);
     ownership->is_running = false;
@@ -87,7 +87,7 @@ static void ownership_finished(void *ctx)
         return;
     }
     if (task->error == ERR_NONE) {
-        bool is_own = wire_str_is(task->owner.cluster_id, tier->backup_id);
+        bool is_own = wire_str_is(task->owner.cluster_id, backup_of(tier)->cluster_id);
         mem_free(ownership->foreign_owner);
         ownership->foreign_owner =
             is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
@@ -134,13 +134,13 @@ static void ownership_release(void *ctx)
 void ownership_review(struct tier *tier)
 {
     static const struct env_task_ops ops = {ownership_run, ownership_finished, ownership_release};
-    struct ownership *ownership = &tier->ownership;
+    struct ownership *ownership = &backup_of(tier)->ownership;
     int64_t now_ms = env_now_ms(tier->env);
     bool needs_retry =
         (ownership->backoff.message != NULL || now_ms >= ownership->permitted_until_ms) &&
         now_ms >= ownership->backoff.due_ms;
     if (!ownership->is_running &&
-        (needs_retry || now_ms - ownership->read_ms >= tier_backup_interval_ms(tier))) {
+        (needs_retry || now_ms - ownership->read_ms >= backup_interval_ms(tier))) {
         struct ownership_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
         task->tier = tier;
         task->reads_description = ownership->watch.state != WATCH_CLEAR;

@@ -3,17 +3,18 @@
 #include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
 
-int64_t tier_backup_target_ms(const struct tier *tier, const struct image_configs *configs)
+int64_t references_target_ms(const struct tier *tier, const struct image_configs *configs)
 {
-    return backups_target_ms(configs, tier->default_target_ms);
+    return remote_data_target_ms(configs, backup_of(tier)->default_target_ms);
 }
 
-int64_t tier_history_ms(const struct tier *tier, const struct image_configs *configs)
+int64_t references_backup_history_ms(const struct tier *tier, const struct image_configs *configs)
 {
     const struct settings *values = tier->config.settings->values;
     const char *name = "remote.backup.history.ms";
-    return backups_history_ms(tier->config.image, configs,
-                              settings_has_value(values, name) ? settings_long(values, name) : -1);
+    return remote_data_backup_history_ms(
+        tier->config.image, configs,
+        settings_has_value(values, name) ? settings_long(values, name) : -1);
 }
 
 /* A line that is only missing from this broker's file must not shorten the history. */
@@ -26,8 +27,9 @@ static void keep_file_history(const struct tiered_partition *partition,
     bool is_found = settings_info_of(tier->config.settings->values, name, &info);
     ASSERT(is_found);
     policy->file_history_ms =
-        info.text != NULL ? strtoll(info.text, NULL, 10)
-                          : MIN(partition->description->content.file_history_ms, INT64_MAX / 4);
+        info.text != NULL
+            ? strtoll(info.text, NULL, 10)
+            : MIN(backup_state(partition)->description->content.file_history_ms, INT64_MAX / 4);
     if (info.effective_text == NULL &&
         image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC,
                            tiered_partition_topic(partition), name) == NULL) {
@@ -58,21 +60,21 @@ struct history_policy references_history_policy(const struct tiered_partition *p
                               &purge);
     }
     struct history_policy policy = {
-        .history_ms = tier_history_ms(
+        .history_ms = references_backup_history_ms(
             tier, image_configs(image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition))),
         .limits = references_retention_limits(partition),
         .expiry_ms = env_expiry_ms(tier->env),
         .replaced_ms = env_retention_start_ms(tier->env),
         .purge_offset = purge.metadata_offset <= image_offset(image) ? purge.metadata_offset : 0,
         .purge_before_ms = purge.before_ms,
-        .is_being_restored =
-            backups_is_source(&tier->restore_sources, id) && backups_is_being_restored(image, id)};
+        .is_being_restored = restores_is_source(&backup_of(tier)->restore_sources, id) &&
+                             restores_is_reading(image, id)};
     for (int32_t i = 0;
          policy.purge_offset > 0 && i < MIN(purge.earlier.count, BACKUP_EARLIER_PURGES_MAX); i++) {
         policy.earlier_purges[i] = purge.earlier.items[i];
     }
     keep_file_history(partition, &policy);
-    backup_history_delay_reduction(&partition->description->content, &policy);
+    backup_history_delay_reduction(&backup_state(partition)->description->content, &policy);
     return policy;
 }
 
@@ -86,8 +88,24 @@ static void widen_lent_range(void *ctx, const struct borrower *borrower)
 struct lent_range references_lent_range(const struct tiered_partition *partition)
 {
     struct lent_range range = {.start_offset = INT64_MAX};
-    backups_each_borrower(&partition->tier->restore_sources, partition->tier->config.image,
-                          &partition->key.topic_id, partition->key.partition, widen_lent_range,
-                          &range);
+    restores_each_borrower(&backup_of(partition->tier)->restore_sources,
+                           partition->tier->config.image, &partition->key.topic_id,
+                           partition->key.partition, widen_lent_range, &range);
     return range;
+}
+
+static void note_borrower(void *ctx, const struct borrower *borrower UNUSED)
+{
+    *(bool *)ctx = true;
+}
+
+const char *references_explain_need(const struct tier *tier, const struct uuid *id,
+                                    int32_t partition_count)
+{
+    bool is_lent = restores_is_reading(tier->config.image, id);
+    for (int32_t i = 0; i < partition_count && !is_lent; i++) {
+        restores_each_borrower(&backup_of(tier)->restore_sources, tier->config.image, id, i,
+                               note_borrower, &is_lent);
+    }
+    return is_lent ? "a restored topic needs them; run `barnabas backup take-over` for it" : NULL;
 }

@@ -13,7 +13,7 @@ struct topic_settings;
 /* Accepts any topic that is neither tiered nor backed up. */
 enum err tiered_topic_config_check(const struct broker_settings *bs,
                                    const struct topic_settings *topic, struct err_text *text);
-/* Rejects a change that turns tiering or backups off without consent to the deletion of remote
+/* Rejects a change that ends a topic's use of the store without consent to the deletion of remote
  * segments. */
 enum err tiered_topic_config_check_change(const struct topic_settings *before,
                                           const struct topic_settings *after,

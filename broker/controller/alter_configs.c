@@ -38,7 +38,7 @@ enum kafka_error config_check(const struct controller *controller, enum image_re
                         "metadata.version=30",
                         key);
     }
-    RETURN_IF_ERROR(backup_rows_check_config(controller, type, name, key, value, text));
+    RETURN_IF_ERROR(restore_points_check_config(controller, type, name, key, value, text));
     enum kafka_error error = elr_check_config(controller->image, type, name, key, value, text);
     if (error != 0 || hooks->check == NULL) {
         return error;
@@ -450,12 +450,13 @@ static enum kafka_error keep_former_history(struct change *change)
     enum kafka_error error = KAFKA_NONE;
     const struct image_config *changed = (const void *)change->changed.data;
     if (ARRAY_ANY(config, changed, change->changed.size / sizeof *changed,
-                  str_equal(config->key, "remote.backup.history.ms"))) {
+                  str_equal(config->key, RESTORE_POINTS_HISTORY_KEY))) {
         struct image *next_image =
             controller_image_with(change->controller, change->records, change->first_record);
         if (next_image != NULL) {
-            error = backup_rows_keep_former_history(change->controller, next_image, change->type,
-                                                    change->name, change->records, &change->text);
+            error =
+                restore_points_keep_former_retention(change->controller, next_image, change->type,
+                                                     change->name, change->records, &change->text);
         }
         image_free(next_image);
     }
@@ -465,12 +466,12 @@ static enum kafka_error keep_former_history(struct change *change)
 static const char *describe_erasure(const struct change *change)
 {
     struct image *next_image =
-        strstr((const char *)change->summary.data, "remote.backup.") != NULL
+        strstr((const char *)change->summary.data, RESTORE_POINTS_KEY_PREFIX) != NULL
             ? controller_image_with(change->controller, change->records, change->first_record)
             : NULL;
     const char *clause = next_image != NULL
-                             ? backup_rows_describe_erasure(change->controller, next_image,
-                                                            change->type, change->name)
+                             ? restore_points_describe_erasure(change->controller, next_image,
+                                                               change->type, change->name)
                              : "";
     image_free(next_image);
     return clause;
@@ -511,8 +512,8 @@ static enum kafka_error delete_omitted_configs(struct change *change)
         }
         RETURN_IF_ERROR(elr_check_config(change->controller->image, change->type, change->name, key,
                                          NULL, &change->text));
-        RETURN_IF_ERROR(backup_rows_check_config(change->controller, change->type, change->name,
-                                                 key, NULL, &change->text));
+        RETURN_IF_ERROR(restore_points_check_config(change->controller, change->type, change->name,
+                                                    key, NULL, &change->text));
         RETURN_IF_ERROR(check_login_setting(change, key, NULL));
         add_change(change, key, NULL);
     }

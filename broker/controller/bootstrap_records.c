@@ -2,6 +2,7 @@
  * A cluster that other software created gets only the row STORED_KEY_OLDEST_RELEASE. */
 #include "broker/config/broker_config.h"
 #include "broker/controller/controller_internal.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/release_level.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
@@ -29,20 +30,6 @@ static void store_oldest_release(const struct controller *controller, struct rec
         BARNABAS_LEVEL_OLDEST) {
         stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE,
                                 BARNABAS_LEVEL_OLDEST);
-    }
-}
-
-static void set_initial_backup_target(const struct controller *controller,
-                                      struct record_list *records)
-{
-    const struct broker_settings *settings = controller->config.settings;
-    int32_t target_ms =
-        settings != NULL ? settings_int(settings->values, "remote.backup.initial.target.ms") : -1;
-    if (target_ms > 0) {
-        char value[16];
-        snprintf(value, sizeof value, "%" PRId32, target_ms);
-        add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""),
-                          wire_str("remote.backup.target.ms"), wire_str(value));
     }
 }
 
@@ -83,7 +70,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         }
     }
     store_oldest_release(controller, records);
-    stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY, 0);
+    restore_points_keep_by_default(records);
     stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
                      &(struct stored_fact){.id = controller->config.incarnation_id});
     if (bootstrap != NULL &&
@@ -96,8 +83,8 @@ void bootstrap_records(struct controller *controller, struct record_list *record
                                PRODUCER_IDS_PER_MS * env_timestamp_ms(controller->env),
                            records);
     } else {
-        /* Adopted topics may have backups already, so their targets are left to the operator. */
-        set_initial_backup_target(controller, records);
+        /* Adopted topics may have restore points already, so the operator sets their targets. */
+        restore_points_set_initial_target(controller, records);
     }
     WIRE_MESSAGE(end_transaction_record, end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);

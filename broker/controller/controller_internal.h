@@ -18,6 +18,7 @@
 #include "broker/metadata/image.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/metadata/restores.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
 #include "common/placement/leader_rank.h"

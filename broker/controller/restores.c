@@ -58,14 +58,14 @@ void restores_mark_replicated(const struct image *image, struct record_list *rec
 void restores_prune(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
-    backups_index_sources(&controller->restore_sources, image);
+    restores_index_sources(&controller->restore_sources, image);
     size_t room = stored_table_room(image, STORED_DELETED_BORROWERS);
     topic_purges_prune_sources(image, records);
     FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
         struct uuid id = row->parts.topic_id;
         /* A topic that is restored from this one may borrow the segments of its source. */
-        if (image_topic_by_id(image, &id) != NULL || backups_keep_deleted(image, &id) ||
-            backups_is_source(&controller->restore_sources, &id) ||
+        if (image_topic_by_id(image, &id) != NULL || remote_data_is_kept(image, &id) ||
+            restores_is_source(&controller->restore_sources, &id) ||
             !topic_purges_keep_source(image, row, &room, records)) {
             continue;
         }
@@ -112,7 +112,7 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
     return KAFKA_NONE;
 }
 
-/* The sizes let the brokers promise the space before the leaders have read the backup. */
+/* The sizes let the brokers promise the space before the leaders have read the source. */
 static void put_new_partitions(const struct restore_update *update, const restored_topic *row)
 {
     const struct update_restore_request *request = update->call->request;

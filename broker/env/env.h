@@ -290,7 +290,7 @@ static inline void env_file_unref_variable(struct env_file **file)
 bool env_file_shared(const struct env_file *file);
 
 /* The time for which validated pages are trusted. It is short because the broker cannot tell if
- * another process, such as a backup, has read evicted pages back from the disk. */
+ * another process, such as rsync, has read evicted pages back from the disk. */
 enum { ENV_CACHE_TRUST_MS = 2000 };
 
 /* Returns true if the range can be trusted to have stayed in the page cache since the monotonic

@@ -259,7 +259,7 @@ struct image_delta {
     const struct image_entry_change *entries;
     size_t entry_count;
     bool features;
-    bool released_topics; /* A held topic or a backup may have been purged or undeleted. */
+    bool released_topics;            /* Held topics or restore points may be purged or undeleted. */
     struct image_observer *observer; /* The caller may set this. */
     struct image_delta_state *state; /* private to the metadata module */
 };

@@ -1,6 +1,6 @@
 #include "broker/metadata/restores.h"
 
-#include "broker/metadata/stored_tables.h"
+#include "broker/metadata/remote_data.h"
 #include "common/wire/restore.h"
 
 enum { REQUEST_ROW_MAX_BYTES = 12000 }; /* Two merged rows still fit a ConfigRecord. */
@@ -75,4 +75,103 @@ restored_partition restores_get_partition(const struct image *image, const struc
     (void)stored_row_read(stored_table_find(image, STORED_RESTORED_PARTITIONS, key.text), arena,
                           &row);
     return row;
+}
+
+static struct uuid source_of_row(const struct stored_row *row)
+{
+    LOCAL_ARENA(arena);
+    restored_topic topic;
+    bool is_readable = stored_row_read(row, &arena, &topic);
+    ASSERT(is_readable);
+    return topic.source_topic_id;
+}
+
+bool restores_is_reading(const struct image *image, const struct uuid *id)
+{
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        if (row->number != RESTORE_DONE && image_topic_by_id(image, &row->parts.topic_id) != NULL) {
+            struct uuid source_id = source_of_row(row);
+            if (uuid_equal(&source_id, id)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+DEFINE_ORDER(by_source_id, struct restore_source, memcmp(a, b, sizeof *a))
+
+void restores_index_sources(struct restore_sources *sources, const struct image *image)
+{
+    struct uuid digest = {0}; /* Topic ids are random, and a row's source never changes. */
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        for (size_t i = 0; i < sizeof digest.bytes; i++) {
+            digest.bytes[i] ^= row->parts.topic_id.bytes[i];
+        }
+    }
+    if (uuid_equal(&digest, &sources->digest)) {
+        return;
+    }
+    mem_free(sources->items);
+    *sources = (struct restore_sources){
+        mem_array(stored_table_count(image, STORED_RESTORES) + 1, sizeof *sources->items),
+        .digest = digest};
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        sources->items[sources->count++] =
+            (struct restore_source){source_of_row(row), row->parts.topic_id};
+    }
+    ARRAY_SORT(sources->items, sources->count, by_source_id);
+}
+
+static size_t find_first_restore(const struct restore_sources *sources, const struct uuid *id)
+{
+    return BISECT(i, sources->count, memcmp(&sources->items[i].source_id, id, sizeof *id) < 0);
+}
+
+static bool has_source_at(const struct restore_sources *sources, size_t at, const struct uuid *id)
+{
+    return at < sources->count && uuid_equal(&sources->items[at].source_id, id);
+}
+
+bool restores_is_source(const struct restore_sources *sources, const struct uuid *id)
+{
+    return has_source_at(sources, find_first_restore(sources, id), id);
+}
+
+/* An unfinished restore has not reported its offsets yet, and also needs what it downloads. */
+static bool describe_borrower(const struct image *image, int32_t partition, struct borrower *out)
+{
+    const struct uuid *id = &out->topic_id;
+    if (image_topic_by_id(image, id) == NULL && !remote_data_is_kept(image, id)) {
+        return false;
+    }
+    LOCAL_ARENA(arena);
+    bool is_pending = restores_is_pending(image, id);
+    restored_partition row = restores_get_partition(image, id, partition, &arena);
+    out->start_offset = is_pending ? 0 : row.start_offset;
+    out->end_offset = is_pending ? INT64_MAX : row.end_offset;
+    return is_pending || row.borrowed_segment_count > 0;
+}
+
+void restores_each_borrower(const struct restore_sources *sources, const struct image *image,
+                            const struct uuid *id, int32_t partition,
+                            void (*visit)(void *ctx, const struct borrower *borrower), void *ctx)
+{
+    if (!restores_is_source(sources, id)) {
+        return;
+    }
+    /* Each topic has one source, so it is queued once, unless forged rows form a cycle. */
+    AUTO_FREE struct uuid *queue = mem_array(sources->count + 1, sizeof *queue);
+    size_t count = 0;
+    queue[count++] = *id;
+    for (size_t next = 0; next < count; next++) {
+        for (size_t at = find_first_restore(sources, &queue[next]);
+             has_source_at(sources, at, &queue[next]) && count <= sources->count; at++) {
+            struct borrower borrower = {.topic_id = sources->items[at].topic_id};
+            queue[count++] = borrower.topic_id;
+            if (describe_borrower(image, partition, &borrower)) {
+                visit(ctx, &borrower);
+            }
+        }
+    }
 }

@@ -30,3 +30,34 @@ restored_topic *restores_get_topic(const struct image *image, const struct uuid 
 /* Without a readable row, the result shows no progress. */
 restored_partition restores_get_partition(const struct image *image, const struct uuid *id,
                                           int32_t partition, struct arena *arena);
+
+/* Returns true if an existing topic is being restored from this one. Takes time linear in the
+ * number of restored topics. */
+bool restores_is_reading(const struct image *image, const struct uuid *id);
+
+/* An index of the restored topics by their source. Start with a zeroed struct, and free `items`. */
+struct restore_sources {
+    struct restore_source {
+        struct uuid source_id;
+        struct uuid topic_id;
+    } * items;
+    size_t count;
+    struct uuid digest; /* Of the ids of the indexed rows. */
+};
+
+/* Makes the index match the image. It decodes the rows only if a restore has begun or gone. */
+void restores_index_sources(struct restore_sources *sources, const struct image *image);
+/* Returns true if any topic was restored from this one. */
+bool restores_is_source(const struct restore_sources *sources, const struct uuid *id);
+
+/* A topic whose log or restore points may need a partition's segments within these offsets. */
+struct borrower {
+    struct uuid topic_id;
+    int64_t start_offset;
+    int64_t end_offset; /* Exclusive. */
+};
+
+/* Visits the borrowers of a partition, including those that were restored from a borrower. */
+void restores_each_borrower(const struct restore_sources *sources, const struct image *image,
+                            const struct uuid *id, int32_t partition,
+                            void (*visit)(void *ctx, const struct borrower *borrower), void *ctx);

@@ -18,8 +18,8 @@
 #pragma once
 
 #include "broker/log/log.h"
+#include "broker/replica/store_hooks.h"
 #include "broker/rpc/rpc.h"
-#include "broker/tier/tier.h"
 
 struct broker_heartbeat_response;
 struct replica_manager; /* The replica manager, which owns all of this broker's replicas. */
@@ -103,6 +103,7 @@ struct replicas_config {
      * NULL, the broker neither fetches from leaders nor changes ISRs. */
     struct rpc *rpc;
     struct tier *tier; /* NULL without tiered storage. It must outlive the replica manager. */
+    const struct replica_store_hooks *store_hooks; /* Static. Required if there is a tier. */
     struct replication_settings replication;
     int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
     int64_t producer_check_ms;  /* Likewise for the expiry of idle producers. */
@@ -191,6 +192,9 @@ const struct uuid *replica_topic_id(const struct replica *replica);
 struct log *replica_log(const struct replica *replica);
 /* Returns NULL unless the log is open and its topic is tiered. Valid until the callback returns. */
 struct tiered_partition *replica_tiered(const struct replica *replica);
+/* The same, but also if the object store only mirrors the log. */
+struct tiered_partition *replica_remote(const struct replica *replica);
+const struct log_config *replica_log_config(const struct replica *replica);
 /* Returns the replica's log directory, or NULL if none is assigned. */
 struct log_dir *replica_dir(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
@@ -323,13 +327,13 @@ bool replica_append_is_local_done(const struct replica_append *append);
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset);
 /* Does the same, except for the deletion itself. */
 enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset);
-/* Calls tiered_partition_prepare_deletion() with a checked offset. False without a backup. */
-bool replica_back_up_before_deletion(struct replica *replica, int64_t *offset);
-/* Returns true while the topic's deletion waits for its backup. Producers must then not append. */
+/* Calls the hook prepare_deletion with a checked offset. False without a replica_remote(). */
+bool replica_upload_before_deletion(struct replica *replica, int64_t *offset);
+/* Returns true while the topic's deletion waits for an upload. Producers must then not append. */
 bool replica_awaits_final_upload(const struct replica *replica);
-/* Calls tiered_partition_finish_backup(). Returns false without a backup, and until the replica has
- * seen this result of backups_final_upload_offset(). */
-bool replica_finish_backup(struct replica *replica, int64_t request_offset);
+/* Calls the hook finish_upload. Returns false without a replica_remote(), and until the replica has
+ * seen this result of remote_data_final_upload_offset(). */
+bool replica_finish_upload(struct replica *replica, int64_t request_offset);
 /* Returns the smallest log start offset among the live replicas, or -1 if one has not fetched yet.
  * Leader only. A replica_watch fires when the value may have changed. */
 int64_t replica_low_watermark(const struct replica *replica);
@@ -459,17 +463,6 @@ void replica_defer_write(struct replica *replica, struct replica_watch *watch, b
 bool replica_may_take_over(const struct replica *replica);
 /* Returns true if a handover may still hold writes. */
 bool replicas_are_handing_over(const struct replica_manager *manager);
-
-struct replica_backup {
-    bool is_enabled;   /* The topic is tiered, or has a target. */
-    int64_t target_ms; /* -1 without one. */
-    struct backup_status status;
-    struct tier_failure failure;
-    struct backup_health health;
-};
-
-/* Describes the backup of an online leader. */
-struct replica_backup replica_backup(const struct replica *replica);
 
 /* Explains to an operator why a replica of a tiered topic has no replica_tiered(). */
 extern const char replica_tiering_disabled_message[];

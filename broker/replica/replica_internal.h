@@ -113,7 +113,7 @@ struct replica {
     struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
     struct repair *repair; /* NULL unless the log has damaged ranges. */
     struct tiered_partition *tiered; /* NULL unless the replica is online and tiered. */
-    struct tiered_partition *backup; /* The same, but also if it only has a backup target. */
+    struct tiered_partition *remote; /* The same, but also if the store only mirrors its log. */
     /* True once a directory left by a deleted topic of the same name has been renamed to
      * "-stray". */
     bool stray_removed;
@@ -349,6 +349,8 @@ bool dir_assignment_is_committed(const struct replica *replica);
  * leaderless partition. */
 bool replica_is_candidate(const struct replica *replica, const struct image_partition *partition);
 
+/* Returns true if the topic's settings ask for copies of the log in the object store. */
+bool tiering_is_wanted(const struct replica *replica);
 /* Attaches the replica to the tier, detaches it or wakes the tier. Call this after each change of
  * the replica's state, role or settings, and before its log is closed. */
 void tiering_update(struct replica *replica);

@@ -461,7 +461,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     disk_usage_report_fill(broker, request);
     purge_report_fill(broker, request);
     final_upload_report_fill(broker, request);
-    tier_fill_heartbeat(broker->tier, request, &self->request.arena);
+    cluster_description_fill_heartbeat(broker->tier, request, &self->request.arena);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 

@@ -34,7 +34,7 @@ void final_upload_report_fill(struct broker *broker, struct broker_heartbeat_req
         ITEMS_RESERVE(arena, report.partitions, topic->partition_count);
         for (int32_t i = 0; i < topic->partition_count; i++) {
             struct replica *replica = replicas_find(broker->replicas, &topic->id, i);
-            if (replica != NULL && replica_finish_backup(replica, row->number)) {
+            if (replica != NULL && replica_finish_upload(replica, row->number)) {
                 report.partitions.items[report.partitions.count++] =
                     (struct broker_heartbeat_request_uploaded_partition){
                         i, replica_leader_epoch(replica)};

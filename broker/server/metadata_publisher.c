@@ -23,7 +23,6 @@
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
-#include "broker/backup/divergence.h"
 #include "common/base/runbooks.h"
 #include "common/wire/messages/held_topic.h"
 

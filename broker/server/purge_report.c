@@ -18,7 +18,7 @@ static bool covers_namesake(const struct purge_pass *pass, const struct uuid *id
 {
     const struct broker *broker = pass->ctx;
     return broker->purge.covers_name && image_topic_by_id(broker->image, id) == NULL &&
-           !backups_keep_deleted(broker->image, id);
+           !remote_data_is_kept(broker->image, id);
 }
 
 static bool is_name_claimed(const struct purge_pass *pass, const char *name, int32_t partition)

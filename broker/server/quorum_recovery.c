@@ -268,8 +268,8 @@ static void back_up_file(void *ctx, const char *name, bool is_dir)
     enum err e = env_fs_open(r->fs, join(r, join(r, r->dir, QUORUM_TOPIC "-0"), name),
                              ENV_OPEN_READ, &from, r->text);
     if (e == ERR_NONE) {
-        e = env_fs_open(r->fs, join(r, r->options->backup, name), ENV_OPEN_WRITE | ENV_OPEN_CREATE,
-                        &to, r->text);
+        e = env_fs_open(r->fs, join(r, r->options->copy_dir, name),
+                        ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, r->text);
     }
     AUTO_FREE uint8_t *buffer = mem_alloc(COPY_BYTES);
     size_t got = COPY_BYTES;
@@ -287,7 +287,7 @@ static void back_up_file(void *ctx, const char *name, bool is_dir)
 
 static void back_up(struct recovery *r)
 {
-    const char *backup = r->options->backup;
+    const char *backup = r->options->copy_dir;
     r->error = env_fs_mkdir(r->fs, backup, r->text);
     for_each_file(r, join(r, r->dir, QUORUM_TOPIC "-0"), back_up_file);
     if (r->error == ERR_NONE) {

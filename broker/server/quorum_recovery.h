@@ -13,8 +13,8 @@ struct quorum_recovery_options {
     /* A directory with one subdirectory for each other surviving node, which holds a copy of its
      * meta.properties and __cluster_metadata-0. NULL if this node is the only survivor. */
     const char *survivors;
-    const char *backup; /* A directory to create. It is required if `execute` is set. */
-    bool execute;       /* If false, the plan is only described. */
+    const char *copy_dir; /* A new directory for a copy of the old log. `execute` requires it. */
+    bool execute;         /* If false, the plan is only described. */
 };
 
 /* Makes the stopped controller with these settings the only voter, with the newest metadata of any

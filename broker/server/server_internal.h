@@ -1,6 +1,7 @@
 /* The state of a node, and the functions that the files of the server module share. */
 #pragma once
 
+#include "broker/backup/backup.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/socket_server.h"
 #include "broker/controller/controller.h"

@@ -692,11 +692,13 @@ static void create_tier(struct broker *broker)
                                  .topic_creator = broker->topic_creator,
                                  .cluster_id = broker->cluster_id,
                                  .was_quorum_recovered = was_quorum_recovered,
-                                 .epoch_checksum = epoch_checksum,
-                                 .is_contradicted = is_contradicted,
                                  .abandon_jobs = abandon_jobs,
                                  .ctx = broker};
-    broker->tier = tier_new(broker->env, &config);
+    broker->tier = tier_new(broker->env, &config, &backup_tier_hooks);
+    if (broker->tier != NULL) {
+        backup_start(broker->tier,
+                     &(struct backup_config){epoch_checksum, is_contradicted, broker});
+    }
     broker->api.tier = broker->tier;
 }
 
@@ -727,6 +729,7 @@ static void open_quorum(struct broker *broker)
                                        .ctx = broker,
                                        .rpc = broker->rpc,
                                        .tier = broker->tier,
+                                       .store_hooks = &backup_replica_hooks,
                                        .replication = module_config_replication(broker)};
     replicas.awaited_idle_logs = settings_int(broker->settings->values, "metadata.slice.max.items");
     replicas.retention_check_ms =

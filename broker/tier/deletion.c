@@ -12,7 +12,7 @@
  * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
 #include "broker/log/log.h"
 #include "broker/metrics/counters.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 #include "common/base/quantity.h"
 
 /* How long a fenced broker is assumed to be paused, and able to continue an upload. */
@@ -135,12 +135,12 @@ static void delete_run(void *ctx, struct env_fs *fs)
 {
     struct delete_task *task = ctx;
     struct segment_deletion *deletion = task->deletion;
+    const struct tier *tier = deletion->partition->tier;
     bool is_store_failing = false;
     task->call.objects.fs = fs;
     struct err_text cause = {""};
     if (deletion->is_for_orphan &&
-        description_delete(deletion->partition->tier, fs, deletion->partition->key, &cause) !=
-            ERR_NONE) {
+        tier->hooks->delete_description(tier, fs, deletion->partition->key, &cause) != ERR_NONE) {
         skip_segment(&deletion->items[0], cause.text);
         is_store_failing = true;
         task->errors++;
@@ -195,7 +195,7 @@ static void on_states_written(struct segment_deletion *deletion)
     }
     ASSERT(deletion->step == DELETION_STARTING && deletion->pending_writes == 0);
     /* A restore may have begun since the segments were chosen. */
-    struct lent_range lent = references_lent_range(deletion->partition);
+    struct lent_range lent = deletion->partition->tier->hooks->lent_range(deletion->partition);
     FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
         item->keeps_objects |= borrowing_is_lent(lent, item->segment);
     }
@@ -322,7 +322,7 @@ static void start_deletion(struct segment_deletion *deletion)
 void deletion_dispatch(struct tier *tier)
 {
     struct job_slots *slots = &tier->deletions;
-    while (slots->running_count < slots->limit && ownership_permits(tier) &&
+    while (slots->running_count < slots->limit && tier->hooks->may_write(tier) &&
            !list_empty(&slots->waiting)) {
         start_deletion(CONTAINER_OF(list_pop(&slots->waiting), struct segment_deletion, node));
     }

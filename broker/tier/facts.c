@@ -1,8 +1,9 @@
 /* Gathers the facts from which the functions in plan/ decide. Nothing here changes a partition. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/min_isr.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/metadata/restores.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 
 static int64_t inherited_mapped_offset(const struct tiered_partition *partition)
 {
@@ -71,25 +72,6 @@ static struct local_facts gather_log(const struct tiered_partition *partition,
                                 .describe = describe_local_segment};
 }
 
-static struct backup_facts gather_backup(const struct description_state *description)
-{
-    if (description == NULL) {
-        return (struct backup_facts){0};
-    }
-    return (struct backup_facts){.is_tracked = true,
-                                 .is_written = description->is_written,
-                                 .is_in_doubt = description->is_in_doubt,
-                                 .stored = description->stored,
-                                 .min_end_offset = description->min_end_offset,
-                                 .current_ms = description->current_ms,
-                                 .partial_upload_id = description->partial_upload_id,
-                                 .partial_upload_bytes = description->partial_upload_bytes,
-                                 .upload_offset = description->upload_offset,
-                                 .knows_needed = description->needed.items != NULL,
-                                 .is_unlisted = description->is_unlisted,
-                                 .needed = description->needed};
-}
-
 static void gather_replica(const struct tiered_partition *partition, struct tier_view *view)
 {
     struct tiered_replica_state state = partition->ops->state(partition->replica);
@@ -101,17 +83,17 @@ static void gather_replica(const struct tiered_partition *partition, struct tier
     view->attached_ms = partition->start.attached_ms;
     view->settings = *state.settings;
     view->log = gather_log(partition, state.high_watermark);
-    view->log.awaits_final_upload =
-        backups_final_upload_offset(partition->tier->config.image, &partition->key.topic_id) >= 0;
+    view->log.awaits_final_upload = remote_data_final_upload_offset(partition->tier->config.image,
+                                                                    &partition->key.topic_id) >= 0;
     view->summary = partition->summary;
     view->damage = partition->damage;
     view->damage.rebuild_after_ms =
         MAX(partition->damage.rebuild_after_ms, partition->tier->rebuild_after_ms);
-    view->backup = gather_backup(tiered_partition_description(partition));
+    view->description = partition->tier->hooks->facts(partition);
     view->is_uploading = partition->upload != NULL;
     view->is_taking_over = partition->is_taking_over;
     view->has_too_many_segments = has_too_many_segments(partition);
-    view->may_write = ownership_permits(partition->tier);
+    view->may_write = partition->tier->hooks->may_write(partition->tier);
 }
 
 struct tier_view tiered_partition_view(const struct tiered_partition *partition)
@@ -137,7 +119,7 @@ struct tier_plan tiered_partition_plan(const struct tiered_partition *partition,
     struct tier_view view = tiered_partition_view(partition);
     view.may_delete = may_delete;
     if (may_delete) {
-        view.lent = references_lent_range(partition);
+        view.lent = partition->tier->hooks->lent_range(partition);
     }
     return tier_plan(&view);
 }

@@ -9,6 +9,8 @@
  * Source: KIP-405, KIP-950. */
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/remote_data.h"
+#include "broker/metadata/restores.h"
 #include "broker/tier/tier_internal.h"
 
 enum { RECOVERY_WARNING_INTERVAL_MS = 3600000 };
@@ -21,10 +23,10 @@ bool tier_config_equals(const struct tier *tier, const char *name, const char *t
            value.flag == wanted;
 }
 
-bool tier_is_backed_up(const struct tier *tier, const struct image_configs *configs)
+bool tier_stores_topic(const struct tier *tier, const struct image_configs *configs)
 {
     const char *name = "remote.storage.enable";
-    return tier_backup_target_ms(tier, configs) > 0 ||
+    return tier->hooks->target_ms(tier, configs) > 0 ||
            !tier_config_equals(tier, name, image_configs_value(configs, name), false);
 }
 
@@ -33,14 +35,13 @@ bool tier_is_orphan_in(const struct tier *tier, const struct image *image,
 {
     const struct image_topic *topic = image_topic_by_id(image, topic_id);
     if (topic == NULL) {
-        return !backups_keep_deleted(image, topic_id) &&
-               !backups_is_being_restored(image, topic_id);
+        return !remote_data_is_kept(image, topic_id) && !restores_is_reading(image, topic_id);
     }
     const char *name = "remote.log.delete.on.disable";
     const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
-    return !tier_is_backed_up(tier, configs) &&
+    return !tier_stores_topic(tier, configs) &&
            tier_config_equals(tier, name, image_configs_value(configs, name), true) &&
-           !backups_is_being_restored(image, topic_id);
+           !restores_is_reading(image, topic_id);
 }
 
 bool tier_is_orphan(const struct tier *tier, const struct remote_log *log)

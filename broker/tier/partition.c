@@ -1,6 +1,6 @@
 /* The table of tiered partitions, and the operations on one that every other file may use. */
 #include "broker/log/log.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 
 _Static_assert(sizeof(struct tiered_key) == sizeof(struct uuid) + sizeof(int32_t),
                "a hash key must have no padding");
@@ -25,6 +25,7 @@ struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic
         tiered = mem_zalloc(sizeof *tiered);
         tiered->key = (struct tiered_key){*topic_id, partition};
         tiered->tier = tier;
+        tiered->hook_state = mem_zalloc(tier->hooks->partition_state_bytes);
         tiered->remote = remote_log_open(tier->metadata, topic, topic_id, partition);
         tiered->timer.fire = on_timer;
         list_init(&tiered->review_node);
@@ -107,16 +108,6 @@ bool tiered_partition_may_delete(const struct tiered_partition *partition)
 bool tiered_partition_is_discarding(const struct tiered_partition *partition)
 {
     return env_now_ms(partition->tier->env) < partition->discard.until_ms;
-}
-
-struct description_state *tiered_partition_description(const struct tiered_partition *partition)
-{
-    struct description_state *description = partition->description;
-    if (description == NULL || description->is_retired) {
-        return NULL;
-    }
-    struct tiered_replica_state state = partition->ops->state(partition->replica);
-    return state.is_leader && state.leader_epoch == description->leader_epoch ? description : NULL;
 }
 
 struct remote_location tier_locate(const struct remote_log *log,

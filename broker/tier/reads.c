@@ -2,7 +2,7 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 
 static struct remote_reader_limits get_limits(const struct tier *tier)
 {
@@ -72,19 +72,14 @@ bool tiered_partition_describe_compaction(const struct tiered_partition *partiti
                                           const struct remote_segment *segment,
                                           struct remote_compaction *out)
 {
-    const struct description_state *description = tiered_partition_description(partition);
-    if (description == NULL) {
-        return false;
-    }
-    const struct chain *chain = &description->stored;
+    struct description_facts description = partition->tier->hooks->facts(partition);
+    const struct chain *chain = &description.stored;
     *out = (struct remote_compaction){MAX(chain->clean_offset, 1), chain->mapped_offset};
     return ARRAY_ANY(link, chain->items, chain->count, uuid_equal(&link->id, &segment->id));
 }
 
 int64_t tiered_partition_described_start(const struct tiered_partition *partition)
 {
-    const struct description_state *description = tiered_partition_description(partition);
-    return description != NULL && description->is_loaded && !description->has_loss
-               ? description->content.log_start_offset
-               : -1;
+    struct description_facts description = partition->tier->hooks->facts(partition);
+    return description.fits_log ? description.log_start_offset : -1;
 }

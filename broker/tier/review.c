@@ -9,7 +9,7 @@
  * a failure, a crash or a leader change has interrupted is simply found again. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/restores.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 
 void tiered_partition_free(struct tiered_partition *partition)
 {
@@ -18,7 +18,8 @@ void tiered_partition_free(struct tiered_partition *partition)
     upload_free(partition);
     deletion_free(partition);
     verification_free(partition);
-    description_free(partition);
+    tier->hooks->free_partition(partition);
+    mem_free(partition->hook_state);
     HASH_DEL(tier->by_key, partition);
     list_remove(&partition->review_node);
     env_timer_cancel(tier->env, &partition->timer);
@@ -48,7 +49,7 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->start.attached_ms = env_now_ms(tier->env);
     tiered->synced_epoch = -1;
     tiered->verified_end = -1;
-    backup_target_attach(tiered);
+    tier->hooks->attached(tiered);
     tiered->discard = (struct log_discard_wait){0};
     tiered->overdue = (struct overdue_records){.attached_end = log_end(log)};
     tiered->damage.repair_offset = -1;
@@ -93,10 +94,7 @@ void tiered_partition_detach(struct tiered_partition *partition)
     partition->replica = NULL;
     tiered_partition_set_mode(partition, choose_detached_mode(partition));
     remote_damage_review(partition);
-    if (partition->description != NULL) {
-        partition->description->is_retired = true;
-        partition->description->is_to_be_deleted = partition->mode == TIER_MODE_ORPHAN;
-    }
+    partition->tier->hooks->detached(partition);
     tiered_partition_wake(partition);
 }
 
@@ -142,7 +140,8 @@ void tiered_partition_skip_deleted(struct tiered_partition *partition)
 static void apply_retention(struct tiered_partition *partition)
 {
     struct tier_view view = tiered_partition_view(partition);
-    view.log.high_watermark = tiered_partition_retention_limit(partition, view.log.high_watermark);
+    view.log.high_watermark =
+        partition->tier->hooks->retention_limit(partition, view.log.high_watermark);
     int64_t start =
         retention_plan_start(&view, log_expired_end(partition->log, view.log.high_watermark));
     if (start == view.log.start) {
@@ -182,13 +181,12 @@ static void start_planned_work(struct tiered_partition *partition, bool may_dele
 static void review_leader(struct tiered_partition *partition)
 {
     bool may_delete = tiered_partition_may_delete(partition);
-    if (may_delete && partition->mode != TIER_MODE_BACKUP_ONLY) {
+    if (may_delete && partition->mode != TIER_MODE_MIRROR_ONLY) {
         apply_retention(partition);
     }
     remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
                                     log_local_start(partition->log));
-    backup_scrubber_review(partition);
-    description_review(partition);
+    partition->tier->hooks->review_leader(partition);
     start_planned_work(partition, may_delete);
 }
 
@@ -211,7 +209,7 @@ static void review_replica(struct tiered_partition *partition)
         review_follower(partition);
     }
     partition->was_leader = state.is_leader;
-    backup_target_review(partition);
+    partition->tier->hooks->review_replica(partition);
     bool is_tiered = log_configuration(partition->log)->tiered;
     if (!partition->is_synced ||
         (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
@@ -245,15 +243,11 @@ static void review_replica(struct tiered_partition *partition)
 static void report_changes(struct tiered_partition *partition)
 {
     struct tiered_partition_status status = tiered_partition_status(partition);
-    struct backup_status backup = tiered_partition_backup(partition);
-    struct backup_health health = tiered_partition_backup_health(partition);
-    int64_t reported[] = {
-        status.is_known,       status.remote_end_offset, status.remote_bytes,
-        status.copy_lag_bytes, status.delete_lag_bytes,  status.failure.since_ms,
-        backup.end_offset,     backup.is_exposed,        health.state,
-        health.checked_ms,     health.loss_point_ms,     health.is_history_at_risk};
+    int64_t reported[] = {status.is_known,       status.remote_end_offset, status.remote_bytes,
+                          status.copy_lag_bytes, status.delete_lag_bytes,  status.failure.since_ms};
     _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
-    if (memcmp(reported, partition->reported, sizeof reported) != 0) {
+    if (partition->tier->hooks->poll_status(partition) ||
+        memcmp(reported, partition->reported, sizeof reported) != 0) {
         memcpy(partition->reported, reported, sizeof reported);
         partition->ops->status_changed(partition->replica);
     }
@@ -262,25 +256,23 @@ static void report_changes(struct tiered_partition *partition)
 static void review_without_replica(struct tiered_partition *partition)
 {
     bool is_held = is_topic_held(partition);
-    if (partition->mode == TIER_MODE_HELD && !is_held && partition->description != NULL &&
-        tier_is_orphan(partition->tier, partition->remote)) {
-        partition->description->is_to_be_deleted = true; /* Its put may outlast other deletions. */
-    }
+    bool has_hold_ended = partition->mode == TIER_MODE_HELD && !is_held &&
+                          tier_is_orphan(partition->tier, partition->remote);
+    bool is_in_use = partition->tier->hooks->review_detached(partition, has_hold_ended);
     if (tier_mode_saw_removal(partition->mode)) {
         tiered_partition_set_mode(partition, is_held ? TIER_MODE_HELD : TIER_MODE_ORPHAN);
     }
     if (tier_owns_orphan(partition)) {
         start_planned_work(partition, true);
-    } else if (!is_held && partition->upload == NULL && partition->deletion == NULL &&
-               partition->description == NULL && partition->verification == NULL &&
-               !partition->start.is_running) {
+    } else if (!is_held && partition->upload == NULL && partition->deletion == NULL && !is_in_use &&
+               partition->verification == NULL && !partition->start.is_running) {
         tiered_partition_free(partition);
     }
 }
 
 void tiered_partition_review(struct tiered_partition *partition)
 {
-    description_update_role(partition);
+    partition->tier->hooks->begin_review(partition);
     if (tier_mode_has_replica(partition->mode)) {
         review_replica(partition);
         report_changes(partition);

@@ -1,5 +1,5 @@
 /* What a partition reports about its remote segments and its failures. */
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 
 enum { BACKLOG_WARNING_MS = 600000 };
 
@@ -11,8 +11,9 @@ static struct tier_failure failure_of(const struct tiered_partition *partition)
     if (partition->upload_backoff.message != NULL) {
         return tier_failure_of(&partition->upload_backoff);
     }
-    if (partition->description != NULL && partition->description->backoff.message != NULL) {
-        return tier_failure_of(&partition->description->backoff);
+    struct tier_failure description = partition->tier->hooks->failure(partition);
+    if (description.message != NULL) {
+        return description;
     }
     if (partition->backlog_since_ms != -1 &&
         env_now_ms(partition->tier->env) - partition->backlog_since_ms >= BACKLOG_WARNING_MS) {

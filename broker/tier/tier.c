@@ -8,17 +8,12 @@
 #include "broker/tier/tier.h"
 
 #include "broker/config/memory_plan.h"
-#include "broker/metadata/release_level.h"
-#include "broker/metadata/stored_tables.h"
-#include "broker/rpc/batch.h"
-#include "broker/backup/backup_internal.h"
-#include "common/wire/messages/stored_values.h"
+#include "broker/tier/tier_internal.h"
 
 enum {
     /* A slice's budget. Each remote segment costs 1. */
     SLICE_COST = 10000,
     PARTITION_COST = 40,
-    BACKUP_REVIEW_MS = 1000,
     STOP_POLL_MS = 5,
     STOP_WAIT_MS = 10000,
     /* A larger step between two images is what `barnabasd recover-quorum` leaves. */
@@ -121,8 +116,7 @@ static void run_slice(struct env_post *post)
     }
     upload_dispatch(tier);
     deletion_dispatch(tier);
-    description_dispatch(tier);
-    backup_scrubber_dispatch(tier);
+    tier->hooks->dispatch(tier);
     verification_dispatch(tier);
     if (tier->sweep_next != NULL || !list_empty(&tier->reviews)) {
         env_post(tier->env, post);
@@ -147,15 +141,6 @@ static void start_sweep(struct env_timer *timer)
                     settings_long(settings_of(tier), "remote.log.manager.task.interval.ms"));
 }
 
-static void review_backup(struct env_timer *timer)
-{
-    struct tier *tier = CONTAINER_OF(timer, struct tier, backup_timer);
-    timeline_review(tier);
-    ownership_review(tier);
-    cluster_description_review(tier);
-    env_timer_after(tier->env, timer, MIN(tier_backup_interval_ms(tier), BACKUP_REVIEW_MS));
-}
-
 static void on_remote_log_changed(void *ctx, const struct remote_log *log)
 {
     struct tiered_partition *partition = tier_find_partition(ctx, &log->topic_id, log->partition);
@@ -167,13 +152,11 @@ static void on_remote_log_changed(void *ctx, const struct remote_log *log)
 static void apply_dynamic_settings(struct tier *tier)
 {
     const struct settings *values = settings_of(tier);
-    tier->default_target_ms = backups_default_target_ms(tier->config.image);
     tier->copier.slots.limit =
         (int32_t)memory_plan_value(tier->config.settings, PLANNED_COPIER_THREADS);
     tier->deletions.limit =
         (int32_t)memory_plan_value(tier->config.settings, PLANNED_EXPIRATION_THREADS);
     tier->verifications.limit = (tier->deletions.limit + 1) / 2; /* They share the threads. */
-    tier->backup_checks.limit = (tier->verifications.limit + 1) / 2;
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);
     tier_reads_configure(tier);
@@ -181,7 +164,8 @@ static void apply_dynamic_settings(struct tier *tier)
     token_bucket_set_rate(&tier->copier.quota, (double)copy_rate, 0, env_now_ms(tier->env));
 }
 
-struct tier *tier_new(struct env *env, const struct tier_config *config)
+struct tier *tier_new(struct env *env, const struct tier_config *config,
+                      const struct tier_hooks *hooks)
 {
     const struct broker_settings *settings = config->settings;
     if (!(settings->roles & BROKER_ROLE_BROKER) ||
@@ -191,6 +175,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     struct tier *tier = mem_zalloc(sizeof *tier);
     tier->env = env;
     tier->config = *config;
+    tier->hooks = hooks;
     tier->storage = remote_storage_config_get(settings);
     tier->store = object_store_open(env, &tier->storage.store);
     struct remote_metadata_config metadata = {.settings = settings,
@@ -204,9 +189,6 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->metadata = remote_metadata_new(env, &metadata);
     list_init(&tier->tasks);
     list_init(&tier->reviews);
-    list_init(&tier->descriptions.waiting);
-    list_init(&tier->backup_checks.waiting);
-    list_init(&tier->group_requests);
     list_init(&tier->copier.slots.waiting);
     list_init(&tier->copier.slots.running);
     list_init(&tier->deletions.waiting);
@@ -220,7 +202,6 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->metadata_problem_ms = -1;
     env_post_init(&tier->review_post, run_slice);
     tier->sweep_timer.fire = start_sweep;
-    tier->backup_timer.fire = review_backup;
     tier->check.timer.fire = start_check;
     tier_reads_start(tier);
     apply_dynamic_settings(tier);
@@ -230,36 +211,12 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     return tier;
 }
 
-static void set_backup_id(struct tier *tier)
-{
-    LOCAL_ARENA(arena);
-    const struct stored_row *row =
-        stored_table_find(tier->config.image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
-    /* An unreadable row gives the zero id, which owns no stored object. */
-    struct stored_fact creation = {0};
-    (void)stored_row_read(row, &arena, &creation);
-    snprintf(tier->backup_id, sizeof tier->backup_id, "%s%s%.*s", tier->config.cluster_id,
-             row != NULL ? "_" : "", row != NULL ? 8 : 0, UUID_TEXT(&creation.id));
-}
-
-static void note_releases(struct tier *tier)
-{
-    tier->has_older_broker = false;
-    FOR_EACH_BROKER(broker, tier->config.image) {
-        tier->has_older_broker |=
-            release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_12;
-    }
-}
-
 void tier_apply(struct tier *tier, const struct image_delta *delta)
 {
     if (tier == NULL || tier->is_stopping) {
         return;
     }
-    if (tier->backup_id[0] == '\0') {
-        set_backup_id(tier);
-    }
-    note_releases(tier);
+    tier->hooks->before_apply(tier, delta);
     int64_t offset = image_offset(tier->config.image);
     tier->was_image_replaced =
         offset - tier->image_offset > IMAGE_STEP_MAX || offset < tier->image_offset;
@@ -267,20 +224,17 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
     if (delta->topic_count > 0 || delta->broker_count > 0) {
         remote_metadata_image_changed(tier->metadata);
     }
-    if (delta->topic_count > 0 || delta->released_topics) {
-        backups_index_sources(&tier->restore_sources, tier->config.image);
-    }
     if (delta->configs_count > 0) {
         apply_dynamic_settings(tier);
         deletion_apply_image(tier);
         env_post(tier->env, &tier->review_post);
     }
     image_sync_advance(tier);
-    timeline_review(tier);
-    if (delta->released_topics || !env_timer_armed(&tier->sweep_timer)) {
+    bool sweeps = delta->released_topics || !env_timer_armed(&tier->sweep_timer);
+    if (sweeps) {
         start_sweep(&tier->sweep_timer);
-        review_backup(&tier->backup_timer);
     }
+    tier->hooks->after_apply(tier, sweeps);
 }
 
 static bool is_idle(struct tier *tier)
@@ -318,8 +272,7 @@ bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx)
         controller_request_cancel(&tier->image_sync.request, tier->env);
         env_post_cancel(tier->env, &tier->review_post);
         env_timer_cancel(tier->env, &tier->sweep_timer);
-        env_timer_cancel(tier->env, &tier->backup_timer);
-        rpc_cancel_entries(&tier->group_requests);
+        tier->hooks->stop(tier);
         env_timer_cancel(tier->env, &tier->check.timer);
         env_timer_cancel(tier->env, &tier->copier.timer);
         for (int i = 0; i < TIER_SCRUBBERS; i++) {
@@ -360,11 +313,7 @@ void tier_free(struct tier *tier)
     object_store_close(tier->store);
     tier_reset_backoff(&tier->check.backoff);
     tier_reset_backoff(&tier->copier.backoff);
-    cluster_description_free(tier);
-    tier_reset_backoff(&tier->ownership.backoff);
-    mem_free(tier->ownership.foreign_owner);
-    mem_free(tier->restore_sources.items);
-    mem_free(tier->recent_batches.items);
+    tier->hooks->free_state(tier);
     mem_free(tier);
 }
 
@@ -372,15 +321,8 @@ struct tier_status tier_status(const struct tier *tier)
 {
     struct tier_status status = {tier_failure_of(&tier->check.backoff),
                                  {.since_ms = -1},
-                                 tier->damage_events,
-                                 tier_failure_of(&tier->cluster_backoff),
-                                 tier->ownership.foreign_owner};
-    if (status.store.message == NULL) {
-        status.store = tier_failure_of(&tier->ownership.backoff);
-    }
-    if (status.store.message == NULL) {
-        status.store = timeline_failure(tier);
-    }
+                                 .damage_events = tier->damage_events};
+    tier->hooks->add_status(tier, &status);
     if (status.store.message == NULL) {
         status.store = verification_failure(tier);
     }

@@ -8,17 +8,15 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "common/wire/backup.h"
 
 struct broker_settings;
 struct log;
-struct arena;
-struct broker_heartbeat_request;
 struct log_damage;
 struct purge_pass;
 struct rpc;
 struct rpc_batcher;
 struct stored_topic_purge;
+struct tier_hooks;
 struct topic_creator;
 struct topic_settings;
 
@@ -36,9 +34,6 @@ struct tier_config {
     /* Returns true if `barnabasd recover-quorum` has ever been used, so that the image may lack
      * topics and configs that were committed. */
     bool (*was_quorum_recovered)(void *ctx);
-    /* See quorum_epoch_checksum() and quorum_contradicts(). */
-    int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
-    bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);
     /* Runs in place of tier_stop()'s `done` if a job hangs in the kernel, as on an NFS mount. The
      * process must then exit without freeing anything. */
     void (*abandon_jobs)(void *ctx);
@@ -46,8 +41,10 @@ struct tier_config {
 };
 
 /* Returns NULL unless this node is a broker with remote.log.storage.system.enable. The next three
- * functions accept NULL. A job checks the object store, and logs what is wrong with it. */
-struct tier *tier_new(struct env *env, const struct tier_config *config);
+ * functions accept NULL. A job checks the object store, and logs what is wrong with it. `hooks`
+ * (hooks.h) must be static. The first of them runs after this call. */
+struct tier *tier_new(struct env *env, const struct tier_config *config,
+                      const struct tier_hooks *hooks);
 /* Applies a change of the image or of dynamic settings, before the replicas see it. The first delta
  * covers the whole image. */
 void tier_apply(struct tier *tier, const struct image_delta *delta);
@@ -57,10 +54,6 @@ void tier_apply(struct tier *tier, const struct image_delta *delta);
 bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx);
 /* Frees the tier, after tier_stop() or a simulated crash. Every replica must have been detached. */
 void tier_free(struct tier *tier);
-
-/* Adds the topics that only the store has, for the controller to record. `tier` may be NULL. */
-void tier_fill_heartbeat(const struct tier *tier, struct broker_heartbeat_request *request,
-                         struct arena *arena);
 
 /* Adds the object store to a pass (log/lifecycle/purge_pass.h) that has no remains yet. Objects
  * without metadata are deleted only if the topic is known to have been this cluster's. */
@@ -102,7 +95,7 @@ struct tiered_replica_ops {
     void (*status_changed)(void *replica); /* See tiered_partition_status(). */
 };
 
-/* Starts tiering the open `log` of a replica, or backing it up if it is not tiered. `topic` is
+/* Starts tiering the open `log` of a replica, or mirroring it if it is not tiered. `topic` is
  * copied, and `ops` must be static. The log must stay open until tiered_partition_detach(). */
 struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *topic,
                                                  const struct uuid *topic_id, int32_t partition,
@@ -145,43 +138,6 @@ struct tiered_partition_status {
 
 /* Takes time linear in the number of local segments that have not been copied. */
 struct tiered_partition_status tiered_partition_status(const struct tiered_partition *partition);
-
-struct backup_status {
-    int64_t end_offset; /* A restore reaches this offset. -1 until this leader has confirmed one. */
-    bool is_exposed;    /* The log has later records. */
-    int64_t exposed_since_ms; /* They arrived after this monotonic time, which may be negative. */
-};
-
-/* Only a leader's result is meaningful. */
-struct backup_status tiered_partition_backup(const struct tiered_partition *partition);
-/* Lets a leader's records below *offset reach the backup's history before DeleteRecords removes
- * them. Returns true if they are being uploaded, so that the caller should wait and ask again. For
- * a repartition topic of Kafka Streams, lowers *offset to the backed-up end instead. */
-bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
-/* Returns true if the replica leads, and its newest restore point has the whole log. Otherwise a
- * leader uploads the rest, and the caller should ask again. Producers must have been stopped. */
-bool tiered_partition_finish_backup(struct tiered_partition *partition);
-
-/* See these fields in common/wire/schema/describe_statistics.msg. */
-struct backup_health {
-    enum backup_check_state state;
-    int64_t checked_ms;  /* A monotonic time, or -1. */
-    const char *message; /* May be NULL. Valid until the callback returns. */
-    int64_t purge_before_ms;
-    int32_t unknown_objects;
-    int64_t loss_point_ms;
-    int64_t loss_start_offset;
-    int64_t loss_end_offset;
-    bool is_history_at_risk;
-};
-
-/* Returns what the leader's checks of the store have found. `partition` may be NULL. */
-struct backup_health tiered_partition_backup_health(const struct tiered_partition *partition);
-
-/* Returns the offset up to which the leader's retention may delete records. It is below the high
- * watermark while records are on their way to the backup's history. `partition` may be NULL. */
-int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
-                                         int64_t high_watermark);
 
 /* Sets *ranges to the offsets that lack an intact remote segment, in order, and returns the number
  * of ranges. They are valid until control returns to the event loop, and have a segment_base_offset

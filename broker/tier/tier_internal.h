@@ -1,334 +1,19 @@
 /* Private declarations of the tier module. */
 #pragma once
 
-#include "broker/env/worker_task.h"
-#include "broker/log/trim/tiering.h"
-#include "broker/metadata/remote_data.h"
-#include "broker/rpc/controller_request.h"
-#include "broker/tier/format/remote_objects.h"
-#include "broker/tier/plan/plan.h"
-#include "broker/tier/reader/batch_scan.h"
-#include "broker/tier/reads.h"
-#include "broker/tier/tier.h"
-#include "common/base/token_bucket.h"
-
-enum {
-    /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
-    TIER_SCRUBBERS = 2,
-    TIER_REREAD_BYTES_PER_MS = 100, /* For suspect and corrupt segments: 8.6 GB per day. */
-    TIER_WARNING_INTERVAL_MS = 30000
-};
-
-/* The retry state of one kind of work. A zeroed struct has no failure. */
-struct backoff {
-    char *message; /* Of the last failure; NULL after a success. */
-    int64_t since_ms;
-    int64_t delay_ms;
-    int64_t due_ms;
-};
-
-/* Partitions that take turns at a limited number of jobs. */
-struct job_slots {
-    struct list waiting;
-    struct list running;
-    int32_t running_count;
-    int32_t limit;
-};
-
-struct tiered_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-/* A follower's wait to discard its whole log. */
-struct log_discard_wait {
-    int64_t until_ms;
-    int64_t failed_offset;      /* The base offset of the segment whose export is failing. */
-    int64_t export_deadline_ms; /* When that export is given up; 0 if none is failing. */
-    int64_t abandoned_end;      /* No more copies are attempted below this offset. */
-};
-
-/* The local records that the other replicas may have deleted while this one was away. */
-struct overdue_records {
-    int64_t attached_end; /* The log end offset when the replica was attached. */
-    int64_t until_ms; /* end_offset follows local retention until then; 0 before the first sync. */
-    int64_t end_offset;
-    int64_t confirmed_end; /* Segments below this offset need not be read back again. */
-};
-
-struct start_recovery {
-    bool has_checked_segments;
-    int64_t attached_ms;
-    bool upload_needs_snapshot; /* An export could not replay the producer state. */
-    bool is_running;
-    int32_t leader_epoch; /* Of the record before the snapshot that is being restored. */
-    struct backoff backoff;
-};
-
-enum { ARRIVALS_MAX = 16 };
-
-/* What a replica knows about the age of its records. It outlasts changes of the role. */
-struct exposure {
-    /* The records from `offset` on reached the replica after the monotonic time `ms`. */
-    struct arrival {
-        int64_t offset;
-        int64_t ms;
-    } arrivals[ARRIVALS_MAX];
-    size_t count;
-    /* The end of the description that the replica last read or wrote, in this leader epoch or -1.
-     */
-    int64_t described_end;
-    int64_t described_epoch;
-};
-
-struct tiered_partition {
-    struct tiered_key key;
-    struct tier *tier;
-    struct remote_log *remote;
-    /* The replica's log. It is NULL without a replica: the struct also exists while work is in
-     * progress, and while this broker deletes the segments of a topic that is no longer tiered. */
-    struct log *log;
-    const struct tiered_replica_ops *ops;
-    void *replica;
-    enum tier_mode mode;          /* Only tiered_partition_set_mode() changes these two. */
-    enum tier_mode reviewed_mode; /* At the last review with a replica, which it outlasts. */
-    bool was_leader;              /* At the last review with a replica. */
-    bool is_synced;       /* A remote_log_sync() has ended since the replica was attached. */
-    bool is_taking_over;  /* The leader copies the borrowed segments. */
-    int32_t sync_epoch;   /* The leader epoch at the start of the pending sync. */
-    int32_t synced_epoch; /* The same for the last successful one, or -1. */
-    int64_t sync_after_ms;
-    int64_t settled_ms; /* Until this time, existing segments may be about to be deleted. */
-    struct remote_request sync;
-    struct remote_summary summary;
-    struct segment_upload *upload; /* NULL unless an upload is running or waiting for a slot. */
-    struct segment_deletion *deletion;
-    struct verification *verification;
-    struct description_state *description; /* NULL unless the replica leads, or just did. */
-    int64_t roll_ms; /* When the log was last rolled for its backup target, or 0. */
-    struct token_bucket forced_rolls;
-    struct exposure exposure;
-    /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
-     */
-    int64_t verified_end;
-    int64_t verified_ms;
-    struct log_discard_wait discard;
-    struct overdue_records overdue;
-    struct remote_damage damage;
-    struct start_recovery start;
-    struct backoff upload_backoff;
-    struct backoff delete_backoff;
-    /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
-    int64_t backlog_since_ms;
-    int64_t backlog_end;
-    struct unfinished_upload *unfinished;
-    size_t unfinished_count;
-    /* When the last committed COPY_SEGMENT_STARTED was sent, on the monotonic clock, or 0. */
-    int64_t committed_write_ms;
-
-    struct list review_node;
-    struct env_timer timer;
-    int64_t timer_due_ms;
-    int64_t reported[12]; /* The values of the status at the last review. */
-    UT_hash_handle hh;
-};
-
-/* A wait until the image has everything that the controller committed before the wait began. The
- * caller owns it, and cancels it with list_remove(). */
-struct image_wait {
-    struct list node;
-    void (*done)(struct image_wait *wait);
-};
-
-struct image_sync {
-    struct list waiting;
-    struct list sent; /* The waits that the current request serves. */
-    struct controller_request request;
-    int64_t producer_id; /* The first id that the request has allocated, or -1. */
-};
-
-struct copier {
-    struct job_slots slots;
-    struct backoff backoff;    /* While the store rejects copies, only one is tried at a time. */
-    struct token_bucket quota; /* In bytes. Idle time earns no credit. */
-    struct env_timer timer;
-};
-
-struct store_check {
-    bool is_running;
-    int64_t finished_ms;
-    struct backoff backoff;
-    struct env_timer timer;
-};
-
-/* A repeated pass over the remote segments of this broker's replicas. */
-struct remote_scrubber {
-    struct tier *tier;
-    bool reads_back;
-    struct remote_log *log; /* NULL between two passes. */
-    int64_t offset;
-    int64_t skipped_segments; /* How many the pass has yet to skip. */
-    int64_t passes;
-    int64_t checked_ms; /* When the last segment was checked. */
-    struct env_timer timer;
-};
-
-/* Identifies the last record of an image. */
-struct metadata_stamp {
-    int64_t offset;
-    int32_t epoch; /* 0 if only the offset is known. */
-    /* quorum_epoch_checksum(), or -1. Bits 32 to 62 identify the record's batch unless they are 0.
-     */
-    int64_t epoch_checksum;
-};
-
-/* Whether the image is merely behind a stamp. Start with a zeroed struct. */
-struct stamp_doubt {
-    enum { DOUBT_NONE, DOUBT_NOTED, DOUBT_SYNCING, DOUBT_SYNCED } state;
-    int64_t offset;
-    int64_t since_ms;
-    struct image_wait wait;
-};
-
-enum watch_state {
-    WATCH_UNREAD,
-    WATCH_CLEAR,        /* The broker has no sign of a second writer, and does not look. */
-    WATCH_JUDGING,      /* The description is ahead of the image. */
-    WATCH_QUIET,        /* It is from another history, and has not changed since the start. */
-    WATCH_SECOND_WRITER /* It has. A pause of that writer does not end this state. */
-};
-
-/* What a broker has seen of the cluster's description since it started (backup_timeline.c). */
-struct writer_watch {
-    enum watch_state state;
-    struct metadata_stamp stamp;
-    int64_t time_ms;    /* The description's. */
-    int64_t changed_ms; /* Monotonic. */
-    int64_t entered_ms; /* Likewise, of the state. */
-    struct stamp_doubt doubt;
-};
-
-struct ownership {
-    bool is_running;
-    int64_t read_ms; /* When the last read of the owner object began. */
-    int64_t permitted_until_ms;
-    int64_t denied_since_ms; /* 0 unless the store has denied the last read. */
-    char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
-    struct backoff backoff;
-    struct logger_limit warning;
-    struct writer_watch watch;
-};
-
-struct tier {
-    struct env *env;
-    struct tier_config config;
-    struct remote_storage_config storage;
-    struct object_store *store;
-    /* The cluster's id in descriptions and owner objects. The first image sets it. It has a
-     * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
-    char backup_id[80];
-    _Atomic int64_t default_target_ms; /* The image's, for jobs. */
-    struct restore_sources restore_sources;
-    struct folder_search *folder_search; /* Set while a purge searches the store. */
-    bool has_older_broker;               /* A broker of Apache Kafka is registered. */
-    struct remote_metadata *metadata;
-    struct list tasks; /* All unfinished jobs, as struct env_task. */
-    struct tiered_partition *by_key;
-    struct list reviews; /* The partitions whose review is due. */
-    struct env_post review_post;
-    struct env_timer sweep_timer;
-    struct remote_log *sweep_next; /* NULL unless a sweep over all remote logs is in progress. */
-    struct tier_reads reads;
-    struct copier copier;
-    struct job_slots deletions;
-    struct job_slots verifications;
-    struct job_slots descriptions;
-    struct job_slots backup_checks;
-    struct cluster_description *cluster; /* NULL unless this broker writes it. */
-    struct backoff cluster_backoff;
-    struct list group_requests;
-    struct ownership ownership;
-    struct env_timer backup_timer;
-    struct list failed_verifications;
-    struct remote_scrubber scrubbers[TIER_SCRUBBERS];
-    struct token_bucket read_back_budget; /* In bytes. */
-    int64_t reread_after_ms;  /* When the next suspect or corrupt segment may be read. */
-    int64_t rebuild_after_ms; /* The earliest time of the next rebuild after a failed one. */
-    int64_t damage_events;
-    struct logger_limit damage_warning;
-    struct {
-        int32_t requests, comparisons, attempts, downloads;
-    } restore_counts;             /* Those that are running. */
-    int64_t recovery_progress_ms; /* When any store recovery last advanced. */
-    struct image_sync image_sync;
-    struct store_check check;
-    int64_t image_offset;
-    bool was_image_replaced;     /* The last change of the image went back, or far ahead. */
-    int64_t metadata_problem_ms; /* When the metadata topic's problem was first seen, or -1. */
-    struct logger_limit failure_warning;
-    struct logger_limit recovery_warning;
-    bool is_stopping;
-    struct env_timer stop_timer;
-    int64_t stop_deadline_ms;
-    void (*stopped)(void *ctx);
-    void *stopped_ctx;
-    struct {
-        struct batch_checksum *items;
-        size_t count;
-        size_t capacity;
-    } recent_batches; /* Of the metadata log, by offset. */
-};
-
-#define tier_log_line(tiered, level, format, ...)                                                  \
-    logger_partition(env_logger((tiered)->tier->env), (level), tiered_partition_topic(tiered),     \
-                     (tiered)->key.partition, "%s-%d: " format, tiered_partition_topic(tiered),    \
-                     (tiered)->key.partition, __VA_ARGS__)
-
-/* jobs.c */
-/* Runs a task of tier->tasks on a queue of its own. */
-void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task);
-/* Reports a failed call to the object store, which is then checked until it works. */
-void tier_note_store_error(struct tier *tier);
-/* Records a failure, and delays the next attempt by remote.log.manager.task.retry.*. */
-void tier_back_off(struct tier *tier, struct backoff *backoff, const char *message);
-void tier_reset_backoff(struct backoff *backoff);
-struct tier_failure tier_failure_of(const struct backoff *backoff);
+#include "broker/tier/extension.h"
 
 /* partition.c */
-struct tiered_partition *tier_find_partition(const struct tier *tier, const struct uuid *topic_id,
-                                             int32_t partition);
 /* Returns the partition's struct, and creates it if necessary. Its next review may free it. */
 struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
                                             const struct uuid *topic_id, int32_t partition);
-/* Returns the topic's current name. partition->remote has the name with which it was created. */
-const char *tiered_partition_topic(const struct tiered_partition *partition);
 /* The transition must be listed in plan/mode.h. Set or clear partition->log first. */
 void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mode mode);
-/* Makes a review due at the monotonic time `due_ms`, unless an earlier one comes first. Each review
- * asks again. */
-void tiered_partition_wake_at(struct tiered_partition *partition, int64_t due_ms);
-/* Backs off, logs the failure and reports it in the partition's status. */
-void tiered_partition_fail(struct tiered_partition *partition, struct backoff *backoff,
-                           const struct err_text *text);
-/* Returns true if the replica leads, and knows every change that earlier leaders have committed. */
-bool tiered_partition_leads(const struct tiered_partition *partition);
-/* Returns true if the replica also has a session with the controller. Without one, an unclean
- * election may have replaced it, and its retention settings may be outdated. */
-bool tiered_partition_may_delete(const struct tiered_partition *partition);
-/* Requires a replica. The result is valid until its log changes. */
-struct remote_lineage tier_lineage(const struct tiered_partition *partition);
 /* Returns true while a follower waits for verification_may_discard(). */
 bool tiered_partition_is_discarding(const struct tiered_partition *partition);
-/* Returns the description if the replica leads in its epoch, and otherwise NULL. */
-struct description_state *tiered_partition_description(const struct tiered_partition *partition);
-/* The result borrows from both arguments. */
-struct remote_location tier_locate(const struct remote_log *log,
-                                   const struct remote_segment *segment);
 
 /* facts.c */
-/* Returns the partition's current facts, without the permission to delete. */
-struct tier_view tiered_partition_view(const struct tiered_partition *partition);
-/* Calls tier_plan() with them. `may_delete` requires tiered_partition_may_delete() or
+/* Calls tier_plan() with the current view. `may_delete` requires tiered_partition_may_delete() or
  * tier_owns_orphan(). */
 struct tier_plan tiered_partition_plan(const struct tiered_partition *partition, bool may_delete);
 
@@ -350,28 +35,10 @@ bool upload_is_running(const struct tiered_partition *partition, const struct uu
 /* Starts the waiting uploads that the slots, the quota and the state of the store allow. */
 void upload_dispatch(struct tier *tier);
 
-/* references.c */
-/* These return a topic's effective settings; see metadata/remote_data.h. The first may run on any
- * thread. */
-int64_t tier_backup_target_ms(const struct tier *tier, const struct image_configs *configs);
-int64_t tier_history_ms(const struct tier *tier, const struct image_configs *configs);
-/* Requires a replica. */
-struct retention_limits references_retention_limits(const struct tiered_partition *partition);
-/* Requires a loaded description. */
-struct history_policy references_history_policy(const struct tiered_partition *partition);
-struct lent_range references_lent_range(const struct tiered_partition *partition);
-
 /* orphan.c */
 /* Returns true if the partition's topic was deleted or is no longer tiered, according to an image
  * that may be stale. */
 bool tier_is_orphan(const struct tier *tier, const struct remote_log *log);
-/* The next three functions may run on any thread. `configs` and `text` are NULL if not set. */
-bool tier_is_orphan_in(const struct tier *tier, const struct image *image,
-                       const struct uuid *topic_id);
-/* Returns true if a topic with these configs is tiered or has a backup target. */
-bool tier_is_backed_up(const struct tier *tier, const struct image_configs *configs);
-/* Returns true if a boolean topic config, whose default is false, has exactly this value. */
-bool tier_config_equals(const struct tier *tier, const char *name, const char *text, bool wanted);
 /* Returns true if the partition has no replica here, and this broker should delete its segments. */
 bool tier_owns_orphan(const struct tiered_partition *partition);
 
@@ -406,62 +73,11 @@ void object_check_start(const struct tiered_partition *partition,
                         const struct remote_segment *segment, enum check_depth depth,
                         object_check_done *done, void *ctx);
 
-/* A sequential read of a whole remote segment. Jobs only. The caller sets the first four fields and
- * zeroes the others. */
-struct object_scan {
-    const struct remote_call *call;
-    const struct remote_segment *segment;
-    struct remote_location location;
-    int32_t max_message_bytes;        /* The topic's max.message.bytes. */
-    struct remote_manifest *manifest; /* Owned. If NULL, it is loaded, or else assumed. */
-    struct scan_cursor cursor;
-    struct bytes data;
-    int32_t downloaded_bytes;
-};
-
-/* Downloads a block, and sets *batches to the intact batches that end in it, valid until the next
- * call. Requires downloaded_bytes to be below the segment's size. Returns the errors of
- * remote_objects_read_log(). */
-enum err object_scan_next(struct object_scan *scan, struct slice *batches, struct err_text *text);
-void object_scan_free(struct object_scan *scan);
-
-/* follower_state.c */
-/* Jobs only. The caller sets state->end_offset, and frees *state, also after an error. */
-enum err follower_state_read(const struct remote_call *call, const struct remote_location *at,
-                             int32_t segment_bytes, struct log_remote_state *state,
-                             struct err_text *text);
-
-/* remote_replay.c */
-struct remote_replay {
-    /* Inputs. */
-    struct tiered_partition *partition; /* Must have a replica now, and exist until `done`. */
-    int64_t offset;                     /* The producer state is wanted at this offset. */
-    /* If not NULL, a segment that starts there. It is replayed too, and its indexes are built. */
-    const struct remote_segment *indexed;
-    bool reuses_indexes; /* If the stored indexes of `indexed` are intact, nothing is replayed. */
-    bool skips_gaps;     /* The replay may pass offsets that no remote segment has. */
-    const _Atomic bool *cancelled; /* May be NULL. */
-    void (*done)(struct remote_replay *replay);
-    /* Results. Of `files`, only the error, the snapshot and the indexes are set. `done` may take
-     * them. */
-    struct log_export files;
-    int64_t downloaded_bytes;
-};
-
-/* Derives producer state from remote segments in a job, and calls `done` with a copy of *replay. */
-void remote_replay_start(const struct remote_replay *replay);
-
 /* remote_damage.c */
-/* Sets the presence of a finished segment of a replica, and logs a change. `cause` explains damage.
- */
-void remote_damage_record(struct tier *tier, const struct remote_location *location,
-                          enum remote_presence presence, const char *cause);
 /* Updates partition->damage, which is empty without a replica. */
 void remote_damage_review(struct tiered_partition *partition);
 /* Returns true if the local log has offsets without an intact remote segment. */
 bool remote_damage_has_local_records(const struct tiered_partition *partition);
-bool remote_damage_overlaps(const struct tiered_partition *partition,
-                            const struct remote_segment *segment);
 /* Returns the first segment from *offset on that a read would use, or NULL, and advances *offset
  * past it. A follower skips the records that it does not have locally. Requires a replica. */
 const struct remote_segment *tier_next_segment(const struct tiered_partition *partition,
@@ -514,12 +130,6 @@ bool start_recovery_is_pending(const struct tiered_partition *partition);
 /* The part of the review that needs no remote log metadata. */
 void start_recovery_review_saved_start(struct tiered_partition *partition);
 
-/* restore/take_over.c */
-/* Counts a leader's borrowed segments. Returns why a requested take-over is failing, or NULL. */
-const char *take_over_update(struct tiered_partition *partition, bool is_requested,
-                             int32_t *borrowed_count);
-
 /* image_sync.c */
-void image_sync_wait(struct tier *tier, struct image_wait *wait);
 /* Ends the waits that the image now satisfies. */
 void image_sync_advance(struct tier *tier);

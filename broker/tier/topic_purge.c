@@ -8,7 +8,7 @@
  * the metadata after the listing, and deletes the listed objects if there are still no segments. If
  * the store forbids listing, the metadata is the only evidence. */
 #include "broker/log/lifecycle/purge_pass.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 #include "common/wire/messages/stored_values.h"
 
 enum { KEYS_MAX_BYTES = 4 << 20 }; /* A later pass finds the other objects. */
@@ -120,28 +120,17 @@ static void on_deleted(void *ctx)
     end_search(task->search, task->error != ERR_NONE ? task->text.text : NULL);
 }
 
-static void note_borrower(void *ctx, const struct borrower *borrower UNUSED)
-{
-    *(bool *)ctx = true;
-}
-
 /* Returns why the listed objects may still be needed, with the remedy, or NULL. */
 static const char *explain_need(const struct folder_search *search)
 {
     const struct tier *tier = search->tier;
-    const struct uuid *id = &search->pass->topic_id;
     if (search->partition_count == 0) {
         return "they may be another cluster's; purge the topic there";
     }
-    if (!ownership_permits(tier)) {
+    if (!tier->hooks->may_write(tier)) {
         return "this broker may not delete objects; see `barnabas cluster check`";
     }
-    bool is_lent = backups_is_being_restored(tier->config.image, id);
-    for (int32_t i = 0; i < search->partition_count && !is_lent; i++) {
-        backups_each_borrower(&tier->restore_sources, tier->config.image, id, i, note_borrower,
-                              &is_lent);
-    }
-    return is_lent ? "a restored topic needs them; run `barnabas backup take-over` for it" : NULL;
+    return tier->hooks->explain_need(tier, &search->pass->topic_id, search->partition_count);
 }
 
 static void delete_unless_needed(struct folder_search *search)

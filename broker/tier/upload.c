@@ -16,7 +16,7 @@
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/tier/tier_internal.h"
 
 enum { REBUILD_PAUSE_MS = 10000 };
 
@@ -49,7 +49,6 @@ struct upload_task {
     struct remote_call call;
     struct remote_upload content;
     struct object_scan source;
-    struct open_transactions open;
     bool file_failed;
     enum err error;
     struct err_text text;
@@ -119,9 +118,8 @@ bool upload_is_running(const struct tiered_partition *partition, const struct uu
     return partition->upload != NULL && uuid_equal(&partition->upload->segment.id, segment_id);
 }
 
-static void release_task(void *ctx)
+static void release_task(void *ctx UNUSED)
 {
-    mem_free(((struct upload_task *)ctx)->open.items);
 }
 
 static struct upload_task *new_task(struct segment_upload *upload, const struct env_task_ops *ops)
@@ -196,8 +194,9 @@ static void upload_run(void *ctx, struct env_fs *fs)
     task->error =
         remote_objects_upload(&task->call, &task->content, &task->file_failed, &task->text);
     object_scan_free(&task->source);
-    description_parse_snapshot(&task->upload->files.producer_snapshot, task->content.end_offset + 1,
-                               &task->open);
+    const struct tiered_partition *partition = task->upload->partition;
+    partition->tier->hooks->uploading(partition, &task->upload->files.producer_snapshot,
+                                      task->content.end_offset + 1);
 }
 
 static enum err read_source(void *ctx, struct slice *batches, struct err_text *text)
@@ -222,8 +221,8 @@ static void upload_finished(void *ctx)
         fail_upload(upload, task->text.text);
     } else {
         tier_reset_backoff(&tier->copier.backoff);
-        description_note_upload(upload->partition, &upload->segment.id, upload->clean_offset,
-                                &upload->files, &task->open);
+        tier->hooks->uploaded(upload->partition, &upload->segment.id, upload->clean_offset,
+                              &upload->files);
         upload->step = STEP_FINISHING;
         upload->request.done = on_finish_written;
         remote_log_write(upload->partition->remote, &upload->segment, REMOTE_COPY_FINISHED,
@@ -441,7 +440,8 @@ static void start_upload(struct segment_upload *upload)
     struct tiered_partition *partition = upload->partition;
     struct copier *copier = &partition->tier->copier;
     struct log_segment_info segment;
-    ASSERT(tier_mode_has_replica(partition->mode) && ownership_permits(partition->tier));
+    ASSERT(tier_mode_has_replica(partition->mode) &&
+           partition->tier->hooks->may_write(partition->tier));
     if (upload->source != NULL) {
         segment = (struct log_segment_info){.base_offset = upload->source->start_offset};
     } else if (!confirm_due_segment(partition, &segment)) {
@@ -486,7 +486,7 @@ void upload_dispatch(struct tier *tier)
      * partitions must not each find out that the store is down. */
     int32_t limit = copier->backoff.message != NULL ? 1 : copier->slots.limit;
     while (copier->slots.running_count < limit && !list_empty(&copier->slots.waiting) &&
-           ownership_permits(tier)) {
+           tier->hooks->may_write(tier)) {
         int64_t due_ms = now_ms + token_bucket_charge(&copier->quota, 0, now_ms);
         due_ms = due_ms > copier->backoff.due_ms ? due_ms : copier->backoff.due_ms;
         if (due_ms > now_ms) {

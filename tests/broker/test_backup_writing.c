@@ -298,9 +298,9 @@ static void described_segments_are_kept_for_a_limited_time(void **state)
     assert_int_equal(replica_delete_records(leader(), &(int64_t){SEGMENT + 2}), KAFKA_NONE);
     brokers_run(t, 5000);
     assert_int_equal(tiered_object_count(t), 3 * OBJECTS);
-    assert_non_null(replica_backup(leader()).failure.message);
-    leader()->backup->description->current_ms -= 600000;
-    leader()->backup->description->backoff.since_ms -= 600000;
+    assert_non_null(backup_report(leader()).failure.message);
+    backup_state(leader()->remote)->description->current_ms -= 600000;
+    backup_state(leader()->remote)->description->backoff.since_ms -= 600000;
     tiered_await_objects(t, 2 * OBJECTS);
     tiered_set_outage(t, false);
     brokers_run(t, 3000);
@@ -315,10 +315,10 @@ static void the_target_is_met_across_a_failover(void **state)
     create_untiered_topic("delete");
     for (int i = 1; i <= 3; i++) {
         brokers_produce(t, "t", 1);
-        assert_true(replica_backup(leader()).status.is_exposed);
+        assert_true(backup_report(leader()).status.is_exposed);
         brokers_run(t, TARGET_MS);
         assert_int_equal(described()->end_offset, i);
-        assert_false(replica_backup(leader()).status.is_exposed);
+        assert_false(backup_report(leader()).status.is_exposed);
     }
     struct uuid first = described()->segments.items->id;
     brokers_produce(t, "t", 1);
@@ -345,8 +345,8 @@ static void a_new_leader_adopts_no_undescribed_copy(void **state)
     fail_puts(BACKUP_FOLDER);
     brokers_produce(t, "t", 1);
     brokers_run(t, 2 * TARGET_MS);
-    assert_int_equal(leader()->backup->remote->segment_count, 1);
-    struct uuid undescribed = leader()->backup->remote->segments[0]->id;
+    assert_int_equal(leader()->remote->remote->segment_count, 1);
+    struct uuid undescribed = leader()->remote->remote->segments[0]->id;
     brokers_kill(t, brokers_leader(t, "t"));
     tiered_set_outage(t, false);
     brokers_run(t, 30000);
@@ -369,12 +369,12 @@ static void exposure_lasts_until_the_description_is_stored(void **state)
         brokers_produce(t, "t", 1);
         brokers_run(t, 300);
     }
-    struct backup_status status = replica_backup(leader()).status;
+    struct backup_status status = backup_report(leader()).status;
     assert_true(status.is_exposed && status.end_offset == 0 && tiered_object_count(t) > 0);
     assert_in_range(status.exposed_since_ms, sent_ms - 200, sent_ms + 50);
     tiered_set_outage(t, false);
     brokers_run(t, 4000);
-    assert_false(replica_backup(leader()).status.is_exposed);
+    assert_false(backup_report(leader()).status.is_exposed);
 }
 
 static void copies_follow_compaction(void **state)
@@ -542,7 +542,7 @@ static void a_foreign_claim_stops_writes_and_deletions(void **state)
     brokers_run(t, 5000);
     assert_non_null(strstr(tier_status(first_tier()).store.message, "backup claim"));
     sim_store_watch(t->sim, NULL, NULL);
-    claim_prefix(first_tier()->backup_id, 2);
+    claim_prefix(backup_of(first_tier())->cluster_id, 2);
     tiered_await_objects(t, 2 * OBJECTS);
     assert_null(tier_status(first_tier()).store.message);
 }
@@ -790,7 +790,7 @@ static void a_deletion_needs_room_for_its_restore_points(void **state UNUSED)
     start_cluster(ONE_BROKER);
     create_untiered_topic("delete");
     const struct controller *controller = brokers_get(t, 1)->broker->controller;
-    struct hold_budget full = {.backups = stored_table_defs[STORED_DELETED_BACKUPS].rows_max};
+    struct hold_budget full = {.points.added = stored_table_defs[STORED_DELETED_BACKUPS].rows_max};
     for (int has_history = 0; has_history < 2; has_history++) {
         assert_int_equal(deleted_topics_check(controller, &(struct api_call){0},
                                               image_topic_by_name(controller->image, "t"), &full,
@@ -805,15 +805,15 @@ static void a_file_without_the_history_does_not_shorten_it(void **state UNUSED)
     enum { TWO_WEEKS_MS = 1209600000 };
     t = tiered_brokers_new(1, ONE_BROKER, (const char *[]){"remote.backup.target.min.ms=1", NULL});
     create_untiered_topic("delete");
-    leader()->backup->description->content.file_history_ms =
+    backup_state(leader()->remote)->description->content.file_history_ms =
         TWO_WEEKS_MS; /* An earlier leader's. */
     brokers_produce(t, "t", 1);
     brokers_run(t, TARGET_MS);
     assert_int_equal(described()->file_history_ms, TWO_WEEKS_MS);
-    assert_int_equal(references_history_policy(leader()->backup).history_ms, TWO_WEEKS_MS);
+    assert_int_equal(references_history_policy(leader()->remote).history_ms, TWO_WEEKS_MS);
     configure("remote.backup.history.ms", "1");
     brokers_run(t, 1000);
-    assert_int_equal(references_history_policy(leader()->backup).setting.configured_ms, 1);
+    assert_int_equal(references_history_policy(leader()->remote).setting.configured_ms, 1);
 }
 
 static void retention_waits_for_the_upload_until_the_target_is_missed(void **state UNUSED)
@@ -840,8 +840,9 @@ static void only_a_new_cluster_has_a_history_by_default(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
     struct image *upgraded = image_new();
-    assert_int_equal(backups_history_ms(upgraded, NULL, -1), 0);
-    assert_int_equal(backups_history_ms(first_tier()->config.image, NULL, -1), 604800000);
+    assert_int_equal(remote_data_backup_history_ms(upgraded, NULL, -1), 0);
+    assert_int_equal(remote_data_backup_history_ms(first_tier()->config.image, NULL, -1),
+                     604800000);
     image_free(upgraded);
 }
 
@@ -942,7 +943,7 @@ static const char *rebuild_cluster(void)
     create_untiered_topic("delete");
     put("key", "value");
     brokers_run(t, 3000);
-    const char *old_id = arena_strdup(&arena, first_tier()->backup_id);
+    const char *old_id = arena_strdup(&arena, backup_of(first_tier())->cluster_id);
     struct three_brokers *old = t;
     const char *same_id = arena_printf(&arena, "cluster.id=%s", first_tier()->config.cluster_id);
     t = tiered_brokers_new(2, ONE_BROKER,
@@ -958,7 +959,8 @@ static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **stat
     (void)state;
     const char *old_id = rebuild_cluster();
     /* Clusters that older software has created have no suffix to tell them apart. */
-    snprintf(first_tier()->backup_id, sizeof first_tier()->backup_id, "%s", old_id);
+    snprintf(backup_of(first_tier())->cluster_id, sizeof backup_of(first_tier())->cluster_id, "%s",
+             old_id);
     first_tier()->config.cluster_id = old_id;
     tiered_create_topic(t, "new");
     brokers_run(t, 5000);
@@ -983,9 +985,9 @@ static void a_description_outlasts_the_loss_of_all_remote_log_metadata(void **st
     }
     brokers_start(t, 1);
     brokers_run(t, 15000);
-    assert_int_equal(leader()->backup->remote->segment_count, 0);
+    assert_int_equal(leader()->remote->remote->segment_count, 0);
     assert_int_equal(described()->segments.count, 2);
-    assert_non_null(strstr(replica_backup(leader()).failure.message, "is not updated"));
+    assert_non_null(strstr(backup_report(leader()).failure.message, "is not updated"));
     assert_int_equal(replica_delete_records(leader(), &(int64_t){2 * SEGMENT}), KAFKA_NONE);
     brokers_run(t, 5000);
     assert_int_equal(described()->log_start_offset, 2 * SEGMENT);
@@ -1079,11 +1081,11 @@ static void a_rebuilt_cluster_is_another_owner(void **state)
     (void)state;
     const char *old_id = rebuild_cluster();
     tiered_create_topic(t, "new");
-    claim_prefix(first_tier()->backup_id, 1);
+    claim_prefix(backup_of(first_tier())->cluster_id, 1);
     assert_null(tier_status(first_tier()).description.message);
     assert_non_null(tiered_find_object(t, arena_printf(&arena, "%s/cluster/", old_id), ""));
-    assert_non_null(
-        tiered_find_object(t, arena_printf(&arena, "%s/cluster/", first_tier()->backup_id), ""));
+    assert_non_null(tiered_find_object(
+        t, arena_printf(&arena, "%s/cluster/", backup_of(first_tier())->cluster_id), ""));
     claim_prefix(old_id, 2);
     assert_false(ownership_permits(first_tier()));
 }
@@ -1188,7 +1190,7 @@ static void exposure_outlasts_a_failover_and_a_clock_jump(void **state)
     brokers_run(t, 10000);
     int64_t age_ms = (sim_now_us(t->sim) - sent_us) / 1000;
     assert_in_range(env_now_ms(leader()->manager->env) -
-                        replica_backup(leader()).status.exposed_since_ms,
+                        backup_report(leader()).status.exposed_since_ms,
                     age_ms, age_ms + TARGET_MS);
 }
 
@@ -1215,7 +1217,7 @@ static void tiering_does_not_adopt_outdated_copies(void **state)
     for (int id = 1; id <= THREE_BROKERS; id++) {
         tiered_await_local_start(t, id, "t", log_end(leader()->log) - 1);
     }
-    assert_null(remote_log_segment(leader()->backup->remote, &outdated));
+    assert_null(remote_log_segment(leader()->remote->remote, &outdated));
     assert_true(backup_contains("replaced") && !backup_contains("erased value"));
 }
 
@@ -1269,7 +1271,7 @@ static void exposure_includes_the_time_before_a_config_change(void **state)
         configure(i == 0 ? "remote.backup.target.ms" : "remote.storage.enable",
                   i == 0 ? "2000" : "true");
         brokers_run(t, 3000);
-        assert_true(replica_backup(leader()).status.exposed_since_ms <= sent_ms);
+        assert_true(backup_report(leader()).status.exposed_since_ms <= sent_ms);
     }
 }
 
@@ -1282,15 +1284,15 @@ static void test_undescribed_copy_is_kept_until_it_is_replaced(void **state)
     fail_puts(BACKUP_FOLDER);
     brokers_produce(t, "t", 1);
     brokers_run(t, 2 * TARGET_MS);
-    struct uuid undescribed = leader()->backup->remote->segments[0]->id;
+    struct uuid undescribed = leader()->remote->remote->segments[0]->id;
     brokers_kill(t, brokers_leader(t, "t"));
     fail_puts(".log");
     brokers_run(t, 30000);
-    const struct remote_segment *kept = remote_log_segment(leader()->backup->remote, &undescribed);
+    const struct remote_segment *kept = remote_log_segment(leader()->remote->remote, &undescribed);
     assert_true(kept != NULL && kept->state == REMOTE_COPY_FINISHED);
     tiered_set_outage(t, false);
     brokers_run(t, 60000);
-    assert_null(remote_log_segment(leader()->backup->remote, &undescribed));
+    assert_null(remote_log_segment(leader()->remote->remote, &undescribed));
 }
 
 static void purge_backup_before(int64_t before_ms)
@@ -1325,7 +1327,7 @@ static void a_lower_history_applies_once_the_former_has_passed(void **state UNUS
     assert_int_equal(described_cluster()->former_history_ms, 40000 + TARGET_MS);
     brokers_run(t, 25000);
     assert_int_equal(tiered_object_count(t), 0);
-    assert_int_equal(references_history_policy(leader()->backup).history_ms, 0);
+    assert_int_equal(references_history_policy(leader()->remote).history_ms, 0);
 }
 
 static void a_deletion_keeps_the_former_history(void **state UNUSED)
@@ -1352,7 +1354,7 @@ static void a_deletion_keeps_the_former_default_history(void **state UNUSED)
     struct uuid id = leader()->key.topic_id;
     brokers_delete_topic(t, "t");
     brokers_run(t, 25000);
-    assert_false(backups_keep_deleted(first_tier()->config.image, &id));
+    assert_false(remote_data_is_kept(first_tier()->config.image, &id));
     assert_int_equal(tiered_object_count(t), OBJECTS);
     tiered_await_objects(t, 0);
 }
@@ -1363,11 +1365,11 @@ static void a_purge_ends_the_former_history(void **state UNUSED)
     purge_backup_before(INT64_MAX);
     brokers_run(t, 2 * TARGET_MS);
     assert_int_equal(tiered_object_count(t), 0);
-    assert_int_equal(references_history_policy(leader()->backup).history_ms, 0);
+    assert_int_equal(references_history_policy(leader()->remote).history_ms, 0);
     struct uuid id = leader()->key.topic_id;
     brokers_delete_topic(t, "t");
     brokers_run(t, TARGET_MS);
-    assert_false(backups_keep_deleted(first_tier()->config.image, &id));
+    assert_false(remote_data_is_kept(first_tier()->config.image, &id));
 }
 
 TEST_MAIN()

@@ -157,7 +157,8 @@ static const struct backup_partition *described(const char *topic)
 {
     struct tier *tier = tier_of(brokers_leader(t, topic));
     const struct description_state *description =
-        tier_find_partition(tier, &image_topic_by_name(image(), topic)->id, 0)->description;
+        backup_state(tier_find_partition(tier, &image_topic_by_name(image(), topic)->id, 0))
+            ->description;
     assert_true(description->is_written);
     assert_null(description->backoff.message);
     assert_null(description->check.problem);
@@ -208,7 +209,7 @@ static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSE
         brokers_run(t, RESUME_MS);
         assert_unchanged(objects);
         assert_no_failure();
-        assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
+        assert_true(remote_data_is_kept(image(), &id) && !remote_data_shows_deletion(image(), &id));
 
         const struct alter_deleted_topic_response *response = call(
             WIRE_ALTER_DELETED_TOPIC, &(struct alter_deleted_topic_request){id, .purge = true});
@@ -245,7 +246,7 @@ static void lose_undelete(bool is_described, int64_t age_ms)
     brokers_run(t, 200000 - age_ms);
     assert_no_failure();
     assert_unchanged(objects);
-    assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
+    assert_true(remote_data_is_kept(image(), &id) && !remote_data_shows_deletion(image(), &id));
 }
 
 static void an_undeleted_topic_outlasts_its_old_deletion(void **state UNUSED)
@@ -402,7 +403,7 @@ static void compaction_waits_for_the_comparison(void **state UNUSED)
     restart(1);
     assert_int_equal(described("t")->end_offset, 1);
     revert();
-    assert_int_equal(tier_of(1)->ownership.watch.state, WATCH_QUIET);
+    assert_int_equal(backup_of(tier_of(1))->ownership.watch.state, WATCH_QUIET);
     tiered_set_outage(t, true); /* The watch lasts longer. */
     produce_key("a");
     struct log *log = brokers_replica(t, 1, "t")->log;
@@ -448,7 +449,7 @@ static void a_topic_that_the_cluster_has_not_described_is_reported(void **state 
     brokers_set_topic_config(t, "deleted", "deleted.topic.retention.ms", "0");
     brokers_delete_topic(t, "deleted");
     brokers_run(t, 2 * RESUME_MS);
-    assert_true(backups_may_be_lost(image(), &deleted_id));
+    assert_true(remote_data_may_be_lost(image(), &deleted_id));
     put_objects(left_over);
     sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
                                                          .key_part = "/cluster/",
@@ -461,8 +462,8 @@ static void a_topic_that_the_cluster_has_not_described_is_reported(void **state 
     brokers_run(t, RESUME_MS);
     assert_no_failure();
     assert_unchanged(objects);
-    assert_true(backups_keep_deleted(image(), &id) && !backups_record_deletion(image(), &id));
-    assert_false(backups_keep_deleted(image(), &deleted_id));
+    assert_true(remote_data_is_kept(image(), &id) && !remote_data_shows_deletion(image(), &id));
+    assert_false(remote_data_is_kept(image(), &deleted_id));
 }
 
 static struct slice make_envelope_of_retired_key_pair(void)
@@ -570,7 +571,7 @@ static void restarts_and_deletions_are_no_other_history(void **state UNUSED)
     brokers_run(t, 2 * RESUME_MS);
     assert_no_failure();
     assert_int_equal(described("t")->timeline, 0);
-    assert_false(backups_keep_deleted(image(), &id));
+    assert_false(remote_data_is_kept(image(), &id));
     assert_int_equal(find_objects(UUID_TEXT(&id)).count, 0);
 }
 
@@ -700,7 +701,7 @@ static void a_resumed_cluster_keeps_its_newer_backup(void **state UNUSED)
         assert_int_equal(loss != NULL ? loss->end_offset : -1, 10);
         assert_unchanged(segments);
         assert_unchanged(new_objects);
-        assert_true(backups_keep_deleted(image(), &new_id));
+        assert_true(remote_data_is_kept(image(), &new_id));
         end_cluster(NULL);
     }
 }
@@ -746,7 +747,7 @@ static void a_resumed_cluster_keeps_its_backup_when_leaders_move(void **state UN
     tiered_set_outage(t, false);
     brokers_run(t, RESUME_MS);
     assert_unchanged(new_objects);
-    assert_true(backups_keep_deleted(image(), &new_id));
+    assert_true(remote_data_is_kept(image(), &new_id));
     assert_no_failure();
     assert_int_equal(described("t")->end_offset, 15);
     const struct backup_partition_archive *loss = find_loss("t");

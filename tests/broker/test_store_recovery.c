@@ -1,5 +1,6 @@
 /* An uncleanly elected leader loads what only the object store has. Brokers 1 and 2 host topic "t".
  * tests/integration/test_store_recovery.py replaces whole disks. */
+#include "broker/backup/backup.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/repair/local_start.h"
@@ -490,9 +491,9 @@ static void a_clean_election_does_not_wait(void **state UNUSED)
 static void a_paused_leader_wakes_the_tier(void **state UNUSED)
 {
     struct replica *leader = brokers_replica(t, brokers_leader(t, "t"), "t");
-    assert_true(list_empty(&leader->backup->review_node));
+    assert_true(list_empty(&leader->remote->review_node));
     replica_change_role(leader, ROLE_PAUSE);
-    assert_false(list_empty(&leader->backup->review_node));
+    assert_false(list_empty(&leader->remote->review_node));
 }
 
 static void a_sole_replica_waits_only_once(void **state UNUSED)
@@ -588,14 +589,14 @@ static void a_loss_is_recognized_after_the_descriptions_return(void **state UNUS
     elect(2, NO_FAULT);
     back_up(1);
     brokers_run(t, TIMEOUT_MS);
-    const struct tiered_partition *backup = brokers_replica(t, 2, "t")->backup;
-    assert_int_equal(tiered_partition_backup_health(backup).state, BACKUP_STATE_DAMAGED);
+    const struct tiered_partition *backup = brokers_replica(t, 2, "t")->remote;
+    assert_int_equal(backup_health(backup).state, BACKUP_STATE_DAMAGED);
     for (int i = 0; i < 2; i++) {
         sim_store_put(t->sim, keys[i], objects[i].data, objects[i].size);
         bytes_free(&objects[i]);
     }
     brokers_run(t, 3 * TIMEOUT_MS);
-    struct backup_health health = tiered_partition_backup_health(backup);
+    struct backup_health health = backup_health(backup);
     assert_int_equal(health.state, BACKUP_STATE_PASSED);
     assert_int_equal(health.loss_end_offset, STORED);
     assert_non_null(tiered_find_object(t, LAST_SEGMENT, ".log"));

@@ -4,6 +4,7 @@ The functions and variables of fetch_consumer.c are declared in one of these pla
 
 - a header of its name: fetch_consumer.h, or fetch.h or fetch_internal.h, which all files fetch_*.c may share;
 - the one public or the one internal header of its folder, or of a folder above it;
+- its folder's extension.h, which has what the implementation of the module's hooks may use;
 - a header that lists the entries of a table, such as the console's commands.
 """
 
@@ -88,6 +89,7 @@ def allowed_headers(source):
         prefix = "_".join(words[:count])
         yield f"{folder}/{prefix}.h"
         yield f"{folder}/{prefix}_internal.h"
+    yield f"{folder}/extension.h"
     if folder in TABLE_HEADERS:
         yield os.path.normpath(f"{folder}/{TABLE_HEADERS[folder]}")
     while folder:

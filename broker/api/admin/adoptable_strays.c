@@ -18,7 +18,7 @@ static const struct set_aside_item *find_adoptable(const struct api_context *api
                                                    struct log_dir **dir)
 {
     if (uuid_is_zero(topic_id) || image_topic_by_id(api->image, topic_id) != NULL ||
-        backups_record_deletion(api->image, topic_id)) {
+        remote_data_shows_deletion(api->image, topic_id)) {
         return NULL;
     }
     /* No live log has this id, so the topic's name is not needed. */

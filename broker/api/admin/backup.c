@@ -1,5 +1,7 @@
-/* The private APIs RestoreTopic, ClaimPrefix and DescribeRestores. */
+/* The APIs of broker/backup: DescribeBackup, RestoreTopic, ClaimPrefix, DescribeRestores. */
 #include "broker/api/handlers.h"
+#include "broker/backup/backup.h"
+#include "broker/backup/catalog.h"
 #include "broker/env/audit.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
@@ -9,6 +11,43 @@
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/reflection.h"
+
+static const char no_store_message[] =
+    "the broker has no object store; set remote.log.storage.system.enable and rsm.config.*";
+
+int64_t api_exposure_ms(const struct api_context *api, const struct replica *leader)
+{
+    struct backup_status status = backup_report(leader).status;
+    return status.is_exposed ? env_now_ms(api->env) - status.exposed_since_ms : 0;
+}
+
+static void on_backup_described(void *ctx, const struct describe_backup_response *response,
+                                struct arena arena)
+{
+    struct request *request = ctx;
+    request->adopted_arena = arena;
+    request_respond(request, response);
+}
+
+static void cancel_backup_query(struct request *request)
+{
+    catalog_cancel(request->state);
+}
+
+void api_describe_backup(struct request *request)
+{
+    struct tier *tier = request->api->tier;
+    request->state =
+        tier != NULL ? catalog_start(tier, request->body, on_backup_described, request) : NULL;
+    if (request->state != NULL) {
+        request->cancel = cancel_backup_query;
+    } else if (tier != NULL) {
+        api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                          "the broker is busy describing other backups; try again");
+    } else {
+        api_respond_error(request, KAFKA_INVALID_REQUEST, no_store_message);
+    }
+}
 
 static void on_restore_request_done(void *ctx, const void *response, const char *change)
 {
@@ -43,7 +82,7 @@ void api_restore_or_claim(struct request *request)
         api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
                           "the broker is busy with other restores; try again");
     } else {
-        api_respond_error(request, KAFKA_INVALID_REQUEST, API_NO_OBJECT_STORE_MESSAGE);
+        api_respond_error(request, KAFKA_INVALID_REQUEST, no_store_message);
     }
 }
 

@@ -2,7 +2,7 @@
  *
  * Happy path: the leader advances the log start offset of each partition, waits for the followers
  * to do the same and for the offset checkpoints, and responds with the low watermarks. On a topic
- * with a backup history, it first waits for the upload of the records, for up to half the timeout.
+ * with restore points, it first waits for the upload of the records, for up to half the timeout.
  *
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
@@ -14,7 +14,7 @@
 enum { NO_LOW_WATERMARK = -1 };
 /* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */
 enum { MIN_TIMEOUT_MS = 500 };
-enum { BACKUP_WAIT_MAX_MS = 10000, BACKUP_POLL_MS = 100 };
+enum { UPLOAD_WAIT_MAX_MS = 10000, UPLOAD_POLL_MS = 100 };
 
 struct delete_records;
 
@@ -24,7 +24,7 @@ struct delete_part {
     struct delete_records_response_partition *out;
     struct uuid topic_id;
     int64_t offset;
-    enum { PART_DONE, PART_AWAITS_BACKUP, PART_AWAITS_FOLLOWERS } state;
+    enum { PART_DONE, PART_AWAITS_UPLOAD, PART_AWAITS_FOLLOWERS } state;
 };
 
 struct delete_records {
@@ -34,8 +34,8 @@ struct delete_records {
     int32_t part_count;
     int32_t waiting;
     struct env_timer timeout;
-    struct env_timer backup_poll;
-    int64_t backup_deadline_ms;
+    struct env_timer upload_poll;
+    int64_t upload_deadline_ms;
     const char *requester;
     struct audit_batch audit;
 };
@@ -50,7 +50,7 @@ static void fail(struct delete_part *part, enum kafka_error error)
 static void finish(struct delete_records *operation)
 {
     env_timer_cancel(operation->request->api->env, &operation->timeout);
-    env_timer_cancel(operation->request->api->env, &operation->backup_poll);
+    env_timer_cancel(operation->request->api->env, &operation->upload_poll);
     request_respond(operation->request, operation->response);
 }
 
@@ -125,7 +125,7 @@ static void on_cancel(struct request *request)
 {
     struct delete_records *operation = request->state;
     env_timer_cancel(request->api->env, &operation->timeout);
-    env_timer_cancel(request->api->env, &operation->backup_poll);
+    env_timer_cancel(request->api->env, &operation->upload_poll);
     cancel_waits(operation);
 }
 
@@ -144,19 +144,19 @@ static enum kafka_error advance_log_start(struct delete_part *part, struct repli
     return error;
 }
 
-/* `replica` is NULL if it has gone while the deletion waited for the backup. */
+/* `replica` is NULL if it has gone while the deletion waited for the upload. */
 static void start_deletion(struct delete_part *part, struct replica *replica)
 {
     struct delete_records *operation = part->operation;
     struct env *env = operation->request->api->env;
     enum kafka_error error = replica != NULL ? replica_check_deletion(replica, &part->offset)
                                              : KAFKA_NOT_LEADER_OR_FOLLOWER;
-    if (error == KAFKA_NONE && replica_back_up_before_deletion(replica, &part->offset) &&
-        env_now_ms(env) < operation->backup_deadline_ms) {
-        part->state = PART_AWAITS_BACKUP;
+    if (error == KAFKA_NONE && replica_upload_before_deletion(replica, &part->offset) &&
+        env_now_ms(env) < operation->upload_deadline_ms) {
+        part->state = PART_AWAITS_UPLOAD;
         operation->waiting++;
         operation->request->must_finish = true;
-        env_timer_after(env, &operation->backup_poll, BACKUP_POLL_MS);
+        env_timer_after(env, &operation->upload_poll, UPLOAD_POLL_MS);
         return;
     }
     if (error == KAFKA_NONE) {
@@ -169,12 +169,12 @@ static void start_deletion(struct delete_part *part, struct replica *replica)
     }
 }
 
-static void poll_backups(struct env_timer *timer)
+static void poll_uploads(struct env_timer *timer)
 {
-    struct delete_records *operation = CONTAINER_OF(timer, struct delete_records, backup_poll);
+    struct delete_records *operation = CONTAINER_OF(timer, struct delete_records, upload_poll);
     struct api_context *api = operation->request->api;
     FOR_EACH_MUTABLE(part, operation->parts, operation->part_count) {
-        if (part->state == PART_AWAITS_BACKUP) {
+        if (part->state == PART_AWAITS_UPLOAD) {
             part->state = PART_DONE;
             operation->waiting--;
             start_deletion(
@@ -239,8 +239,8 @@ void api_delete_records(struct request *request)
     operation->response = api_response(request);
     operation->requester = api_requester(request);
     int64_t timeout_ms = body->timeout_ms > MIN_TIMEOUT_MS ? body->timeout_ms : MIN_TIMEOUT_MS;
-    operation->backup_poll.fire = poll_backups;
-    operation->backup_deadline_ms = request->arrived_ms + MIN(timeout_ms / 2, BACKUP_WAIT_MAX_MS);
+    operation->upload_poll.fire = poll_uploads;
+    operation->upload_deadline_ms = request->arrived_ms + MIN(timeout_ms / 2, UPLOAD_WAIT_MAX_MS);
     delete_all(operation);
     audit_write(request->api->env, &operation->audit, true);
     if (operation->waiting == 0) {

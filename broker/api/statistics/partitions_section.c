@@ -1,6 +1,7 @@
 /* The partitions section of DescribeStatistics: the local replicas that have changed. */
 #include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
+#include "broker/backup/backup.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
@@ -76,7 +77,7 @@ describe_remote_log(struct statistics_call *call, const struct replica *replica)
 static struct describe_statistics_response_backup *
 describe_leader_backup(struct statistics_call *call, const struct replica *replica)
 {
-    struct replica_backup backup = replica_backup(replica);
+    struct backup_report backup = backup_report(replica);
     const struct backup_health *health = &backup.health;
     int64_t started_ms = call->request->api->statistics.started_ms;
     struct describe_statistics_response_backup out = {

@@ -46,9 +46,9 @@ bool restore_take_slot(struct partition_restore *restore, enum restore_slot slot
 {
     struct tier *tier = restore->tier;
     bool is_download = slot == RESTORE_SLOT_DOWNLOAD;
-    int32_t *count = is_download                    ? &tier->restore_counts.downloads
-                     : slot == RESTORE_SLOT_ATTEMPT ? &tier->restore_counts.attempts
-                                                    : &tier->restore_counts.comparisons;
+    int32_t *count = is_download                    ? &backup_of(tier)->restore_counts.downloads
+                     : slot == RESTORE_SLOT_ATTEMPT ? &backup_of(tier)->restore_counts.attempts
+                                                    : &backup_of(tier)->restore_counts.comparisons;
     ASSERT(restore->attempt.slot_count == NULL);
     if (*count >= (is_download ? memory_plan_value(tier->config.settings, PLANNED_RESTORE_DOWNLOADS)
                                : RESTORE_ATTEMPTS_MAX)) {
@@ -167,7 +167,7 @@ static void count_borrowed(struct partition_restore *r)
         tier_find_partition(r->tier, &r->target.topic_id, r->target.partition);
     tier_reset_backoff(&r->backoff);
     if (topic != NULL &&
-        !tier_is_backed_up(r->tier, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
+        !tier_stores_topic(r->tier, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
         r->status.borrowed_segment_count = 0;
     } else if (tiered != NULL && tiered_partition_leads(tiered)) {
         LOCAL_ARENA(arena);

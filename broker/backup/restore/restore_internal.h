@@ -1,11 +1,11 @@
 /* Private declarations of the restore. */
 #pragma once
 
+#include "broker/backup/backup_internal.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/metadata/restores.h"
 #include "broker/backup/format/backup_objects.h"
 #include "broker/backup/restore/restore.h"
-#include "broker/tier/tier_internal.h"
 #include "common/wire/messages/backup_description.h"
 
 /* What one partition will contain. */
@@ -37,7 +37,7 @@ struct restored_groups {
  * the event loop does not use it. */
 struct restore_attempt {
     struct arena arena;
-    int32_t *slot_count; /* The tier's counter that includes this attempt, or NULL. */
+    int32_t *slot_count; /* The broker's counter that includes this attempt, or NULL. */
     struct restore_plan plan;
     int32_t next_index;     /* Of the next segment, or committed offset. */
     int32_t borrowed_count; /* The leading segments that are not downloaded. */
@@ -151,3 +151,8 @@ enum err restore_end_transactions(const struct partition_restore *restore,
                                   const struct backup_partition *source, struct err_text *text);
 
 restore_step restore_commit_offsets; /* offsets.c */
+
+/* take_over.c */
+/* Counts a leader's borrowed segments. Returns why a requested take-over is failing, or NULL. */
+const char *take_over_update(struct tiered_partition *partition, bool is_requested,
+                             int32_t *borrowed_count);

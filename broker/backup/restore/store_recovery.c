@@ -8,7 +8,7 @@
  * Failure modes:
  * - The store fails or does not answer. The leader retries, and gives up after the timeout only if
  *   the topic accepts losses. Leader recovery treats a broker in the same way.
- * - The description is from another history of the metadata (backup_timeline.c). Its leader epochs
+ * - The description is from another history of the metadata (divergence.c). Its leader epochs
  *   say nothing about this log, so the leader loads nothing.
  * - An object is missing or damaged. The load ends before it.
  * - The load replaces local records. The leader first reads their replacements once, so that a
@@ -56,7 +56,7 @@ static int64_t configured_timeout_ms(const struct tier *tier)
 static void note_progress(struct partition_restore *r)
 {
     r->recovery->log_end = log_assigned_end(r->target.log);
-    r->recovery->progress_ms = r->tier->recovery_progress_ms = env_now_ms(r->tier->env);
+    r->recovery->progress_ms = backup_of(r->tier)->recovery_progress_ms = env_now_ms(r->tier->env);
 }
 
 static void end_recovery(struct partition_restore *r)
@@ -232,8 +232,8 @@ static enum err read_description(struct partition_restore *r, const struct remot
     struct restore_attempt *a = &r->attempt;
     struct backup_partition *stored = &a->plan.description;
     struct backup_problems problems = {0};
-    a->plan.source = tier_locate_description(
-        r->tier, (struct tiered_key){r->target.topic_id, r->target.partition});
+    a->plan.source =
+        description_locate(r->tier, (struct tiered_key){r->target.topic_id, r->target.partition});
     enum err e = backup_read(call, &a->plan.source, stored, &problems, &a->arena, &a->text);
     a->plan.omission = problems.count > 0 ? problems.items[0].message.data : "";
     if (e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
@@ -343,7 +343,8 @@ static void check_stamp(struct partition_restore *r)
 
 static void begin_comparing(struct partition_restore *r)
 {
-    if (r->tier->backup_id[0] != '\0' && restore_take_slot(r, RESTORE_SLOT_COMPARISON)) {
+    if (backup_of(r->tier)->cluster_id[0] != '\0' &&
+        restore_take_slot(r, RESTORE_SLOT_COMPARISON)) {
         restore_run_job(r, read_description, check_stamp);
     }
 }
@@ -357,7 +358,8 @@ static void check_timeout(struct partition_restore *r)
         recovery->is_stored_prefix |= recovery->phase == PHASE_LOADING;
         note_progress(r);
     } else if (r->step == r->retry_step && r->backoff.message == NULL) {
-        recovery->progress_ms = MAX(recovery->progress_ms, r->tier->recovery_progress_ms);
+        recovery->progress_ms =
+            MAX(recovery->progress_ms, backup_of(r->tier)->recovery_progress_ms);
     }
     if (env_now_ms(r->tier->env) - recovery->progress_ms < recovery->timeout_ms) {
         return;

@@ -4,12 +4,12 @@
  * state DELETE_STARTED while a restore point needs it. It counts as borrowed, so its source keeps
  * it. */
 #include "broker/log/log.h"
-#include "broker/backup/backup_internal.h"
+#include "broker/backup/restore/restore_internal.h"
 
 const char *take_over_update(struct tiered_partition *partition, bool is_requested,
                              int32_t *borrowed_count)
 {
-    const struct description_state *description = tiered_partition_description(partition);
+    const struct description_state *description = description_of_leader(partition);
     int32_t history_count = 0;
     *borrowed_count = 0;
     FOR_EACH(segment, partition->remote->segments, partition->remote->segment_count) {

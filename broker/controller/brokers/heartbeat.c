@@ -559,7 +559,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
     deleted_topics_on_heartbeat(controller, request, records);
-    backup_rows_on_heartbeat(controller, request, records);
+    restore_points_on_heartbeat(controller, request, records);
     topic_purges_on_heartbeat(controller, call, records);
     final_uploads_on_heartbeat(controller, request);
     disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call);

@@ -163,9 +163,9 @@ static struct policy_values read_config(const struct policy_rule *rule, const st
         if (!read_effective(rule, topic, key, &parsed)) {
             bool is_hold = strcmp(key, HOLD_CONFIG) == 0;
             ASSERT(is_hold || strcmp(key, "remote.backup.history.ms") == 0);
-            parsed =
-                (struct setting_value){.number = is_hold ? cluster_hold_ms(rule, image)
-                                                         : backups_history_ms(image, NULL, -1)};
+            parsed = (struct setting_value){
+                .number = is_hold ? cluster_hold_ms(rule, image)
+                                  : remote_data_backup_history_ms(image, NULL, -1)};
         }
     }
     return take_values(settings_table_find(rule->settings->topic_table, name), &parsed, arena);

@@ -15,6 +15,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/topics/name_epochs.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/base/quantity.h"
@@ -82,7 +83,7 @@ static enum kafka_error check_adoption(struct adoption *self)
                         "topic %s cannot be adopted; the cluster creates a new one", self->name);
     }
     if (image_topic_by_id(image, &request->topic_id) != NULL ||
-        backups_record_deletion(image, &request->topic_id) ||
+        remote_data_shows_deletion(image, &request->topic_id) ||
         held_topic_was_purged(image, &request->topic_id)) {
         return ERR_FAIL(
             &self->text, KAFKA_TOPIC_ALREADY_EXISTS,
@@ -178,9 +179,7 @@ static void add_rows(const struct adoption *self, int32_t first_epoch)
     const struct image *image = self->controller->image;
     stored_table_put_number(self->records, STORED_UNDELETED, UUID_TEXT(&request->topic_id),
                             first_epoch);
-    if (backups_keep_deleted(image, &request->topic_id)) { /* It is no longer lost. */
-        stored_table_delete(self->records, STORED_DELETED_BACKUPS, UUID_TEXT(&request->topic_id));
-    }
+    restore_points_forget_deletion(image, &request->topic_id, self->records); /* It was lost. */
     for (int32_t i = 0; i < request->transactions.count; i++) {
         const struct adopt_topic_request_transaction *open = &request->transactions.items[i];
         struct stored_adopted_transaction row = {open->partition, open->producer_id,

@@ -49,7 +49,7 @@ enum {
     /* A deletion and an undelete must each fit in one metadata batch. */
     HELD_PARTITIONS_MAX = 15000,
     HOLD_BATCH_BYTES_MAX = 4 << 20,
-    BACKUP_BATCH_BYTES_MAX = 6 << 20,
+    POINTS_BATCH_BYTES_MAX = 6 << 20,
     /* STORED_HELD_PARTS has this many times the rows of STORED_HELD_TOPICS. With less than
      * SPARE_PARTS free in either, in that unit, topics are purged until KEPT_PARTS are in use. */
     PARTS_PER_TOPIC = 4,
@@ -105,9 +105,10 @@ static int64_t hold_time_ms(const struct controller *controller, const struct im
 static int64_t expiry_ms(const struct controller *controller, const struct held_topic *topic,
                          int64_t limit_ms)
 {
-    return limit_ms == 0 ? 0
-                         : MAX(topic->deleted_ms + MIN(topic->retention_ms, limit_ms),
-                               backups_incomplete_until_ms(controller->image, &topic->topic_id));
+    return limit_ms == 0
+               ? 0
+               : MAX(topic->deleted_ms + MIN(topic->retention_ms, limit_ms),
+                     remote_data_incomplete_until_ms(controller->image, &topic->topic_id));
 }
 
 static int32_t count_lost(const struct image *image, const struct held_topic_state *state)
@@ -171,46 +172,19 @@ static struct wire_str deleter_of(const struct api_call *call)
     return (struct wire_str){principal, (int32_t)strnlen(principal, PRINCIPAL_CHARS_MAX)};
 }
 
-/* A principal may add a row while it has fewer than are free, so it always leaves rows for others.
- */
-static bool may_keep_backup(const struct image *image, const struct api_call *call,
-                            struct hold_budget *budget)
-{
-    size_t free_count = stored_table_room(image, STORED_DELETED_BACKUPS) - budget->backups;
-    if (stored_table_count(image, STORED_DELETED_BACKUPS) + budget->backups < free_count) {
-        return true;
-    }
-    if (!budget->has_counted_backups) {
-        LOCAL_ARENA(arena);
-        FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
-            struct stored_deleted_backup backup;
-            budget->earlier_backups += stored_row_read(row, &arena, &backup) &&
-                                       wire_str_equal(backup.deleted_by, deleter_of(call));
-        }
-        budget->has_counted_backups = true;
-    }
-    return budget->earlier_backups + budget->backups < free_count;
-}
-
 enum kafka_error deleted_topics_check(const struct controller *controller,
                                       const struct api_call *call, const struct image_topic *topic,
                                       struct hold_budget *budget, const struct record_list *records,
                                       struct err_text *text)
 {
-    if (backup_rows_history_ms(controller, topic) == 0) {
+    if (restore_points_retention_ms(controller, topic) == 0) {
         return KAFKA_NONE;
     }
-    if (!may_keep_backup(controller->image, call, budget)) {
-        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
-                        "the cluster keeps the restore points of too many topics that this user "
-                        "has deleted; erase some with "
-                        "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0 and "
-                        "run `barnabas backup purge`",
-                        topic->name);
-    }
+    RETURN_IF_ERROR(
+        restore_points_check_deletion(controller, topic, deleter_of(call), &budget->points, text));
     if (count_records_left(budget, records) <=
             held_topic_was_undeleted(controller->image, &topic->id) ||
-        records->out.bytes.size >= BACKUP_BATCH_BYTES_MAX) {
+        records->out.bytes.size >= POINTS_BATCH_BYTES_MAX) {
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
                         "the request deletes too many topics to keep the restore points of %s; "
                         "delete it in another request",
@@ -240,7 +214,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
         state.configs.items[i].value = wire_str(configs->items[i].value);
     }
     held.has_remote_data = image_configs_value(configs, "remote.storage.enable") != NULL ||
-                           backup_rows_has_target(controller, topic);
+                           restore_points_has_target(controller, topic);
     ITEMS_NEW(&arena, state.partitions, topic->partition_count);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         state.partitions.items[i] = save_partition(image, topic->partitions[i], &arena);
@@ -269,9 +243,9 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
         stored_table_delete(records, STORED_UNDELETED, UUID_TEXT(&topic->id));
     }
     int32_t incomplete_count = final_uploads_count_incomplete(controller, topic);
-    if (backup_rows_history_ms(controller, topic) > 0) {
-        budget->backups++;
-        backup_rows_keep_deleted(controller, topic, deleter_of(call), incomplete_count, records);
+    if (restore_points_retention_ms(controller, topic) > 0) {
+        budget->points.added++;
+        restore_points_keep_deleted(controller, topic, deleter_of(call), incomplete_count, records);
     }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
@@ -315,7 +289,7 @@ static void prune_former_names(const struct image *image, struct record_list *re
 {
     FOR_EACH_ROW(row, image, STORED_FORMER_NAMES, "") {
         if (image_topic_by_id(image, &row->parts.topic_id) == NULL &&
-            !backups_keep_deleted(image, &row->parts.topic_id)) {
+            !remote_data_is_kept(image, &row->parts.topic_id)) {
             stored_table_delete(records, STORED_FORMER_NAMES, row->key);
         }
     }
@@ -388,7 +362,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         }
     }
     prune_former_names(controller->image, &records);
-    backup_rows_prune(controller, &records);
+    restore_points_prune(controller, &records);
     restores_prune(controller, &records);
     restores_mark_replicated(controller->image, &records);
     adopt_topic_prune(controller->image, &records);
@@ -432,8 +406,7 @@ void deleted_topics_review(struct controller *controller)
                    stored_table_count(controller->image, STORED_FORMER_NAMES) +
                    stored_table_count(controller->image, STORED_RESTORES) +
                    stored_table_count(controller->image, STORED_ADOPTED_TRANSACTIONS) +
-                   stored_table_count(controller->image, STORED_DELETED_BACKUPS) +
-                   stored_table_count(controller->image, STORED_BACKUP_PURGES);
+                   restore_points_count_rows(controller->image);
     if (count > 0 && !env_timer_armed(&controller->purge_timer)) {
         /* A check reads every row, so the interval grows with their number. */
         controller->purge_timer.fire = on_purge_timer;
@@ -502,57 +475,6 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
 
 DEFINE_REJECT(list_deleted_topics)
 
-static void list_deleted_backups(struct controller *controller, struct api_call *call,
-                                 const char *name)
-{
-    const struct image *image = controller->image;
-    struct list_deleted_topics_response *response = call->response;
-    FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
-        struct stored_deleted_backup backup;
-        if (!held_topic_exists(image, &row->parts.topic_id) &&
-            stored_row_read(row, call->arena, &backup) &&
-            (name == NULL || wire_str_is(backup.name, name))) {
-            response->topics.items[response->topics.count++] =
-                (struct list_deleted_topics_response_topic){backup.name, row->parts.topic_id,
-                                                            backup.partition_count,
-                                                            .deleted_ms = backup.deleted_ms};
-        }
-    }
-    backups_index_sources(&controller->restore_sources, image);
-    FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
-        struct stored_deleted_backup backup;
-        if (stored_row_read(
-                stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id)),
-                call->arena, &backup)) {
-            topic->backup_expires_ms = backup.expires_ms;
-            if (backup.expires_ms == BACKUP_LOST_EXPIRY_MS) {
-                topic->backup_expires_ms = 0;
-                topic->deleted_by = backup.deleted_by;
-                topic->lost_partition_count =
-                    topic->expires_ms == 0 ? topic->partition_count : topic->lost_partition_count;
-            }
-            topic->incomplete_partition_count = backup.incomplete_partition_count;
-        }
-        topic->borrowers = wire_str(
-            backup_rows_name_borrowers(&controller->restore_sources, image, &topic->topic_id,
-                                       topic->partition_count, call->arena));
-    }
-}
-
-static int32_t count_renamed_tiered(const struct image *image, struct arena *arena)
-{
-    int32_t count = 0;
-    FOR_EACH_ROW(row, image, STORED_FORMER_NAMES, "") {
-        const struct image_topic *topic = image_topic_by_id(image, &row->parts.topic_id);
-        count +=
-            topic != NULL && row->parts.index == 0 &&
-            image_config_value(image, IMAGE_RESOURCE_TOPIC, topic->name, "remote.storage.enable") !=
-                NULL &&
-            !str_equal(topic->name, held_topic_first_name(image, &topic->id, topic->name, arena));
-    }
-    return count;
-}
-
 static void list_deleted(struct controller *controller, struct api_call *call)
 {
     const struct list_deleted_topics_request *request = call->request;
@@ -561,10 +483,6 @@ static void list_deleted(struct controller *controller, struct api_call *call)
     const struct image_topic *live =
         name != NULL ? image_topic_by_name(controller->image, name) : NULL;
     response->retention_ms = hold_time_ms(controller, live);
-    /* A broker of Apache Kafka would delete the objects when the hold ends. */
-    bool is_mixed = find_older_node(controller, true) >= 0;
-    response->backup_history_ms =
-        live != NULL && !is_mixed ? backup_rows_history_ms(controller, live) : 0;
     int64_t limit_ms = hold_limit_ms(controller);
     struct held_list list = list_held(controller->image, call->arena);
     ARRAY_SORT(list.items, list.count, held_topic_compare_age);
@@ -572,7 +490,7 @@ static void list_deleted(struct controller *controller, struct api_call *call)
                   list.count + stored_table_count(controller->image, STORED_TOPIC_PURGES) +
                       stored_table_count(controller->image, STORED_RESTORES) +
                       stored_table_count(controller->image, STORED_DELETED_BORROWERS) +
-                      stored_table_count(controller->image, STORED_DELETED_BACKUPS));
+                      restore_points_count_deleted(controller->image));
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;
         if (expiry_ms(controller, topic, limit_ms) > 0 &&
@@ -588,10 +506,7 @@ static void list_deleted(struct controller *controller, struct api_call *call)
                     .expires_ms = expiry_ms(controller, topic, limit_ms)};
         }
     }
-    if (request->includes_backups) {
-        list_deleted_backups(controller, call, name);
-        response->renamed_tiered_count = count_renamed_tiered(controller->image, call->arena);
-    }
+    restore_points_list(controller, call, name, live, find_older_node(controller, true) >= 0);
 }
 
 static bool is_stranded(const struct image *image, const struct held_topic_state_partition *saved,
@@ -848,7 +763,7 @@ static bool is_undeleted(const struct image *image,
            (request->new_name.size <= 0 || wire_str_is(request->new_name, live->name));
 }
 
-/* Returns true if the request must first wait for the backup of the topic that it replaces. */
+/* Returns true if the request must first wait for the upload of the topic that it replaces. */
 static bool defer_replacement(struct controller *controller, const struct api_call *call,
                               const struct held_topic *topic)
 {
@@ -888,9 +803,7 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
         audit_discard(&controller->audit);
         return;
     }
-    if (stored_table_has(controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic.topic_id))) {
-        stored_table_delete(records, STORED_DELETED_BACKUPS, UUID_TEXT(&topic.topic_id));
-    }
+    restore_points_forget_deletion(controller->image, &topic.topic_id, records);
     held_topic_remove(records, &topic);
     audit_about(&controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, topic.name.data,
                 (size_t)topic.name.size);

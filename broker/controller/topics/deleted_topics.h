@@ -1,17 +1,15 @@
 /* The controller's part of undoing a topic's deletion. The rows are in metadata/held_topics.h. */
 #pragma once
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/topics/restore_points.h"
 #include "common/wire/messages/broker_heartbeat.h"
 
 /* The rows that one request has added, and the number of topics that it has yet to delete. */
 struct hold_budget {
     size_t topics;
     size_t parts;
-    size_t backups;
+    struct restore_points_budget points;
     int32_t remaining;
-    bool has_counted_backups;
-    size_t earlier_backups; /* If so, the principal's rows in STORED_DELETED_BACKUPS. */
 };
 
 /* Returns POLICY_VIOLATION, and sets `text`, if the topic's restore points cannot be kept. */

@@ -37,7 +37,7 @@ static struct final_upload *find_upload(const struct controller *controller, con
 /* A topic that is being restored has no records of its own. */
 static bool needs_final_upload(const struct controller *controller, const struct image_topic *topic)
 {
-    return backup_rows_history_ms(controller, topic) > 0 &&
+    return restore_points_retention_ms(controller, topic) > 0 &&
            !restores_is_pending(controller->image, &topic->id);
 }
 

@@ -1,4 +1,4 @@
-/* Lets the newest records of a topic reach its backup before the topic is deleted. */
+/* Lets the newest records of a topic reach a restore point before the topic is deleted. */
 #pragma once
 
 #include "broker/controller/controller_internal.h"

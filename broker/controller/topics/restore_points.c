@@ -14,11 +14,31 @@
 #include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/purge_backup.h"
 
 enum { PRUNED_BACKUPS_MAX = 2000, LOST_BACKUPS_MAX = 500, NAMED_BORROWERS_MAX = 20 };
 
-static const char history_key[] = "remote.backup.history.ms";
+static const char history_key[] = RESTORE_POINTS_HISTORY_KEY;
+
+void restore_points_keep_by_default(struct record_list *records)
+{
+    stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY, 0);
+}
+
+void restore_points_set_initial_target(const struct controller *controller,
+                                       struct record_list *records)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    int32_t target_ms =
+        settings != NULL ? settings_int(settings->values, "remote.backup.initial.target.ms") : -1;
+    if (target_ms > 0) {
+        char value[16];
+        snprintf(value, sizeof value, "%" PRId32, target_ms);
+        add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""),
+                          wire_str("remote.backup.target.ms"), wire_str(value));
+    }
+}
 
 /* Reads the dynamic values from `image`, because the settings follow only committed records. */
 static int64_t default_history_ms(const struct controller *controller, const struct image *image)
@@ -27,28 +47,32 @@ static int64_t default_history_ms(const struct controller *controller, const str
     struct setting_info info;
     bool is_in_file = settings != NULL && settings_info_of(settings->values, history_key, &info) &&
                       info.text != NULL;
-    int64_t cluster_ms = backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, ""),
-                                            is_in_file ? strtoll(info.text, NULL, 10) : -1);
+    int64_t cluster_ms =
+        remote_data_backup_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, ""),
+                                      is_in_file ? strtoll(info.text, NULL, 10) : -1);
     char node[16];
     snprintf(node, sizeof node, "%d", (int)controller->config.node_id);
-    return backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, node), cluster_ms);
+    return remote_data_backup_history_ms(image, image_configs(image, IMAGE_RESOURCE_BROKER, node),
+                                         cluster_ms);
 }
 
-bool backup_rows_has_target(const struct controller *controller, const struct image_topic *topic)
+bool restore_points_has_target(const struct controller *controller, const struct image_topic *topic)
 {
     return internal_topic_by_name(topic->name) == NULL &&
            strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) != 0 &&
-           backups_target_ms(image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name),
-                             backups_default_target_ms(controller->image)) > 0;
+           remote_data_target_ms(
+               image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name),
+               remote_data_default_target_ms(controller->image)) > 0;
 }
 
 static int64_t configured_history_ms(const struct controller *controller,
                                      const struct image_topic *topic)
 {
     const struct image *image = controller->image;
-    return backup_rows_has_target(controller, topic)
-               ? backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
-                                    default_history_ms(controller, image))
+    return restore_points_has_target(controller, topic)
+               ? remote_data_backup_history_ms(
+                     image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
+                     default_history_ms(controller, image))
                : 0;
 }
 
@@ -63,9 +87,10 @@ static struct stored_purge read_purge_row(const struct image *image, const struc
                : (struct stored_purge){0};
 }
 
-int64_t backup_rows_history_ms(const struct controller *controller, const struct image_topic *topic)
+int64_t restore_points_retention_ms(const struct controller *controller,
+                                    const struct image_topic *topic)
 {
-    if (!backup_rows_has_target(controller, topic)) {
+    if (!restore_points_has_target(controller, topic)) {
         return 0;
     }
     LOCAL_ARENA(arena);
@@ -78,9 +103,9 @@ int64_t backup_rows_history_ms(const struct controller *controller, const struct
 static bool lowers_history(const struct controller *controller, const struct image *next_image,
                            const struct image_topic *topic)
 {
-    return backups_history_ms(next_image,
-                              image_configs(next_image, IMAGE_RESOURCE_TOPIC, topic->name),
-                              default_history_ms(controller, next_image)) <
+    return remote_data_backup_history_ms(
+               next_image, image_configs(next_image, IMAGE_RESOURCE_TOPIC, topic->name),
+               default_history_ms(controller, next_image)) <
            configured_history_ms(controller, topic);
 }
 
@@ -100,10 +125,11 @@ static void keep_topic_history(const struct controller *controller, const struct
 }
 
 /* One row for the cluster would also delay the erasure of the topics that are created later. */
-enum kafka_error backup_rows_keep_former_history(const struct controller *controller,
-                                                 const struct image *next_image,
-                                                 enum image_resource type, const char *name,
-                                                 struct record_list *records, struct err_text *text)
+enum kafka_error restore_points_keep_former_retention(const struct controller *controller,
+                                                      const struct image *next_image,
+                                                      enum image_resource type, const char *name,
+                                                      struct record_list *records,
+                                                      struct err_text *text)
 {
     const struct image *image = controller->image;
     if (type == IMAGE_RESOURCE_TOPIC) {
@@ -132,34 +158,35 @@ enum kafka_error backup_rows_keep_former_history(const struct controller *contro
     return KAFKA_NONE;
 }
 
-const char *backup_rows_describe_erasure(const struct controller *controller,
-                                         const struct image *next_image, enum image_resource type,
-                                         const char *name)
+const char *restore_points_describe_erasure(const struct controller *controller,
+                                            const struct image *next_image,
+                                            enum image_resource type, const char *name)
 {
     const struct image *image = controller->image;
     int64_t default_ms = default_history_ms(controller, image);
     if (type == IMAGE_RESOURCE_BROKER) {
         const char *value = image_config_value(next_image, type, name, history_key);
-        if (backups_default_target_ms(image) > 0 && backups_default_target_ms(next_image) <= 0) {
+        if (remote_data_default_target_ms(image) > 0 &&
+            remote_data_default_target_ms(next_image) <= 0) {
             return "; that ends the backups of the topics that use this default";
         }
         /* The controller does not know the values in the brokers' files. */
         if (value == NULL && image_config_value(image, type, name, history_key) != NULL) {
             return "; that later erases any restore points beyond the remaining default";
         }
-        return value != NULL &&
-                       strtoll(value, NULL, 10) < backups_history_ms(image, NULL, default_ms)
+        return value != NULL && strtoll(value, NULL, 10) <
+                                    remote_data_backup_history_ms(image, NULL, default_ms)
                    ? "; that later erases the older restore points of the topics that use this "
                      "default"
                    : "";
     }
     const struct image_topic *topic =
         type == IMAGE_RESOURCE_TOPIC ? image_topic_by_name(image, name) : NULL;
-    if (topic == NULL || !backup_rows_has_target(controller, topic)) {
+    if (topic == NULL || !restore_points_has_target(controller, topic)) {
         return "";
     }
     const struct image_configs *next = image_configs(next_image, type, name);
-    if (backups_target_ms(next, backups_default_target_ms(next_image)) <= 0) {
+    if (remote_data_target_ms(next, remote_data_default_target_ms(next_image)) <= 0) {
         return "; that ends the topic's backup";
     }
     return lowers_history(controller, next_image, topic)
@@ -189,7 +216,7 @@ static enum kafka_error check_inheriting_topics(const struct controller *control
                             "first give it remote.backup.target.ms=-1",
                             topic->name);
         }
-        if (!has_target && backup_rows_has_target(controller, topic) &&
+        if (!has_target && restore_points_has_target(controller, topic) &&
             !is_config_true(configs, "remote.storage.enable") &&
             !is_config_true(configs, "remote.log.delete.on.disable")) {
             return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
@@ -202,9 +229,10 @@ static enum kafka_error check_inheriting_topics(const struct controller *control
     return KAFKA_NONE;
 }
 
-enum kafka_error backup_rows_check_config(const struct controller *controller,
-                                          enum image_resource type, const char *name,
-                                          const char *key, const char *value, struct err_text *text)
+enum kafka_error restore_points_check_config(const struct controller *controller,
+                                             enum image_resource type, const char *name,
+                                             const char *key, const char *value,
+                                             struct err_text *text)
 {
     if (type != IMAGE_RESOURCE_BROKER || strcmp(key, "remote.backup.target.ms") != 0) {
         return KAFKA_NONE;
@@ -224,13 +252,51 @@ enum kafka_error backup_rows_check_config(const struct controller *controller,
     return check_inheriting_topics(controller, topic.backup_target_ms > 0, text);
 }
 
-void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
-                              struct wire_str deleted_by, int32_t incomplete_count,
-                              struct record_list *records)
+/* A principal may add a row while it has fewer than are free, so it always leaves rows for others.
+ */
+static bool may_keep_backup(const struct image *image, struct wire_str deleted_by,
+                            struct restore_points_budget *budget)
+{
+    size_t free_count = stored_table_room(image, STORED_DELETED_BACKUPS) - budget->added;
+    if (stored_table_count(image, STORED_DELETED_BACKUPS) + budget->added < free_count) {
+        return true;
+    }
+    if (!budget->has_counted) {
+        LOCAL_ARENA(arena);
+        FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
+            struct stored_deleted_backup backup;
+            budget->earlier += stored_row_read(row, &arena, &backup) &&
+                               wire_str_equal(backup.deleted_by, deleted_by);
+        }
+        budget->has_counted = true;
+    }
+    return budget->earlier + budget->added < free_count;
+}
+
+enum kafka_error restore_points_check_deletion(const struct controller *controller,
+                                               const struct image_topic *topic,
+                                               struct wire_str deleted_by,
+                                               struct restore_points_budget *budget,
+                                               struct err_text *text)
+{
+    if (!may_keep_backup(controller->image, deleted_by, budget)) {
+        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                        "the cluster keeps the restore points of too many topics that this user "
+                        "has deleted; erase some with "
+                        "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0 and "
+                        "run `barnabas backup purge`",
+                        topic->name);
+    }
+    return KAFKA_NONE;
+}
+
+void restore_points_keep_deleted(const struct controller *controller,
+                                 const struct image_topic *topic, struct wire_str deleted_by,
+                                 int32_t incomplete_count, struct record_list *records)
 {
     int64_t now_ms = env_retention_start_ms(controller->env);
     struct stored_deleted_backup row = {.expires_ms =
-                                            now_ms + backup_rows_history_ms(controller, topic),
+                                            now_ms + restore_points_retention_ms(controller, topic),
                                         .deleted_ms = now_ms,
                                         .name = wire_str(topic->name),
                                         .deleted_by = deleted_by,
@@ -239,16 +305,47 @@ void backup_rows_keep_deleted(const struct controller *controller, const struct 
     stored_table_put(records, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id), &row);
 }
 
-void backup_rows_on_heartbeat(struct controller *controller,
-                              const struct broker_heartbeat_request *request,
-                              struct record_list *records)
+void restore_points_forget_deletion(const struct image *image, const struct uuid *id,
+                                    struct record_list *records)
+{
+    if (stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id))) {
+        stored_table_delete(records, STORED_DELETED_BACKUPS, UUID_TEXT(id));
+    }
+}
+
+void restore_points_purge_deleted(const struct image *image, const struct uuid *id,
+                                  struct stored_topic_purge *purge, struct arena *arena,
+                                  struct record_list *records)
+{
+    struct stored_deleted_backup backup;
+    if (stored_row_read(stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)), arena,
+                        &backup)) {
+        purge->name = backup.name;
+        purge->partition_count = backup.partition_count;
+    }
+    restore_points_forget_deletion(image, id, records);
+}
+
+size_t restore_points_count_deleted(const struct image *image)
+{
+    return stored_table_count(image, STORED_DELETED_BACKUPS);
+}
+
+size_t restore_points_count_rows(const struct image *image)
+{
+    return restore_points_count_deleted(image) + stored_table_count(image, STORED_BACKUP_PURGES);
+}
+
+void restore_points_on_heartbeat(struct controller *controller,
+                                 const struct broker_heartbeat_request *request,
+                                 struct record_list *records)
 {
     const struct image *image = controller->image;
     int32_t count = MIN(request->unknown_backups.count, LOST_BACKUPS_MAX);
     size_t room = count > 0 ? stored_table_room(image, STORED_DELETED_BACKUPS) : 0;
     FOR_EACH(topic, request->unknown_backups.items, count) {
         const struct uuid *id = &topic->topic_id;
-        if (room == 0 || uuid_is_zero(id) || !backups_may_be_lost(image, id) ||
+        if (room == 0 || uuid_is_zero(id) || !remote_data_may_be_lost(image, id) ||
             topic->partition_count <= 0 || !topic_name_valid(topic->name, &(struct err_text){""})) {
             continue;
         }
@@ -267,7 +364,7 @@ void backup_rows_on_heartbeat(struct controller *controller,
     }
 }
 
-void backup_rows_prune(const struct controller *controller, struct record_list *records)
+void restore_points_prune(const struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
     int count = 0;
@@ -302,14 +399,14 @@ static void collect_borrower(void *ctx, const struct borrower *borrower)
     }
 }
 
-const char *backup_rows_name_borrowers(const struct restore_sources *sources,
-                                       const struct image *image, const struct uuid *id,
-                                       int32_t partition_count, struct arena *arena)
+const char *restore_points_name_borrowers(const struct restore_sources *sources,
+                                          const struct image *image, const struct uuid *id,
+                                          int32_t partition_count, struct arena *arena)
 {
     struct borrower_ids ids = {0};
     const char *names = "";
-    for (int32_t i = 0; i < partition_count && backups_is_source(sources, id); i++) {
-        backups_each_borrower(sources, image, id, i, collect_borrower, &ids);
+    for (int32_t i = 0; i < partition_count && restores_is_source(sources, id); i++) {
+        restores_each_borrower(sources, image, id, i, collect_borrower, &ids);
     }
     FOR_EACH_ITEM(borrower, ids) {
         restored_topic row;
@@ -322,6 +419,71 @@ const char *backup_rows_name_borrowers(const struct restore_sources *sources,
         }
     }
     return names;
+}
+
+static void list_deleted_backups(struct controller *controller, struct api_call *call,
+                                 const char *name)
+{
+    const struct image *image = controller->image;
+    struct list_deleted_topics_response *response = call->response;
+    FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
+        struct stored_deleted_backup backup;
+        if (!held_topic_exists(image, &row->parts.topic_id) &&
+            stored_row_read(row, call->arena, &backup) &&
+            (name == NULL || wire_str_is(backup.name, name))) {
+            response->topics.items[response->topics.count++] =
+                (struct list_deleted_topics_response_topic){backup.name, row->parts.topic_id,
+                                                            backup.partition_count,
+                                                            .deleted_ms = backup.deleted_ms};
+        }
+    }
+    restores_index_sources(&controller->restore_sources, image);
+    FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
+        struct stored_deleted_backup backup;
+        if (stored_row_read(
+                stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id)),
+                call->arena, &backup)) {
+            topic->backup_expires_ms = backup.expires_ms;
+            if (backup.expires_ms == BACKUP_LOST_EXPIRY_MS) {
+                topic->backup_expires_ms = 0;
+                topic->deleted_by = backup.deleted_by;
+                topic->lost_partition_count =
+                    topic->expires_ms == 0 ? topic->partition_count : topic->lost_partition_count;
+            }
+            topic->incomplete_partition_count = backup.incomplete_partition_count;
+        }
+        topic->borrowers = wire_str(
+            restore_points_name_borrowers(&controller->restore_sources, image, &topic->topic_id,
+                                          topic->partition_count, call->arena));
+    }
+}
+
+static int32_t count_renamed_tiered(const struct image *image, struct arena *arena)
+{
+    int32_t count = 0;
+    FOR_EACH_ROW(row, image, STORED_FORMER_NAMES, "") {
+        const struct image_topic *topic = image_topic_by_id(image, &row->parts.topic_id);
+        count +=
+            topic != NULL && row->parts.index == 0 &&
+            image_config_value(image, IMAGE_RESOURCE_TOPIC, topic->name, "remote.storage.enable") !=
+                NULL &&
+            !str_equal(topic->name, held_topic_first_name(image, &topic->id, topic->name, arena));
+    }
+    return count;
+}
+
+void restore_points_list(struct controller *controller, struct api_call *call, const char *name,
+                         const struct image_topic *live, bool is_mixed)
+{
+    const struct list_deleted_topics_request *request = call->request;
+    struct list_deleted_topics_response *response = call->response;
+    /* A broker of Apache Kafka would delete the objects when the hold ends. */
+    response->backup_history_ms =
+        live != NULL && !is_mixed ? restore_points_retention_ms(controller, live) : 0;
+    if (request->includes_backups) {
+        list_deleted_backups(controller, call, name);
+        response->renamed_tiered_count = count_renamed_tiered(controller->image, call->arena);
+    }
 }
 
 DEFINE_REJECT(purge_backup)
@@ -339,7 +501,7 @@ static enum kafka_error check_purge(const struct controller *controller,
             "node %d has not registered yet, or runs Apache Kafka; start, upgrade or unregister it",
             (int)older);
     }
-    if (backups_is_being_restored(image, &request->topic_id)) {
+    if (restores_is_reading(image, &request->topic_id)) {
         return ERR_FAIL(text, KAFKA_INVALID_REQUEST,
                         "a topic is being restored from this backup; wait for the restore, or "
                         "delete that topic");
@@ -385,9 +547,9 @@ void purge_backup_handle(struct controller *controller, struct api_call *call,
     }
     struct stored_purge row = {image_offset(image) + 1, .before_ms = request->before_ms};
     keep_earlier_purges(image, &topic->id, &row, call->arena);
-    backups_index_sources(&controller->restore_sources, image);
+    restores_index_sources(&controller->restore_sources, image);
     response->metadata_offset = row.metadata_offset;
-    response->borrowers = wire_str(backup_rows_name_borrowers(
+    response->borrowers = wire_str(restore_points_name_borrowers(
         &controller->restore_sources, image, &topic->id, topic->partition_count, call->arena));
     if (!request->validate_only) {
         stored_table_put(records, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);

@@ -57,7 +57,7 @@ static bool find_deleted_borrower(const struct image *image, const struct uuid *
                                   struct arena *arena, struct stored_deleted_borrower *out)
 {
     struct stored_restore restore;
-    if (image_topic_by_id(image, id) != NULL || backups_keep_deleted(image, id) ||
+    if (image_topic_by_id(image, id) != NULL || remote_data_is_kept(image, id) ||
         held_topic_was_purged(image, id)) {
         return false;
     }
@@ -133,7 +133,6 @@ static void release_topic(const struct image *image, const struct uuid *id,
                           struct stored_topic_purge *purge, struct arena *arena,
                           struct record_list *records)
 {
-    struct stored_deleted_backup backup;
     struct held_topic held;
     struct held_topic_state state;
     struct stored_deleted_borrower borrower;
@@ -145,13 +144,7 @@ static void release_topic(const struct image *image, const struct uuid *id,
     if (stored_table_has(image, STORED_DELETED_BORROWERS, UUID_TEXT(id))) {
         stored_table_delete(records, STORED_DELETED_BORROWERS, UUID_TEXT(id));
     }
-    if (read_topic_row(image, STORED_DELETED_BACKUPS, id, arena, &backup)) {
-        purge->name = backup.name;
-        purge->partition_count = backup.partition_count;
-    }
-    if (stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id))) {
-        stored_table_delete(records, STORED_DELETED_BACKUPS, UUID_TEXT(id));
-    }
+    restore_points_purge_deleted(image, id, purge, arena, records);
     if (!held_topic_get(image, id, arena, &held)) {
         return;
     }
@@ -337,8 +330,8 @@ static void list_purge(struct controller *controller, struct api_call *call, con
         .name = purge->name,
         .topic_id = *id,
         .partition_count = purge->partition_count,
-        .borrowers = wire_str(backup_rows_name_borrowers(&controller->restore_sources, image, id,
-                                                         purge->partition_count, call->arena)),
+        .borrowers = wire_str(restore_points_name_borrowers(&controller->restore_sources, image, id,
+                                                            purge->partition_count, call->arena)),
         .source = purge->source,
         .borrows = purge->borrows,
         .is_purged = purge->finished_offset > 0,
@@ -396,7 +389,7 @@ void topic_purges_list(struct controller *controller, struct api_call *call)
         topic->source = describe_source(image, &topic->topic_id, call->arena);
         topic->borrows = borrows_segments(image, &topic->topic_id);
     }
-    backups_index_sources(&controller->restore_sources, image);
+    restores_index_sources(&controller->restore_sources, image);
     FOR_EACH_ROW(row, image, STORED_TOPIC_PURGES, "") {
         struct stored_topic_purge purge;
         if (row->number == 0 && stored_row_read(row, call->arena, &purge) &&

@@ -102,7 +102,7 @@ bool dir_account_claim(struct disk_claim *claim, struct log_dir *dir, enum disk_
                        int64_t now_bytes, int64_t later_bytes)
 {
     dir_account_release(claim);
-    /* The limit keeps the sums in range, whatever size a leader or a backup reports. */
+    /* The limit keeps the sums in range, whatever size a leader or a restore reports. */
     later_bytes = later_bytes < 0 ? 0 : MIN(later_bytes, INT64_C(1) << 43);
     int64_t bytes = now_bytes + later_bytes;
     if (bytes == 0) {

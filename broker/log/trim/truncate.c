@@ -327,7 +327,7 @@ static enum err remove_old_tags(struct truncate_task *t, struct env_fs *fs)
     return journal_remove_tag(fs, t->task.path, t->journal_tag, &t->task.text);
 }
 
-/* A backup of the partition from before the truncation must not match later journal entries, and
+/* A copy of the directory from before the truncation must not match later journal entries, and
  * the commit point must not outlive its records. The remaining records get their point first. */
 static enum err replace_tag(struct truncate_task *t, struct env_fs *fs)
 {

@@ -25,10 +25,11 @@ enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset
     return KAFKA_NONE;
 }
 
-bool replica_back_up_before_deletion(struct replica *replica, int64_t *offset)
+bool replica_upload_before_deletion(struct replica *replica, int64_t *offset)
 {
     ASSERT(replica->role == REPLICA_LEADER && *offset >= 0);
-    return replica->backup != NULL && tiered_partition_prepare_deletion(replica->backup, offset);
+    return replica->remote != NULL &&
+           replica->manager->config.store_hooks->prepare_deletion(replica->remote, offset);
 }
 
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset)

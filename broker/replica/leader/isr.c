@@ -141,7 +141,7 @@ static bool must_end_recovery(const struct replica *replica,
     return partition->recovery == IMAGE_RECOVERING &&
            (replica->replica_count > 1
                 ? !restores_is_pending(replica->manager->image, &replica->key.topic_id)
-                : replica->backup != NULL) &&
+                : replica->remote != NULL) &&
            !ARRAY_ANY(id, replica->replica_ids, replica->replica_count,
                       is_running_follower(replica, *id));
 }

@@ -68,7 +68,7 @@ void isr_propose_unchanged(struct replica *replica, enum isr_change change);
 void isr_propose_removal(struct replica *replica, int32_t id);
 /* Lets a reassignment remove the other replicas if this leader is the only ISR member and has no
  * damage. The request repeats the ISR (broker/controller/partitions/reassignment_state.c). It also
- * ends the recovery of a sole replica that has a backup (KIP-704). */
+ * ends the recovery of a sole replica that has a copy in the object store (KIP-704). */
 void isr_maybe_confirm(struct replica *replica);
 /* Proposes an ISR without a follower that has asked for a new copy, if the ISR can spare it. */
 void isr_maybe_remove_for_copy(struct replica *replica);

@@ -111,7 +111,10 @@ static void apply_retention(struct replica *replica)
     if (start == log_assigned_end(replica->log)) {
         log_roll(replica->log); /* The active segment has only deleted records. */
     }
-    int64_t limit = tiered_partition_retention_limit(replica->backup, replica->high_watermark);
+    int64_t limit = replica->high_watermark;
+    if (replica->remote != NULL) {
+        limit = replica->manager->config.store_hooks->retention_limit(replica->remote, limit);
+    }
     log_apply_retention(replica->log, may_delete ? limit : start);
     if (log_start(replica->log) == start) {
         return;

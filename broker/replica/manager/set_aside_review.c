@@ -200,8 +200,9 @@ static struct set_aside_facts gather_facts(struct replica_manager *manager,
         int64_t hold_ms =
             MIN(held->retention_ms, manager->config.hold_limit_ms(manager->config.ctx));
         facts.deleted_offset = held->deleted_offset;
-        facts.hold_expires_ms = MAX(held->deleted_ms + hold_ms,
-                                    backups_incomplete_until_ms(manager->image, &held->topic_id));
+        facts.hold_expires_ms =
+            MAX(held->deleted_ms + hold_ms,
+                remote_data_incomplete_until_ms(manager->image, &held->topic_id));
     } else if (item->kind == SET_ASIDE_HELD) {
         facts.relation = held_replicas_compare_mark(manager, item->mark);
     }

@@ -314,8 +314,8 @@ static void note_remote_segment(struct repair *repair)
 {
     const struct replica *replica = repair->replica;
     const struct log_damage *range = log_damage_from(replica->log, repair->offset);
-    bool was_deleted = repair->asked_remote && replica->backup != NULL && range != NULL &&
-                       range->next_offset <= tiered_partition_described_start(replica->backup);
+    bool was_deleted = repair->asked_remote && replica->remote != NULL && range != NULL &&
+                       range->next_offset <= tiered_partition_described_start(replica->remote);
     repair->is_stored_elsewhere |= !was_deleted;
 }
 
@@ -448,8 +448,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         bool is_saved =
             log_adopt_removal(repair->replica->log, repair->offset, part->removed_offset);
         repair->unanswered |= !is_saved;
-        /* A backup with these batches also needs the records that have superseded theirs. */
-        if (repair->replica->backup != NULL) {
+        /* A restore point with these batches also needs the records that superseded theirs. */
+        if (repair->replica->remote != NULL) {
             log_adopt_mapped_offset(repair->replica->log, repair->offset, part->clean_offset);
         }
         (is_saved ? log_repair
@@ -508,7 +508,7 @@ static bool prepare_to_mix(struct repair *repair, const struct remote_segment *s
     const struct log_damage *range = log_damage_from(log, repair->offset);
     struct remote_compaction copy;
     if (range == NULL || log_damage_is_unconfirmed(range) ||
-        !tiered_partition_describe_compaction(replica->backup, segment, &copy) ||
+        !tiered_partition_describe_compaction(replica->remote, segment, &copy) ||
         !log_may_mix_batches(log, repair->offset, copy.clean_offset, copy.mapped_offset)) {
         return false;
     }
@@ -521,17 +521,17 @@ static enum err read_remote_batches(struct repair *repair, struct remote_read *r
                                     struct err_text *text)
 {
     const struct replica *replica = repair->replica;
-    if (replica->backup == NULL) {
+    if (replica->remote == NULL) {
         return ERR_FAIL(text, ERR_OUT_OF_RANGE, "the topic no longer uses it");
     }
-    struct remote_range range = tiered_partition_range(replica->backup);
+    struct remote_range range = tiered_partition_range(replica->remote);
     const struct remote_segment *segment =
         remote_log_find(range.log, range.lineage, read->offset, &range.end_offset);
     if (segment == NULL) {
         err_set(text, "no segment has the offset");
         /* After an epoch has been recovered, the next poll finds its segment. */
         bool is_absent = remote_log_is_loaded(range.log) &&
-                         tiered_partition_recover_epoch(replica->backup, read->offset,
+                         tiered_partition_recover_epoch(replica->remote, read->offset,
                                                         !repair->unanswered) == ERR_NOT_FOUND;
         return is_absent ? ERR_OUT_OF_RANGE : ERR_BUSY;
     }
@@ -594,7 +594,7 @@ static void ask_next_source(struct repair *repair)
         return;
     }
     int32_t broker_id = next_source(repair);
-    if (broker_id < 0 && repair->replica->backup != NULL && !repair->asked_remote) {
+    if (broker_id < 0 && repair->replica->remote != NULL && !repair->asked_remote) {
         repair->asked_remote = true;
         repair->remote_until_ms = env_now_ms(repair->replica->manager->env) + FETCH_TIMEOUT_MS;
         read_remote(repair);

@@ -1,9 +1,8 @@
-/* Connects the leaders of restored topics, and uncleanly elected ones, to broker/tier/restore. */
+/* Connects the leaders of restored topics, and uncleanly elected ones, to store_hooks.h. */
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/restores.h"
 #include "broker/replica/leader/follower_tracking.h"
 #include "broker/replica/partition/leader_recovery.h"
-#include "broker/backup/restore/restore.h"
 
 static void on_restored_log_changed(void *ctx, bool is_complete)
 {
@@ -46,9 +45,7 @@ static bool accepts_loss(void *ctx)
 static bool needs_store_recovery(const struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
-    const struct replica_settings *settings = replica->settings;
-    return manager->config.tier != NULL && manager->image != NULL &&
-           (settings->log.tiered || settings->log.backup_target_ms > 0) &&
+    return manager->config.tier != NULL && manager->image != NULL && tiering_is_wanted(replica) &&
            replica_metadata(replica)->recovery == IMAGE_RECOVERING &&
            !restores_is_pending(manager->image, &replica->key.topic_id);
 }
@@ -59,11 +56,11 @@ static bool recover_from_store(struct replica *replica, const struct restore_tar
     bool must_load = false;
     if (replica->store_recovery == STORE_RECOVERY_NONE && needs_store_recovery(replica)) {
         ASSERT(replica->restore == NULL);
-        replica->restore =
-            store_recovery_start(replica->manager->config.tier, replica->topic, target);
+        replica->restore = replica->manager->config.store_hooks->start_recovery(
+            replica->manager->config.tier, replica->topic, target);
         must_load = replica->restore != NULL;
     } else if (replica->store_recovery == STORE_RECOVERY_STARTED) {
-        RELEASE_AND_NULL(store_recovery_finish, replica->restore);
+        RELEASE_AND_NULL(replica->manager->config.store_hooks->finish_recovery, replica->restore);
     }
     replica->store_recovery = must_load ? STORE_RECOVERY_STARTED : STORE_RECOVERY_FINISHED;
     return must_load;
@@ -87,7 +84,8 @@ bool replica_start_restore(struct replica *replica)
     }
     bool must_load = false;
     if (manager->config.tier != NULL && replica->restore == NULL) {
-        replica->restore = partition_restore_start(manager->config.tier, &target, &must_load);
+        replica->restore =
+            manager->config.store_hooks->start_restore(manager->config.tier, &target, &must_load);
     } else if (manager->config.tier == NULL &&
                restores_is_pending(manager->image, &target.topic_id)) {
         must_load = true;
@@ -104,7 +102,8 @@ bool replica_start_restore(struct replica *replica)
 
 void replica_stop_restore(struct replica *replica)
 {
-    partition_restore_stop(replica->restore);
-    replica->restore = NULL;
+    if (replica->restore != NULL) {
+        RELEASE_AND_NULL(replica->manager->config.store_hooks->stop, replica->restore);
+    }
     replica->store_recovery = STORE_RECOVERY_NONE;
 }

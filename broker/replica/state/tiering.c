@@ -9,15 +9,15 @@ const char replica_tiering_disabled_message[] =
 
 bool replica_awaits_final_upload(const struct replica *replica)
 {
-    return backups_final_upload_offset(replica->manager->image, &replica->key.topic_id) >= 0;
+    return remote_data_final_upload_offset(replica->manager->image, &replica->key.topic_id) >= 0;
 }
 
-bool replica_finish_backup(struct replica *replica, int64_t request_offset)
+bool replica_finish_upload(struct replica *replica, int64_t request_offset)
 {
-    return replica->backup != NULL &&
-           backups_final_upload_offset(replica->manager->image, &replica->key.topic_id) ==
+    return replica->remote != NULL &&
+           remote_data_final_upload_offset(replica->manager->image, &replica->key.topic_id) ==
                request_offset &&
-           tiered_partition_finish_backup(replica->backup);
+           replica->manager->config.store_hooks->finish_upload(replica->remote);
 }
 
 static struct tiered_replica_state get_state(void *ctx)
@@ -48,16 +48,20 @@ static void mark_changed(void *ctx)
     replica_mark_changed(ctx);
 }
 
+bool tiering_is_wanted(const struct replica *replica)
+{
+    return replica->settings->log.tiered || replica->settings->log.backup_target_ms > 0;
+}
+
 void tiering_update(struct replica *replica)
 {
     static const struct tiered_replica_ops ops = {get_state, advance_start, mark_changed};
     struct tier *tier = replica->manager->config.tier;
     bool is_tiered = replica->state == REPLICA_ONLINE && replica->settings->log.tiered;
-    bool has_backup = is_tiered || (replica->state == REPLICA_ONLINE &&
-                                    replica->settings->log.backup_target_ms > 0);
-    if (replica->backup != NULL && (!has_backup || is_tiered != (replica->tiered != NULL))) {
-        tiered_partition_detach(replica->backup);
-        replica->backup = NULL;
+    bool is_wanted = replica->state == REPLICA_ONLINE && tiering_is_wanted(replica);
+    if (replica->remote != NULL && (!is_wanted || is_tiered != (replica->tiered != NULL))) {
+        tiered_partition_detach(replica->remote);
+        replica->remote = NULL;
         replica_mark_changed(replica);
     }
     if (tier == NULL) {
@@ -65,34 +69,28 @@ void tiering_update(struct replica *replica)
             replica_log_line(replica, LOGGER_WARN, "%s-%d: %s", replica->topic,
                              replica->key.partition, replica_tiering_disabled_message);
         }
-    } else if (replica->backup != NULL) {
-        tiered_partition_wake(replica->backup);
+    } else if (replica->remote != NULL) {
+        tiered_partition_wake(replica->remote);
         replica_mark_changed(replica);
-    } else if (has_backup) {
-        replica->backup =
+    } else if (is_wanted) {
+        replica->remote =
             tiered_partition_attach(tier, replica->topic, &replica->key.topic_id,
                                     replica->key.partition, replica->log, &ops, replica);
     }
-    replica->tiered = is_tiered ? replica->backup : NULL;
-}
-
-struct replica_backup replica_backup(const struct replica *replica)
-{
-    int64_t target_ms = replica->settings->log.backup_target_ms;
-    if (replica->backup == NULL) {
-        return (struct replica_backup){
-            replica->settings->log.tiered || target_ms > 0,
-            target_ms,
-            {-1, true, 0},
-            {0, "this broker lacks remote.log.storage.system.enable=true, so it makes no backup"},
-            tiered_partition_backup_health(NULL)};
-    }
-    return (struct replica_backup){true, target_ms, tiered_partition_backup(replica->backup),
-                                   tiered_partition_status(replica->backup).failure,
-                                   tiered_partition_backup_health(replica->backup)};
+    replica->tiered = is_tiered ? replica->remote : NULL;
 }
 
 struct tiered_partition *replica_tiered(const struct replica *replica)
 {
     return replica->tiered;
+}
+
+struct tiered_partition *replica_remote(const struct replica *replica)
+{
+    return replica->remote;
+}
+
+const struct log_config *replica_log_config(const struct replica *replica)
+{
+    return &replica->settings->log;
 }

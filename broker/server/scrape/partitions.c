@@ -64,10 +64,7 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
     if (partition->replicas.count > 1) {
         add_sample(scrape, METRIC_FOLLOWER_LAG, statistics->follower_lag);
     }
-    scrape_count_backup(scrape, replica);
-    if (replica_tiered(replica) != NULL) {
-        scrape_count_tiered_leader(scrape, replica_tiered(replica));
-    }
+    scrape_count_remote_data(scrape, replica);
 }
 
 static void add_follower(struct scrape *scrape, const struct image_partition *partition,

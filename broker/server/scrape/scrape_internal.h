@@ -35,13 +35,13 @@ struct partition_position {
     bool is_admitted; /* The current partition gets its series. */
     bool has_online_partition;
     bool leads_tiered_partition;
-    struct topic_backup {
+    struct restore_point_gauges {
         bool is_enabled;
         int64_t exposure_ms;
         int64_t overdue_partitions;
         int64_t unverified_partitions;
         int64_t loss_partitions;
-    } backup;
+    } points;
     int64_t tiering_gauges[TIERING_GAUGES]; /* The topic's sums, from METRIC_REMOTE_SIZE on. */
 };
 
@@ -140,8 +140,7 @@ void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, cons
 void scrape_add_remote_traffic(struct scrape *scrape, const struct labels *labels,
                                const int64_t *values);
 /* Adds a led partition to the gauges of the current topic, which the next function reports. */
-void scrape_count_backup(struct scrape *scrape, const struct replica *leader);
-void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_partition *partition);
+void scrape_count_remote_data(struct scrape *scrape, const struct replica *leader);
 void scrape_end_tiered_topic(struct scrape *scrape);
 void scrape_add_tiering_totals(struct scrape *scrape);
 

@@ -23,7 +23,7 @@ static void add_to_gauge(struct scrape *scrape, enum metric metric, int64_t valu
     scrape->totals[metric] += value;
 }
 
-void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_partition *partition)
+static void count_tiered_leader(struct scrape *scrape, const struct tiered_partition *partition)
 {
     struct tiered_partition_status status = tiered_partition_status(partition);
     scrape->partitions.leads_tiered_partition = true;
@@ -39,10 +39,10 @@ void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_parti
     }
 }
 
-void scrape_count_backup(struct scrape *scrape, const struct replica *leader)
+void scrape_count_remote_data(struct scrape *scrape, const struct replica *leader)
 {
-    struct replica_backup backup = replica_backup(leader);
-    struct topic_backup *topic = &scrape->partitions.backup;
+    struct backup_report backup = backup_report(leader);
+    struct restore_point_gauges *topic = &scrape->partitions.points;
     int64_t exposure_ms = backup.status.is_exposed
                               ? env_now_ms(scrape->broker->env) - backup.status.exposed_since_ms
                               : 0;
@@ -52,6 +52,9 @@ void scrape_count_backup(struct scrape *scrape, const struct replica *leader)
     topic->unverified_partitions +=
         backup_check_needs_attention(backup.health.state, backup.target_ms);
     topic->loss_partitions += backup.health.loss_point_ms > 0;
+    if (replica_tiered(leader) != NULL) {
+        count_tiered_leader(scrape, replica_tiered(leader));
+    }
 }
 
 void scrape_end_tiered_topic(struct scrape *scrape)
@@ -69,18 +72,18 @@ void scrape_end_tiered_topic(struct scrape *scrape)
                      -1, is_admitted ? 0 : at->tiering_gauges[TIERING_GAUGES - 1]);
     memset(at->tiering_gauges, 0, sizeof at->tiering_gauges);
     at->leads_tiered_partition = false;
-    if (at->backup.is_enabled &&
-        scrape_admit(scrape, SECTION_TOPICS, at->labels, 1, 1 + at->backup.exposure_ms)) {
+    if (at->points.is_enabled &&
+        scrape_admit(scrape, SECTION_TOPICS, at->labels, 1, 1 + at->points.exposure_ms)) {
         samples_add_real(scrape->samples, METRIC_BACKUP_EXPOSURE, at->labels,
-                         (double)at->backup.exposure_ms / 1000);
+                         (double)at->points.exposure_ms / 1000);
     }
     scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_OVERDUE, at->labels, -1,
-                     at->backup.overdue_partitions);
+                     at->points.overdue_partitions);
     scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_UNVERIFIED, at->labels, -1,
-                     at->backup.unverified_partitions);
+                     at->points.unverified_partitions);
     scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_LOSS, at->labels, -1,
-                     at->backup.loss_partitions);
-    at->backup = (struct topic_backup){0};
+                     at->points.loss_partitions);
+    at->points = (struct restore_point_gauges){0};
 }
 
 static void add_failure(struct scrape *scrape, const char *component, struct tier_failure failure)

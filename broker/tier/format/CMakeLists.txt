@@ -1,1 +1,1 @@
-module(tier_format FOLDERS . ../../backup/format USES log_format config env wire base LINKS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZSTD)
+module(tier_format USES log_format config env wire base LINKS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZSTD)

@@ -40,7 +40,7 @@ const struct remote_segment *chain_segment(const struct remote_log *remote,
     return NULL;
 }
 
-/* Returns the end of the segment's records that a backup can rely on, or -1. Accepts NULL. */
+/* Returns the end of the segment's records that a restore can rely on, or -1. Accepts NULL. */
 static int64_t reliable_end(const struct tier_view *view, const struct remote_segment *segment)
 {
     return segment != NULL && segment->is_recorded && !remote_segment_is_damaged(segment)
@@ -63,8 +63,8 @@ static bool has_same_extent(const struct tier_view *view, const struct remote_se
                             const struct log_segment_info *local)
 {
     return segment->end_offset + 1 == local->end_offset &&
-           (uuid_equal(&segment->id, &view->backup.partial_upload_id)
-                ? local->bytes == view->backup.partial_upload_bytes
+           (uuid_equal(&segment->id, &view->description.partial_upload_id)
+                ? local->bytes == view->description.partial_upload_bytes
                 : segment->start_offset == local->base_offset &&
                       segment->size_bytes == local->bytes);
 }
@@ -84,8 +84,8 @@ static const struct remote_segment *find_remote_segment(const struct tier_view *
         const struct remote_segment *segment = remote->segments[i];
         bool is_current = (segment->upload_epoch == view->leader_epoch &&
                            segment->upload_clean_offset >= required) ||
-                          (chain_contains(&view->backup.stored, segment) &&
-                           view->backup.stored.clean_offset >= required);
+                          (chain_contains(&view->description.stored, segment) &&
+                           view->description.stored.clean_offset >= required);
         if (is_current && has_same_extent(view, segment, local) &&
             reliable_end(view, segment) == local->end_offset) {
             return segment;
@@ -115,7 +115,7 @@ static bool extend_chain(const struct tier_view *view, struct chain *chain)
 /* Appends the stored links up to the first one that is lost, or is no longer in the log. */
 static void keep_stored_links(const struct tier_view *view, struct chain *chain)
 {
-    FOR_EACH_ITEM(link, view->backup.stored) {
+    FOR_EACH_ITEM(link, view->description.stored) {
         if (link->valid_end <= chain->end_offset) {
             continue;
         }
@@ -125,8 +125,8 @@ static void keep_stored_links(const struct tier_view *view, struct chain *chain)
             break;
         }
         add_link(chain, segment, end);
-        chain->mapped_offset = view->backup.stored.mapped_offset;
-        chain->clean_offset = view->backup.stored.clean_offset;
+        chain->mapped_offset = view->description.stored.mapped_offset;
+        chain->clean_offset = view->description.stored.clean_offset;
     }
 }
 
@@ -139,7 +139,7 @@ static bool must_mirror_log(const struct tier_view *view)
     /* Old and new copies overlap. Without an overlap the copies fit together, and only a leader
      * that has seen tiering begin compares them with its segments, which differ between replicas.
      */
-    bool is_leader = view->backup.is_tracked;
+    bool is_leader = view->description.is_tracked;
     bool may_wait = is_leader || (!view->log.is_disk_full &&
                                   view->now_ms - view->attached_ms < OVERLAP_WAIT_MAX_MS);
     int64_t previous_end = -1;
@@ -164,7 +164,7 @@ static bool must_mirror_log(const struct tier_view *view)
 enum tier_mode chain_choose_mode(const struct tier_view *view)
 {
     if (!view->log.config->tiered) {
-        return TIER_MODE_BACKUP_ONLY;
+        return TIER_MODE_MIRROR_ONLY;
     }
     if (!must_mirror_log(view)) {
         return TIER_MODE_TIERED;
@@ -181,7 +181,7 @@ static void plan_mirror(const struct tier_view *view, struct chain_plan *plan)
     struct chain fresh = *chain;
     keep_stored_links(view, chain);
     struct chain kept = *chain;
-    bool may_extend = view->mode == TIER_MODE_BACKUP_ONLY &&
+    bool may_extend = view->mode == TIER_MODE_MIRROR_ONLY &&
                       kept.end_offset >= MAX(kept.mapped_offset, log->removed_offset);
     if (may_extend && extend_chain(view, chain)) {
         plan->upload_offset = chain->end_offset;
@@ -204,13 +204,13 @@ static void plan_mirror(const struct tier_view *view, struct chain_plan *plan)
     /* The new chain of a tiered log must reach that offset, and the topic may have no target. */
     struct log_segment_info last;
     plan->rolls_log =
-        view->mode != TIER_MODE_BACKUP_ONLY &&
+        view->mode != TIER_MODE_MIRROR_ONLY &&
         view_find_local(view, MAX(view->summary.end_offset, log->mapped_offset) - 1, &last) &&
         last.later_segments == 0;
     plan->delays_compaction = plan->upload_offset >= 0 &&
                               plan->upload_offset < log->inherited_mapped_offset && view->may_write;
     plan->is_describable =
-        chain->end_offset >= MAX(chain->mapped_offset, view->backup.min_end_offset);
+        chain->end_offset >= MAX(chain->mapped_offset, view->description.min_end_offset);
 }
 
 /* A gap that the next copy will fill ends the chain. A restore reports any other. */
@@ -228,14 +228,14 @@ static void plan_tiered_chain(const struct tier_view *view, struct chain *chain)
  * again. Until then its chain ends before the stored one begins, and must not replace it. */
 static bool is_behind_stored_start(const struct tier_view *view, const struct chain *chain)
 {
-    const struct chain *stored = &view->backup.stored;
-    return view->settings.backup_target_ms > 0 && stored->count > 0 &&
-           chain->end_offset < MIN(stored->items[0].start_offset, view->backup.min_end_offset);
+    const struct chain *stored = &view->description.stored;
+    return view->description.has_target && stored->count > 0 &&
+           chain->end_offset < MIN(stored->items[0].start_offset, view->description.min_end_offset);
 }
 
 struct chain_plan chain_plan(const struct tier_view *view)
 {
-    ASSERT(view->role == TIER_ROLE_LEADER && view->backup.is_tracked);
+    ASSERT(view->role == TIER_ROLE_LEADER && view->description.is_tracked);
     ASSERT(view->mode != TIER_MODE_ATTACHED);
     int64_t offset = view->log.start;
     struct chain_plan plan = {.chain = {.start_offset = offset, .end_offset = offset},
@@ -256,18 +256,19 @@ struct chain_plan chain_plan(const struct tier_view *view)
 
 bool chain_protects(const struct tier_view *view, const struct remote_segment *segment)
 {
-    if (view->backup.is_tracked && segment->end_offset < view->log.start &&
-        view->now_ms - view->backup.current_ms >= TIER_PROTECTION_MAX_MS) {
+    if (view->description.is_tracked && segment->end_offset < view->log.start &&
+        view->now_ms - view->description.current_ms >= TIER_PROTECTION_MAX_MS) {
         return false;
     }
-    return !view->backup.is_tracked || !view->backup.is_written ||
-           (view->backup.is_in_doubt && segment->end_offset >= view->backup.stored.start_offset) ||
-           chain_contains(&view->backup.stored, segment);
+    return !view->description.is_tracked || !view->description.is_written ||
+           (view->description.is_in_doubt &&
+            segment->end_offset >= view->description.stored.start_offset) ||
+           chain_contains(&view->description.stored, segment);
 }
 
 bool chain_is_outdated_segment(const struct tier_view *view, const struct remote_segment *segment)
 {
-    if (!tier_mode_mirrors_log(view->mode) || !view->backup.is_tracked) {
+    if (!tier_mode_mirrors_log(view->mode) || !view->description.is_tracked) {
         return false;
     }
     struct log_segment_info local;
@@ -277,8 +278,8 @@ bool chain_is_outdated_segment(const struct tier_view *view, const struct remote
     /* Tiering may begin while the deletion is in transit, and local retention then relies on the
      * copy. Others must therefore have its records first. After a loss, it may have none. */
     bool is_replaced = remote_segment_valid_end(segment, view->log.lineage) <=
-                           MAX(view->backup.stored.end_offset, segment->start_offset) ||
-                       (view->mode == TIER_MODE_BACKUP_ONLY && current != NULL &&
+                           MAX(view->description.stored.end_offset, segment->start_offset) ||
+                       (view->mode == TIER_MODE_MIRROR_ONLY && current != NULL &&
                         current->start_offset <= segment->start_offset);
     return is_replaced && current != segment;
 }

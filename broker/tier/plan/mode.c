@@ -12,6 +12,6 @@ bool tier_mode_may_change(enum tier_mode from, enum tier_mode to)
     if (!tier_mode_has_replica(to) || from == TIER_MODE_ATTACHED) {
         return true;
     }
-    return to == TIER_MODE_TIERED ? from != TIER_MODE_BACKUP_ONLY
+    return to == TIER_MODE_TIERED ? from != TIER_MODE_MIRROR_ONLY
                                   : from == TIER_MODE_TIERED && to == TIER_MODE_OVERLAPPING;
 }

@@ -19,8 +19,8 @@ enum tier_mode {
     TIER_MODE_ORPHAN,   /* It has seen the topic deleted for good, or its tiering turned off. */
     /* With a replica. */
     TIER_MODE_ATTACHED,    /* No review has chosen the mode yet. */
-    TIER_MODE_BACKUP_ONLY, /* The log is not tiered, but has a backup target. */
-    /* The log is tiered, but may have copies from before a compaction, made for its backup. */
+    TIER_MODE_MIRROR_ONLY, /* The log is not tiered, but has an upload target. */
+    /* The log is tiered, but may have copies from before a compaction, made to mirror it. */
     TIER_MODE_BECOMING_TIERED,
     /* The same, for a replica that has not seen tiering begin. It can only tell that copies of
      * compacted records overlap, or are missing. */
@@ -47,7 +47,7 @@ static inline bool tier_mode_mirrors_log(enum tier_mode mode)
 /* Returns true if the log has been mirrored ever since it was not tiered. */
 static inline bool tier_mode_began_untiered(enum tier_mode mode)
 {
-    return mode == TIER_MODE_BACKUP_ONLY || mode == TIER_MODE_BECOMING_TIERED;
+    return mode == TIER_MODE_MIRROR_ONLY || mode == TIER_MODE_BECOMING_TIERED;
 }
 
 /* Returns true if an ordinary change of the metadata has removed the topic or its tiering. */

@@ -42,7 +42,7 @@ static void plan_follower_upload(const struct tier_view *view, struct upload_pla
 static int64_t next_upload_offset(const struct tier_view *view)
 {
     if (tier_mode_mirrors_log(view->mode)) {
-        return view->backup.is_tracked ? view->backup.upload_offset : -1;
+        return view->description.is_tracked ? view->description.upload_offset : -1;
     }
     return remote_log_covered_end(view->remote, view->log.lineage, view->log.local_start);
 }
@@ -53,7 +53,7 @@ static bool uploads_open_transactions(const struct tier_view *view)
 {
     const struct local_facts *log = &view->log;
     /* A deletion stops the producers, so their transactions may never end. The description lists
-     * them as open, and they must not keep other records out of the backup. */
+     * them as open, and they must not keep other records out of the store. */
     if (log->awaits_final_upload) {
         return true;
     }
@@ -76,7 +76,7 @@ static void plan_leader_upload(const struct tier_view *view, struct upload_plan 
     int64_t limit =
         uploads_open_transactions(view) ? view->log.high_watermark : view->log.stable_offset;
     if (segment->is_closed && segment->end_offset <= limit &&
-        (replaces || view->settings.backup_target_ms > 0 ||
+        (replaces || view->description.has_target ||
          has_reached_lag(&view->settings, segment, view->timestamp_ms))) {
         plan->kind = UPLOAD_LOCAL;
     }
@@ -130,7 +130,7 @@ static void plan_rebuild(const struct tier_view *view, struct upload_plan *plan)
 static enum upload_obstacle find_obstacle(const struct tier_view *view)
 {
     /* A copy beyond lost segments would let the replicas skip or delete what their repair needs. */
-    if (view->mode != TIER_MODE_BACKUP_ONLY && view->log.may_lack_segments &&
+    if (view->mode != TIER_MODE_MIRROR_ONLY && view->log.may_lack_segments &&
         !view->log.is_disk_full) {
         return OBSTACLE_LOST_START;
     }

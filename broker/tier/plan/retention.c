@@ -200,9 +200,10 @@ bool retention_is_referenced(const struct tier_view *view, const struct remote_s
 {
     /* A point names an unfinished upload only if the metadata has lost the record of its end, as
      * after a revert to a snapshot. Failed uploads must not pile up where no point can be read. */
-    bool is_needed = backup_history_find(view->backup.needed, &segment->id) != NULL;
+    bool is_needed = view->description.is_tracked &&
+                     view->description.needs(view->description.points, &segment->id);
     bool is_lent = borrowing_is_lent(view->lent, segment);
-    bool is_unknown = tier_mode_has_replica(view->mode) && !view->backup.knows_needed;
-    bool is_exempt = segment->state == REMOTE_COPY_STARTED && view->backup.is_unlisted;
+    bool is_unknown = tier_mode_has_replica(view->mode) && !view->description.knows_needed;
+    bool is_exempt = segment->state == REMOTE_COPY_STARTED && view->description.is_unlisted;
     return is_needed || is_lent || (is_unknown && !is_exempt);
 }

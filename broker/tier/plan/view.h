@@ -6,7 +6,6 @@
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
-#include "broker/backup/format/backup_history.h"
 #include "broker/tier/metadata/remote_metadata.h"
 #include "broker/tier/plan/mode.h"
 #include "broker/tier/tier.h"
@@ -36,7 +35,7 @@ struct chain {
     size_t capacity;
     int64_t start_offset;
     int64_t end_offset;
-    /* See these fields in schema/backup_description.msg. */
+    /* See these fields in the schema of a partition's description. */
     int64_t mapped_offset;
     int64_t clean_offset;
 };
@@ -79,7 +78,7 @@ struct local_facts {
     int64_t high_watermark;
     int64_t stable_offset;
     bool knows_transactions;  /* See log_knows_transactions(). */
-    bool awaits_final_upload; /* The topic's deletion waits for the backup. */
+    bool awaits_final_upload; /* The topic's deletion waits for its last upload. */
     /* See log_highest_clean_offset(), log_mapped_offset() and log_removed_offset(). */
     int64_t clean_offset;
     int64_t mapped_offset;
@@ -97,9 +96,10 @@ struct local_facts {
     bool (*describe)(const void *segments, int64_t offset, struct log_segment_info *info);
 };
 
-/* What the leader knows of the stored description. See these fields in struct description. */
-struct backup_facts {
-    bool is_tracked; /* The replica leads, and has that struct for its epoch. Otherwise all is 0. */
+/* What the leader knows of the stored description. See these fields in description_state. */
+struct description_facts {
+    bool has_target; /* The topic has an upload target (tier/hooks.h). */
+    bool is_tracked; /* The replica leads, and has that struct for its epoch. Or the rest is 0. */
     bool is_written;
     bool is_in_doubt;
     struct chain stored;
@@ -110,7 +110,11 @@ struct backup_facts {
     int64_t upload_offset;
     bool knows_needed;
     bool is_unlisted; /* The store has denied the read of the description. */
-    struct history_segments needed;
+    bool fits_log;    /* It has been read, and the log has all of its records. */
+    int64_t log_start_offset;
+    /* Returns true if a restore point needs the segment. It only reads `points`. */
+    bool (*needs)(const void *points, const struct uuid *segment_id);
+    const void *points;
 };
 
 /* The offsets that restored topics of this cluster may read from the partition's segments. */
@@ -148,11 +152,11 @@ struct tier_view {
     struct local_facts log;
     struct remote_summary summary;
     struct remote_damage damage;
-    struct backup_facts backup;
+    struct description_facts description;
     bool is_uploading;          /* An upload is running, or waits for a slot. */
     bool is_taking_over;        /* The borrowed segments are to be copied. */
     bool has_too_many_segments; /* Their metadata is short of memory. */
-    bool may_write;             /* See ownership_permits(). */
+    bool may_write;             /* See this function in struct tier_hooks. */
 };
 
 static inline bool view_find_local(const struct tier_view *view, int64_t offset,

@@ -179,7 +179,7 @@ static void note_holder(const struct server *server, struct known_partition *kno
                         const struct replica *replica)
 {
     const struct log *log = replica_log(replica);
-    struct holder now = {replica->backup->start.attached_ms, sim_now_us(server->simulation->sim)};
+    struct holder now = {replica->remote->start.attached_ms, sim_now_us(server->simulation->sim)};
     for (size_t i = known->count; i-- > 0;) {
         const struct known_record *record = &known->items[i];
         struct holder *holder = &known->items[i].holders[server->id - 1];
@@ -376,7 +376,7 @@ static void check_report(const struct server *server, struct known_topic *topic,
     int32_t index = replica_partition(leader);
     struct known_partition *known = &topic->partitions[index];
     const struct log *log = replica_log(leader);
-    struct backup_status status = tiered_partition_backup(leader->backup);
+    struct backup_status status = backup_status(leader->remote);
     if (is_unclean(run, topic, index) && leader->leader_epoch > known->reported_leader_epoch &&
         (log_end(log) < known->reported_end ||
          log_epoch_at(log, known->reported_end - 1) != known->reported_record_epoch)) {
@@ -403,10 +403,10 @@ static void check_report(const struct server *server, struct known_topic *topic,
      * earlier time. A leader that has not confirmed an end offset answers for the uncopied records.
      */
     int64_t first =
-        status.end_offset >= 0 ? offset : MAX(offset, leader->backup->summary.end_offset);
+        status.end_offset >= 0 ? offset : MAX(offset, leader->remote->summary.end_offset);
     const struct known_record *held = known_record_find(known, first, log_epoch_at(log, first));
     struct holder holder = held != NULL ? held->holders[server->id - 1] : (struct holder){0};
-    if (holder.since_us > 0 && holder.attached_ms == leader->backup->start.attached_ms) {
+    if (holder.since_us > 0 && holder.attached_ms == leader->remote->start.attached_ms) {
         age_ms = MAX(age_ms, (sim_now_us(run->sim) - holder.since_us) / 1000);
     }
     int64_t exposure_ms = sim_node_now_ms(server->node) - status.exposed_since_ms;
@@ -450,10 +450,10 @@ static void poll_topic(struct simulation *run, struct known_topic *topic)
                 continue;
             }
             note_records(server, topic, replica);
-            if (replica->backup != NULL) {
+            if (replica->remote != NULL) {
                 note_holder(server, &topic->partitions[i], replica);
             }
-            if (replica->role == REPLICA_LEADER && replica->backup != NULL &&
+            if (replica->role == REPLICA_LEADER && replica->remote != NULL &&
                 !exempt(EXEMPT_DISCARDED_BACKUP, may_be_discarded(run, topic)) &&
                 replica->leader_epoch >= topic->partitions[i].reported_leader_epoch) {
                 check_report(server, topic, replica);
@@ -469,7 +469,7 @@ void backup_history_poll(struct simulation *run)
     FOR_EACH(server, run->servers, run->broker_count) {
         if (history->cluster_id[0] == '\0' && server->ready && server->broker->tier != NULL) {
             snprintf(history->cluster_id, sizeof history->cluster_id, "%s",
-                     server->broker->tier->backup_id);
+                     backup_of(server->broker->tier)->cluster_id);
         }
     }
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {
@@ -593,11 +593,11 @@ static void find_outdated_partition(struct simulation *run, const struct known_t
         if (stored.segments.count > 0 && !exempt(EXEMPT_LATE_OBJECT, run->disaster->has_late_put)) {
             err_set(why, "the description of %s-%d is left over", topic->name, index);
         }
-    } else if (log == NULL || leader->backup == NULL || !exists ||
+    } else if (log == NULL || leader->remote == NULL || !exists ||
                stored.log_start_offset != log_start(log) ||
                stored.end_offset < log_local_start(log) || stored.end_offset > log_end(log) ||
-               (has_target && (stored.end_offset < log_end(log) ||
-                               tiered_partition_backup(leader->backup).is_exposed))) {
+               (has_target &&
+                (stored.end_offset < log_end(log) || backup_status(leader->remote).is_exposed))) {
         err_set(why, "the backup of %s-%d has the offsets [%lld, %lld), and the log [%lld, %lld)",
                 topic->name, index, (long long)stored.log_start_offset,
                 (long long)(exists ? stored.end_offset : -1),

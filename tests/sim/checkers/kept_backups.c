@@ -143,7 +143,7 @@ static void check_partition(struct simulation *run, struct kept_partition *parti
 static bool is_lost_topic(const struct simulation *run, const struct uuid *id)
 {
     const struct image *image = checker_committed_image(run->checker);
-    return image_topic_by_id(image, id) == NULL && !backups_record_deletion(image, id);
+    return image_topic_by_id(image, id) == NULL && !remote_data_shows_deletion(image, id);
 }
 
 static int compare_key(const void *key, const void *object)
@@ -209,8 +209,8 @@ void kept_backups_on_revert(struct simulation *run, const struct lost_history *l
             partition->lost_end_offset = newest->end_offset;
             partition->lost_hash = newest->records[newest->record_count - 1].hash;
         }
-        partition->may_be_lost_topic =
-            !backups_record_deletion(checker_committed_image(run->checker), &partition->topic_id);
+        partition->may_be_lost_topic = !remote_data_shows_deletion(
+            checker_committed_image(run->checker), &partition->topic_id);
         run->stats->tiering.reverted_partitions += may_have_loss(run->scenario, partition);
         run->stats->tiering.reverted_topics +=
             partition->index == 0 && is_lost_topic(run, &partition->topic_id);
@@ -235,7 +235,7 @@ static const struct replica *find_leader(const struct simulation *run, const str
         replicas_find(run->servers[state->leader - 1].broker->replicas, topic_id, index);
     bool leads = leader != NULL && leader->role == REPLICA_LEADER &&
                  leader->leader_epoch == state->leader_epoch;
-    return leads && replica_log(leader) != NULL && leader->backup != NULL ? leader : NULL;
+    return leads && replica_log(leader) != NULL && leader->remote != NULL ? leader : NULL;
 }
 
 static void note_report(struct simulation *run, struct kept_partition *partition)
@@ -245,7 +245,7 @@ static void note_report(struct simulation *run, struct kept_partition *partition
         return;
     }
     int64_t start_offset = log_start(leader->log);
-    int64_t end_offset = tiered_partition_backup(leader->backup).end_offset;
+    int64_t end_offset = backup_status(leader->remote).end_offset;
     FOR_EACH_MUTABLE(sent, run->scenario->sent.items, run->scenario->sent.count) {
         if (!sent->is_reported && sent->offset >= start_offset && sent->offset < end_offset &&
             sent->partition == partition->index &&
@@ -271,7 +271,7 @@ void kept_backups_step(struct simulation *run)
     }
     FOR_EACH(server, run->servers, run->broker_count) {
         const struct tier *tier = server->ready ? server->broker->tier : NULL;
-        if (tier != NULL && tier->ownership.watch.state >=
+        if (tier != NULL && backup_of(tier)->ownership.watch.state >=
                                 (self->lost != NULL ? WATCH_SECOND_WRITER : WATCH_QUIET)) {
             report_violation(&run->status, "false alarm: server %d reports that %s", server->id,
                              timeline_failure(tier).message);
@@ -295,8 +295,8 @@ static bool is_backup_current(const struct simulation *run, const struct image_t
     if (leader == NULL) {
         return ERR_FAIL(why, false, "%s-%d has no leader", topic->name, index);
     }
-    const char *failure = tiered_partition_status(leader->backup).failure.message;
-    int64_t end_offset = tiered_partition_backup(leader->backup).end_offset;
+    const char *failure = tiered_partition_status(leader->remote).failure.message;
+    int64_t end_offset = backup_status(leader->remote).end_offset;
     if (failure != NULL ||
         (leader->settings->log.backup_target_ms > 0 && end_offset != log_end(leader->log))) {
         return ERR_FAIL(why, false, "the backup of %s-%d ends at %" PRId64 " of %" PRId64 ": %s",
@@ -327,7 +327,7 @@ static bool is_loss_reported(const struct simulation *run, const struct kept_par
         return !has_loss(run->scenario, partition) || reports_loss(partition) ||
                ERR_FAIL(why, false, "the loss of records in %s is not reported", partition->name);
     }
-    return !partition->may_be_lost_topic || backups_keep_deleted(image, &partition->topic_id) ||
+    return !partition->may_be_lost_topic || remote_data_is_kept(image, &partition->topic_id) ||
            ERR_FAIL(why, false, "the loss of the topic of %s is not reported", partition->name);
 }
 

@@ -211,11 +211,11 @@ static void note_report(struct simulation *run, struct backed_up_partition *part
                         const struct replica *leader)
 {
     const struct backup_partition *stored = &partition->points.description;
-    const struct description_state *description = tiered_partition_description(leader->backup);
+    const struct description_state *description = description_of_leader(leader->remote);
     /* The bucket may have a later point, whose put has not returned. */
     if (partition->is_reported || partition->points.count == 0 ||
         stored->leader_epoch != leader->leader_epoch ||
-        tiered_partition_backup(leader->backup).end_offset != stored->end_offset ||
+        backup_status(leader->remote).end_offset != stored->end_offset ||
         description->content.time_ms != stored->time_ms ||
         description->content.metadata_offset != stored->metadata_offset) {
         return;
@@ -266,7 +266,7 @@ static void poll_partition(struct simulation *run, struct backed_up_partition *p
                                                  &partition->topic_id, partition->index);
     if (leader != NULL && leader->role == REPLICA_LEADER &&
         leader->leader_epoch == state->leader_epoch && replica_log(leader) != NULL &&
-        leader->backup != NULL) {
+        leader->remote != NULL) {
         note_origin(partition, leader);
         note_report(run, partition, leader);
     }

@@ -16,7 +16,7 @@ struct store_wait {
     bool awaits_metadata; /* The load has reached, or has failed at, __remote_log_metadata. */
 };
 
-struct backup_report {
+struct reported_end {
     struct replica_key key;
     int32_t leader_epoch;
     int64_t end_offset;               /* 0 without a report that is still valid. */
@@ -33,7 +33,7 @@ int64_t store_recovery_timeout_ms(const struct simulation *run)
     return timeouts_ms[run->seed % ARRAY_LENGTH(timeouts_ms)];
 }
 
-static bool is_key_of(const struct backup_report *report, const struct uuid *topic_id,
+static bool is_key_of(const struct reported_end *report, const struct uuid *topic_id,
                       int32_t partition)
 {
     return report->key.partition == partition && uuid_equal(&report->key.topic_id, topic_id);
@@ -63,7 +63,7 @@ void store_recovery_on_fault(const struct server *server, const char *key, bool 
     }
 }
 
-static void watch_wait(struct backup_report *report, const struct server *server,
+static void watch_wait(struct reported_end *report, const struct server *server,
                        const struct replica *replica)
 {
     const struct partition_restore *restore = replica->restore;
@@ -82,7 +82,7 @@ static void watch_wait(struct backup_report *report, const struct server *server
 
 /* Whatever the cause, a leader gives up only if its topic accepts losses.
  * A tiered one also needs __remote_log_metadata, which a fault of any server may delay. */
-static bool has_timeout_cause(const struct simulation *run, const struct backup_report *report,
+static bool has_timeout_cause(const struct simulation *run, const struct reported_end *report,
                               const struct replica *leader)
 {
     int at = leader->manager->config.broker_id - 1;
@@ -97,7 +97,7 @@ static bool has_timeout_cause(const struct simulation *run, const struct backup_
             leader->settings->log.unclean_election);
 }
 
-static void check_new_leader(struct simulation *run, const struct backup_report *report,
+static void check_new_leader(struct simulation *run, const struct reported_end *report,
                              const struct replica *leader, struct run_status *status)
 {
     int64_t waited_ms = (sim_now_us(run->sim) - report->seen_us) / 1000;
@@ -126,16 +126,16 @@ void store_recovery_check(struct simulation *run, const struct replica *replica,
 {
     const struct image_partition *current = image_partition_of(
         checker_committed_image(run->checker), &replica->key.topic_id, replica->key.partition);
-    if (run->tiering == NULL || replica->backup == NULL || current == NULL) {
+    if (run->tiering == NULL || replica->remote == NULL || current == NULL) {
         return;
     }
     struct backup_reports *reports = &run->tiering->reports;
-    struct backup_report *report =
+    struct reported_end *report =
         ARRAY_FIND(item, reports->items, reports->count,
                    memcmp(&item->key, &replica->key, sizeof item->key) == 0);
     if (report == NULL) {
         report = MEM_PUSH(reports->items, reports->count, reports->capacity);
-        *report = (struct backup_report){.key = replica->key};
+        *report = (struct reported_end){.key = replica->key};
     }
     const struct server *server = &run->servers[replica->manager->config.broker_id - 1];
     if (replica->store_recovery == STORE_RECOVERY_STARTED) {
@@ -157,7 +157,7 @@ void store_recovery_check(struct simulation *run, const struct replica *replica,
         report->seen_us = sim_now_us(run->sim);
     }
     int64_t end_offset =
-        replica->role == REPLICA_LEADER ? replica_backup(replica).status.end_offset : -1;
+        replica->role == REPLICA_LEADER ? backup_report(replica).status.end_offset : -1;
     if (replica->leader_epoch == current->leader_epoch && end_offset >= 0) {
         report->end_offset = end_offset;
         report->last_epoch = log_epoch_at(replica->log, end_offset - 1);

@@ -7,7 +7,7 @@
 
 /* Start with a zeroed struct, and free its items. */
 struct backup_reports {
-    struct backup_report *items;
+    struct reported_end *items;
     size_t count;
     size_t capacity;
 };

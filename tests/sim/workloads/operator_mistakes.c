@@ -9,7 +9,7 @@
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/reads.h"
-#include "broker/tier/tier_internal.h"
+#include "broker/backup/backup_internal.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/elect_leaders.h"
@@ -226,7 +226,8 @@ static void restore_earlier_point(struct mistaken_operator *self)
     }
     struct call *call = begin(self, WIRE_RESTORE_TOPIC, 0);
     struct restore_topic_request *body = call->body;
-    body->cluster_id = wire_str(arena_strdup(&call->arena, server->broker->tier->backup_id));
+    body->cluster_id =
+        wire_str(arena_strdup(&call->arena, backup_of(server->broker->tier)->cluster_id));
     body->topic_id = *id;
     body->name = wire_str(BORROWING_TOPIC);
     body->at_ms = at_ms;
@@ -317,10 +318,10 @@ static bool has_reported_loss(const struct mistaken_operator *self, const struct
                                          ? log_damage_from(replica_log(leader), 0)
                                          : NULL;
     if (range == NULL || !range->missing || range->state != LOG_DAMAGE_NO_COPY ||
-        leader->backup == NULL) {
+        leader->remote == NULL) {
         return false;
     }
-    int64_t described_start = tiered_partition_described_start(leader->backup);
+    int64_t described_start = tiered_partition_described_start(leader->remote);
     return described_start >= 0 && described_start < range->next_offset;
 }
 

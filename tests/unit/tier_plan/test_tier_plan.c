@@ -84,7 +84,7 @@ struct world {
     const struct remote_segment *pointers[REMOTE_MAX];
     struct epoch_entry segment_epochs[REMOTE_MAX];
     struct chain_link links[REMOTE_MAX];
-    struct backup_partition_reference needed[REMOTE_MAX];
+    struct uuid needed[REMOTE_MAX];
     struct unfinished_upload unfinished[REMOTE_MAX];
     struct epoch_entry epoch;
     struct epochs epochs;
@@ -108,6 +108,11 @@ static bool find_local(const void *local_start, int64_t offset, struct log_segme
                                       .later_segments = later,
                                       .later_bytes = later * SIZE};
     return offset < END;
+}
+
+static bool is_needed(const void *ids, const struct uuid *segment_id)
+{
+    return ARRAY_ANY(id, (const struct uuid *)ids, REMOTE_MAX, uuid_equal(id, segment_id));
 }
 
 static void add_remote_segment(const struct situation *in, const struct remote_row *row)
@@ -147,14 +152,13 @@ static void add_remote_segment(const struct situation *in, const struct remote_r
             segment->id, NOW_MS - TIER_TRANSIT_MS + ((flags & RECENT) != 0)};
     }
     if (flags & NEEDED) {
-        view->backup.needed.items = world.needed;
-        world.needed[view->backup.needed.count++].id = segment->id;
+        world.needed[i] = segment->id;
     }
     if (flags & LENT) {
         view->lent = (struct lent_range){row->start, row->end};
     }
     if (flags & DESCRIBED) {
-        struct chain *stored = &view->backup.stored;
+        struct chain *stored = &view->description.stored;
         stored->items[stored->count++] = (struct chain_link){segment->id, row->start, row->end};
         stored->start_offset = stored->items[0].start_offset;
         stored->end_offset = row->end;
@@ -167,7 +171,7 @@ static struct local_facts build_log(const struct situation *in)
     world.epoch = (struct epoch_entry){EPOCH, in->start};
     world.epochs = (struct epochs){.entries = &world.epoch, .count = 1};
     world.config =
-        (struct log_config){.tiered = in->mode != TIER_MODE_BACKUP_ONLY,
+        (struct log_config){.tiered = in->mode != TIER_MODE_MIRROR_ONLY,
                             .cleanup_delete = true,
                             .retention_ms = in->retention_ms > 0 ? in->retention_ms : -1,
                             .retention_bytes = in->retention_bytes > 0 ? in->retention_bytes : -1,
@@ -203,22 +207,21 @@ static void build_replica(const struct situation *in, struct tier_view *view)
     view->leader_epoch = EPOCH;
     view->reviewed_mode = view->mode;
     view->attached_ms = NOW_MS;
-    view->settings = (struct topic_settings){.copy_lag_ms = in->copy_lag_ms,
-                                             .copy_lag_bytes = -1,
-                                             .backup_target_ms = in->has_target ? 1000 : -1};
+    view->settings = (struct topic_settings){.copy_lag_ms = in->copy_lag_ms, .copy_lag_bytes = -1};
+    view->description.has_target = in->has_target;
     view->log = build_log(in);
     view->damage = (struct remote_damage){.ranges = &world.damage,
                                           .count = has_damage,
                                           .repair_offset = is_local ? in->damage.first_offset : -1,
                                           .repair_after_ms = NOW_MS + !in->has_waited_for_leader};
-    view->backup.is_tracked = !in->is_follower;
-    view->backup.is_written = !in->is_unwritten;
-    view->backup.knows_needed = !in->is_unread;
-    view->backup.is_unlisted = in->is_unlisted;
-    view->backup.is_in_doubt = in->is_in_doubt;
-    view->backup.min_end_offset = in->min_end_offset;
-    view->backup.current_ms = NOW_MS - in->undescribed_ms;
-    view->backup.upload_offset = in->upload_offset;
+    view->description.is_tracked = !in->is_follower;
+    view->description.is_written = !in->is_unwritten;
+    view->description.knows_needed = !in->is_unread;
+    view->description.is_unlisted = in->is_unlisted;
+    view->description.is_in_doubt = in->is_in_doubt;
+    view->description.min_end_offset = in->min_end_offset;
+    view->description.current_ms = NOW_MS - in->undescribed_ms;
+    view->description.upload_offset = in->upload_offset;
     view->is_uploading = in->is_uploading;
     view->is_taking_over = in->is_taking_over;
     view->has_too_many_segments = in->has_too_many_segments;
@@ -246,7 +249,7 @@ static const struct tier_view *build_view(const struct situation *in)
         .may_delete = !in->lacks_session,
         .unfinished = world.unfinished,
         .committed_write_ms = in->has_committed_since ? NOW_MS : 0,
-        .backup.stored.items = world.links};
+        .description = {.stored.items = world.links, .needs = is_needed, .points = world.needed}};
     for (size_t i = 0; i < REMOTE_MAX && in->remote[i].end > 0; i++) {
         add_remote_segment(in, &in->remote[i]);
     }
@@ -318,7 +321,7 @@ static const char *describe_plan(const struct tier_view *view)
     .damage = {.first_offset = (first), .next_offset = (next), .state = LOG_DAMAGE_NO_COPY}
 #define REPAIRABLE(first, next)                                                                    \
     .damage = {.first_offset = (first), .next_offset = (next), .state = LOG_DAMAGE_REPAIRING}
-#define BACKUP .mode = TIER_MODE_BACKUP_ONLY, .has_target = true
+#define BACKUP .mode = TIER_MODE_MIRROR_ONLY, .has_target = true
 
 static const struct row PLANS[] = {
     {"the first segment", {.start = 0}, "upload 0"},
@@ -661,7 +664,7 @@ static void test_log_start_offsets(UNUSED void **state)
 
 static const char *describe_mode(const struct tier_view *view)
 {
-    static const char *const names[TIER_MODES] = {[TIER_MODE_BACKUP_ONLY] = "backup only",
+    static const char *const names[TIER_MODES] = {[TIER_MODE_MIRROR_ONLY] = "backup only",
                                                   [TIER_MODE_BECOMING_TIERED] = "becoming tiered",
                                                   [TIER_MODE_OVERLAPPING] = "overlapping",
                                                   [TIER_MODE_TIERED] = "tiered"};
@@ -681,7 +684,7 @@ static void test_mode_transitions(UNUSED void **state)
     static const char *const allowed[TIER_MODES] = {
         [TIER_MODE_DETACHED] = "x..x....",    [TIER_MODE_HELD] = ".xxx....",
         [TIER_MODE_ORPHAN] = ".xxx....",      [TIER_MODE_ATTACHED] = "xxxxxxxx",
-        [TIER_MODE_BACKUP_ONLY] = "xxx.x...", [TIER_MODE_BECOMING_TIERED] = "xxx..x.x",
+        [TIER_MODE_MIRROR_ONLY] = "xxx.x...", [TIER_MODE_BECOMING_TIERED] = "xxx..x.x",
         [TIER_MODE_OVERLAPPING] = "xxx...xx", [TIER_MODE_TIERED] = "xxx...xx"};
     for (int from = 0; from < TIER_MODES; from++) {
         for (int to = 0; to < TIER_MODES; to++) {

@@ -1,0 +1,68 @@
+/* Keeps the object store restorable without any broker's disk. README.md has the design.
+ * Event-loop thread only. */
+#pragma once
+
+#include "broker/replica/store_hooks.h"
+#include "common/wire/backup.h"
+
+struct arena;
+struct broker_heartbeat_request;
+struct replica;
+
+/* The tier and the replicas reach this module only through these tables. */
+extern const struct tier_hooks backup_tier_hooks;
+extern const struct replica_store_hooks backup_replica_hooks;
+
+struct backup_config {
+    /* See quorum_epoch_checksum() and quorum_contradicts(). */
+    int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
+    bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);
+    void *ctx;
+};
+
+/* Must directly follow a tier_new() with backup_tier_hooks. The tier stops and frees the backup. */
+void backup_start(struct tier *tier, const struct backup_config *config);
+
+/* Remembers the checksums of committed metadata batches, before they are applied to the image.
+ * The calls are in log order, and may skip what a snapshot has replaced. `tier` may be NULL. */
+void timeline_note_batches(struct tier *tier, const uint8_t *batches, size_t size_bytes);
+/* Adds the topics that only the store has, for the controller to record. `tier` may be NULL. */
+void cluster_description_fill_heartbeat(const struct tier *tier,
+                                        struct broker_heartbeat_request *request,
+                                        struct arena *arena);
+
+struct backup_status {
+    int64_t end_offset; /* A restore reaches this offset. -1 until this leader has confirmed one. */
+    bool is_exposed;    /* The log has later records. */
+    int64_t exposed_since_ms; /* They arrived after this monotonic time, which may be negative. */
+};
+
+/* Only a leader's result is meaningful. */
+struct backup_status backup_status(const struct tiered_partition *partition);
+
+/* See these fields in common/wire/schema/describe_statistics.msg. */
+struct backup_health {
+    enum backup_check_state state;
+    int64_t checked_ms;  /* A monotonic time, or -1. */
+    const char *message; /* May be NULL. Valid until the callback returns. */
+    int64_t purge_before_ms;
+    int32_t unknown_objects;
+    int64_t loss_point_ms;
+    int64_t loss_start_offset;
+    int64_t loss_end_offset;
+    bool is_history_at_risk;
+};
+
+/* Returns what the leader's checks of the store have found. `partition` may be NULL. */
+struct backup_health backup_health(const struct tiered_partition *partition);
+
+struct backup_report {
+    bool is_enabled;   /* The topic is tiered, or has a target. */
+    int64_t target_ms; /* -1 without one. */
+    struct backup_status status;
+    struct tier_failure failure;
+    struct backup_health health;
+};
+
+/* Describes the backup of an online leader. */
+struct backup_report backup_report(const struct replica *replica);
