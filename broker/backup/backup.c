@@ -12,7 +12,7 @@ enum { BACKUP_REVIEW_MS = 1000 };
 static void review_backup(struct env_timer *timer)
 {
     struct tier *tier = CONTAINER_OF(timer, struct backup, timer)->tier;
-    timeline_review(tier);
+    divergence_review(tier);
     ownership_review(tier);
     cluster_description_review(tier);
     env_timer_after(tier->env, timer, MIN(backup_interval_ms(tier), BACKUP_REVIEW_MS));
@@ -67,7 +67,7 @@ static void before_apply(struct tier *tier, const struct image_delta *delta)
 
 static void after_apply(struct tier *tier, bool has_swept)
 {
-    timeline_review(tier);
+    divergence_review(tier);
     if (has_swept) {
         review_backup(&backup_of(tier)->timer);
     }
@@ -127,7 +127,7 @@ static bool review_detached(struct tiered_partition *partition, bool has_hold_en
 
 static bool needs_segment(const void *needed, const struct uuid *segment_id)
 {
-    return backup_history_find(*(const struct history_segments *)needed, segment_id) != NULL;
+    return backup_history_find(*(const struct needed_segments *)needed, segment_id) != NULL;
 }
 
 static struct description_facts gather_facts(const struct tiered_partition *partition)
@@ -163,7 +163,7 @@ static void add_status(const struct tier *tier, struct tier_status *status)
         status->store = tier_failure_of(&backup_of(tier)->ownership.backoff);
     }
     if (status->store.message == NULL) {
-        status->store = timeline_failure(tier);
+        status->store = divergence_failure(tier);
     }
 }
 

@@ -25,7 +25,7 @@ void backup_start(struct tier *tier, const struct backup_config *config);
 
 /* Remembers the checksums of committed metadata batches, before they are applied to the image.
  * The calls are in log order, and may skip what a snapshot has replaced. `tier` may be NULL. */
-void timeline_note_batches(struct tier *tier, const uint8_t *batches, size_t size_bytes);
+void divergence_note_batches(struct tier *tier, const uint8_t *batches, size_t size_bytes);
 /* Adds the topics that only the store has, for the controller to record. `tier` may be NULL. */
 void cluster_description_fill_heartbeat(const struct tier *tier,
                                         struct broker_heartbeat_request *request,

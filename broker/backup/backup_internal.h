@@ -30,7 +30,7 @@ enum watch_state {
     WATCH_UNREAD,
     WATCH_CLEAR,        /* The broker has no sign of a second writer, and does not look. */
     WATCH_JUDGING,      /* The description is ahead of the image. */
-    WATCH_QUIET,        /* It is from another history, and has not changed since the start. */
+    WATCH_QUIET,        /* It is from a diverged cluster, and has not changed since the start. */
     WATCH_SECOND_WRITER /* It has. A pause of that writer does not end this state. */
 };
 
@@ -116,16 +116,16 @@ struct description_state {
     bool is_unlisted;      /* The store denied the read, as it may for a topic without a target. */
     bool has_stale_memory; /* The store has shown that this leader was resumed from a snapshot. */
     bool has_loss;         /* The log lacks records of `content`. */
-    /* `content` is from another history, which may have other records with the same offsets and
+    /* `content` is from a diverged cluster, which may have other records with the same offsets and
      * leader epochs. The next write compares them. */
     bool may_have_loss;
-    bool shares_last_epoch; /* The last leader epoch of that history began before the two parted. */
+    bool shares_last_epoch; /* The last leader epoch of that cluster is older than the revert. */
     struct chain stored;    /* That of the newest point. */
     /* The description as it was last read or written, with a partition count of 0 if there was
      * none. It changes only when a job ends, so the running job may read it. */
     struct backup_partition content;
     struct arena content_arena;
-    struct history_segments
+    struct needed_segments
         needed;             /* By the restore points. Its items are NULL until it is loaded. */
     int64_t min_end_offset; /* No shorter chain may replace the stored one of a mirrored log. */
     int64_t written_ms;
@@ -212,7 +212,8 @@ int64_t references_backup_history_ms(const struct tier *tier, const struct image
 /* Requires a replica. */
 struct retention_limits references_retention_limits(const struct tiered_partition *partition);
 /* Requires a loaded description. */
-struct history_policy references_history_policy(const struct tiered_partition *partition);
+struct backup_history_policy
+references_backup_history_policy(const struct tiered_partition *partition);
 struct lent_range references_lent_range(const struct tiered_partition *partition);
 const char *references_explain_need(const struct tier *tier, const struct uuid *id,
                                     int32_t partition_count);
@@ -286,41 +287,42 @@ struct lost_topics {
     size_t capacity;
 };
 
-struct metadata_stamp timeline_own_stamp(const struct tier *tier);
+struct metadata_stamp divergence_own_stamp(const struct tier *tier);
 /* Judges a stamp that was read from the store. The caller passes the same `doubt` for each read of
  * one description, and ends it before freeing it. */
-enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp,
-                                  struct stamp_doubt *doubt);
-void timeline_end_doubt(struct stamp_doubt *doubt);
+enum stamp_verdict divergence_judge(struct tier *tier, struct metadata_stamp stamp,
+                                    struct stamp_doubt *doubt);
+void divergence_end_doubt(struct stamp_doubt *doubt);
 /* Returns false if an unrelated cluster with the same id has written the description. */
-bool timeline_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored);
+bool divergence_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored);
 /* Gives the watch the cluster's description, or NULL if there is no intact one. `read_ms` is the
  * monotonic time at which the read began. */
-void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
-                               int64_t read_ms);
+void divergence_note_description(struct tier *tier, const struct backup_cluster *stored,
+                                 int64_t read_ms);
 /* Judges the watched description again by the current image. */
-void timeline_review(struct tier *tier);
+void divergence_review(struct tier *tier);
 /* Starts the watch again if a write has met a later writer, which may be a copy of the cluster. */
-void timeline_note_error(struct tier *tier, enum err error);
+void divergence_note_error(struct tier *tier, enum err error);
 /* Returns why the watch keeps this broker from writing. */
-struct tier_failure timeline_failure(const struct tier *tier);
+struct tier_failure divergence_failure(const struct tier *tier);
 /* Sets *is_shared if the last batch of `foreign`, which must have a segment, is also in `own`.
  * Downloads a segment of each; a damaged one shares nothing. Returns store errors. Jobs only. */
-enum err timeline_compare_end(const struct remote_call *call,
-                              const struct backup_location *location,
-                              const struct backup_partition *foreign,
-                              const struct backup_partition *own, bool *is_shared,
-                              struct err_text *text);
+enum err divergence_compare_end(const struct remote_call *call,
+                                const struct backup_location *location,
+                                const struct backup_partition *foreign,
+                                const struct backup_partition *own, bool *is_shared,
+                                struct err_text *text);
 /* Adds the topics that the store has and `image` may have lost, given the cluster's description,
  * which is zeroed if there is none. Returns store errors. Jobs only. */
-enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
-                                   const struct image *image, const struct backup_cluster *stored,
-                                   struct lost_topics *out, struct err_text *text);
+enum err divergence_find_lost_topics(const struct remote_call *call,
+                                     struct backup_location location, const struct image *image,
+                                     const struct backup_cluster *stored, struct lost_topics *out,
+                                     struct err_text *text);
 /* Reduces the result of that search to at most 500 topics that the metadata has lost. `own` is the
  * cluster's description, or NULL if that is foreign. Returns false if the image may be behind, and
  * the search must be repeated with the same `doubt`. */
-bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
-                                  struct lost_topics *topics, struct stamp_doubt *doubt);
+bool divergence_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
+                                    struct lost_topics *topics, struct stamp_doubt *doubt);
 
 static inline int64_t backup_interval_ms(const struct tier *tier)
 {

@@ -1,7 +1,7 @@
 /* Checks that the store still has the backups of the partitions that this broker leads.
  *
  * Happy path: a complete check (format/backup_scrub.h) follows the first write of each epoch. Its
- * listing grows with the history, so it is repeated only after several periods. In the other
+ * listing grows with the backup history, so it is repeated only after several periods. In the other
  * periods, a probe of one or two objects finds out whether the store was emptied.
  *
  * Failure modes: the leader writes a lost description again, and marks lost segments, which are
@@ -195,7 +195,7 @@ static void scrub_task_finished(void *ctx)
         apply_scrub(description, &task->scrub);
     } else {
         tier_back_off(tier, &check->backoff, task->text.text);
-        /* The later leader may be of a history that this cluster has lost. */
+        /* The later leader may have been elected before this cluster was reverted. */
         description->is_retired = task->error == ERR_IN_USE;
     }
 }

@@ -117,7 +117,7 @@ struct backup_status backup_status(const struct tiered_partition *partition)
     return status;
 }
 
-/* A token bucket limits these rolls, because each adds a segment and a point to the history. */
+/* A token bucket limits these rolls, because each adds a segment and a restore point. */
 static void force_roll(struct tiered_partition *partition, int64_t target_ms)
 {
     int64_t now_ms = env_now_ms(partition->tier->env);
@@ -186,8 +186,9 @@ static bool expects_take_over(const struct tiered_partition *partition, int64_t 
            (failure.message == NULL || env_now_ms(tier->env) - failure.since_ms < target_ms);
 }
 
-/* A restore point with an expired borrowed segment would need the source for the whole history.
- * Such a segment therefore expires either before the first point, or after its take-over. */
+/* A restore point with an expired borrowed segment would need the source for the whole backup
+ * history. Such a segment therefore expires either before the first point, or after its take-over.
+ */
 static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partition,
                                          int64_t target_ms, int64_t limit)
 {

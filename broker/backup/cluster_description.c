@@ -8,7 +8,7 @@
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
- * A description from another history of the metadata proves no deletion (divergence.c). */
+ * A description from a cluster whose metadata has diverged proves no deletion (divergence.c). */
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/security_entries.h"
@@ -23,8 +23,8 @@
 #include "common/wire/messages/stored_values.h"
 
 enum {
-    /* A checkpoint takes a put and a deletion, so a busy cluster writes one only in every eighth
-     * round. A quiet cluster saves up for several in a row. */
+    /* A backup checkpoint takes a put and a deletion, so a busy cluster writes one only in every
+     * eighth round. A quiet cluster saves up for several in a row. */
     ROUNDS_PER_CHECKPOINT = 8,
     CHECKPOINT_BURST = 8,
     CHECKPOINT_IDS_PER_WRITER = 1 << 20,
@@ -57,13 +57,13 @@ struct cluster_description {
     struct backup_checkpoints checkpoints;
     bool has_listed_checkpoints; /* And no put or deletion has failed since. */
     struct token_bucket checkpoint_rate;
-    struct history_setting history;
+    struct backup_history_setting history;
 };
 
 /* The description that a new writer finds. One job reads it, and the next one replaces it. */
 struct predecessor {
     struct backup_cluster content; /* Zeroed if there is no intact one. */
-    int32_t timeline;
+    int32_t branch;
     bool is_foreign;
     struct arena arena;
 };
@@ -94,8 +94,8 @@ void cluster_description_free(struct tier *tier)
         mem_free(cluster->checkpoints.items);
         mem_free(cluster->described);
         mem_free(cluster->lost.items);
-        timeline_end_doubt(&cluster->doubt);
-        timeline_end_doubt(&cluster->topic_doubt);
+        divergence_end_doubt(&cluster->doubt);
+        divergence_end_doubt(&cluster->topic_doubt);
         mem_free(cluster);
         backup_of(tier)->cluster = NULL;
     }
@@ -232,7 +232,7 @@ static void add_settings(struct cluster_task *task)
 
 static void add_history(struct cluster_task *task)
 {
-    struct history_setting *history = &task->cluster->history;
+    struct backup_history_setting *history = &task->cluster->history;
     *history = backup_history_next_setting(*history, task->history_ms, task->expiry_ms,
                                            task->content.time_ms);
     task->content.history_ms = history->configured_ms;
@@ -291,7 +291,7 @@ static void remember_topics(struct cluster_description *cluster,
     }
 }
 
-/* Nothing of the other history is deleted, and its group offsets are not for this one's logs. */
+/* Nothing of the diverged cluster is deleted, and its group offsets do not fit our logs. */
 static enum err keep_foreign_backup(struct cluster_task *task, const struct remote_call *call,
                                     const struct backup_location *location)
 {
@@ -310,9 +310,9 @@ static enum err succeed_predecessor(struct cluster_task *task, const struct remo
 {
     struct cluster_description *cluster = task->cluster;
     const struct predecessor *old = &task->old;
-    int64_t epoch = backup_timeline_epoch(old->timeline + old->is_foreign, cluster->first_offset);
+    int64_t epoch = backup_branch_epoch(old->branch + old->is_foreign, cluster->first_offset);
     cluster->cursor.epoch = MAX(cluster->cursor.epoch, epoch);
-    cluster->history = HISTORY_SETTING_OF(&old->content);
+    cluster->history = BACKUP_HISTORY_SETTING_OF(&old->content);
     if (old->is_foreign) {
         return keep_foreign_backup(task, call, location);
     }
@@ -379,7 +379,7 @@ static enum err fence_predecessors(struct cluster_task *task, const struct remot
     cursor->is_settled = false;
 
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &task->arena);
-    int64_t first_epoch = backup_timeline_epoch(task->old.timeline + task->old.is_foreign, 0);
+    int64_t first_epoch = backup_branch_epoch(task->old.branch + task->old.is_foreign, 0);
     struct object_listing listing;
     enum err e = object_store_list(&call->objects, folder, &listing, &task->text);
     for (size_t i = listing.count; e == ERR_NONE && i-- > 0;) {
@@ -394,7 +394,7 @@ static enum err fence_predecessors(struct cluster_task *task, const struct remot
     return e;
 }
 
-/* Writes the description, and a checkpoint of it if one is due. */
+/* Writes the description, and a backup checkpoint of it if one is due. */
 static enum err write_cluster(struct cluster_task *task, const struct remote_call *call,
                               const struct backup_location *location)
 {
@@ -458,10 +458,10 @@ static void load_run(void *ctx, struct env_fs *fs)
     enum err error = backup_read_and_list(&call, &location, &old->content, &names,
                                           &(struct backup_problems){0}, &old->arena, &task->text);
     task->error = error == ERR_NOT_FOUND || error == ERR_CORRUPT ? ERR_NONE : error;
-    old->timeline = backup_last_timeline(&names);
+    old->branch = backup_last_branch(&names);
     if (task->error == ERR_NONE) {
-        task->error = timeline_find_lost_topics(&call, location, task->image, &old->content,
-                                                &task->found, &task->text);
+        task->error = divergence_find_lost_topics(&call, location, task->image, &old->content,
+                                                  &task->found, &task->text);
     }
 }
 
@@ -504,7 +504,7 @@ static void note_later_version(struct cluster_description *cluster, enum err err
         cluster->cursor = backup_new_cursor(cluster->tier);
         cluster->is_written = false;
         cluster->has_listed_checkpoints = false;
-        timeline_note_error(cluster->tier, error);
+        divergence_note_error(cluster->tier, error);
     }
 }
 
@@ -562,8 +562,8 @@ static int64_t longest_history_ms(const struct tier *tier)
 }
 
 /* The search for lost topics writes nothing. It precedes the end of the watch, after which brokers
- * delete the objects of a topic whose deletion has expired here, but was undone in the lost
- * history. */
+ * delete the objects of a topic whose deletion has expired here, but was undone before the revert.
+ */
 static bool may_begin_round(const struct cluster_description *cluster)
 {
     return ownership_permits(cluster->tier) ||
@@ -593,7 +593,7 @@ static void submit_write(struct cluster_description *cluster, struct predecessor
     if (task == NULL) {
         return;
     }
-    struct metadata_stamp stamp = timeline_own_stamp(tier);
+    struct metadata_stamp stamp = divergence_own_stamp(tier);
     task->old = *old;
     *old = (struct predecessor){0};
     task->image = image_clone(tier->config.image);
@@ -618,13 +618,13 @@ static enum err judge_predecessor(struct cluster_task *task)
     if (uuid_is_zero(&old->metadata_topic_id)) {
         return ERR_NONE;
     }
-    if (!timeline_is_same_cluster(tier, old)) {
+    if (!divergence_is_same_cluster(tier, old)) {
         return ERR_FAIL(&task->text, ERR_IN_USE,
                         "%s is from an earlier cluster with the same id. Restore it into a cluster "
                         "with another id",
                         folder);
     }
-    enum stamp_verdict verdict = timeline_judge(tier, STAMP_OF(old), &task->cluster->doubt);
+    enum stamp_verdict verdict = divergence_judge(tier, STAMP_OF(old), &task->cluster->doubt);
     /* A resumed controller stays in its epoch, so the image can pass a foreign stamp. */
     int64_t foreign_offset = task->cluster->foreign_offset;
     task->old.is_foreign =
@@ -639,9 +639,9 @@ static enum err judge_predecessor(struct cluster_task *task)
 static enum err judge_topics(struct cluster_task *task)
 {
     struct cluster_description *cluster = task->cluster;
-    if (!timeline_confirm_lost_topics(cluster->tier,
-                                      task->old.is_foreign ? NULL : &task->old.content,
-                                      &task->found, &cluster->topic_doubt)) {
+    if (!divergence_confirm_lost_topics(cluster->tier,
+                                        task->old.is_foreign ? NULL : &task->old.content,
+                                        &task->found, &cluster->topic_doubt)) {
         return ERR_FAIL(&task->text, ERR_IN_USE,
                         "the backup has a topic that is newer than this broker's metadata; wait "
                         "until the broker has heard from the controller");

@@ -1,8 +1,8 @@
 /* Keeps the description of a partition in the object store current.
  *
- * Happy path: the leader first reads the old description, which has the history, and says which
- * copies of an untiered log fit together. It writes a new restore point whenever its chain has
- * changed. The open transactions come from the last upload.
+ * Happy path: the leader first reads the old description, which has the backup history, and says
+ * which copies of an untiered log fit together. It writes a new restore point whenever its chain
+ * has changed. The open transactions come from the last upload.
  *
  * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
  * may still take effect, so it is repeated before any segment that it names is deleted. If the
@@ -29,9 +29,9 @@ struct description_task {
     struct chain chain;
     bool was_denied;
     bool is_stored; /* The put has succeeded, even if the deletion of archives has failed. */
-    struct history_policy policy;
+    struct backup_history_policy policy;
     struct backup_partition content;
-    struct history_segments needed;
+    struct needed_segments needed;
     struct arena content_arena; /* Has only `content`, once it is read or stored. */
     struct arena arena;
     enum err error;
@@ -45,7 +45,7 @@ void description_free(struct tiered_partition *partition)
         backup_state(partition)->description = NULL;
         list_remove(&description->node);
         list_remove(&description->check.node);
-        timeline_end_doubt(&description->doubt);
+        divergence_end_doubt(&description->doubt);
         tier_reset_backoff(&description->check.backoff);
         mem_free(description->check.problem);
         tier_reset_backoff(&description->backoff);
@@ -162,7 +162,7 @@ static bool is_suffix(const struct chain *chain, const struct chain *stored)
 static int64_t write_due_ms(const struct description_state *description, const struct chain *chain)
 {
     const struct tiered_partition *partition = description->partition;
-    struct history_policy policy = references_history_policy(partition);
+    struct backup_history_policy policy = references_backup_history_policy(partition);
     if (!description->is_written || description->is_in_doubt || description->has_new_outcome ||
         description->has_raised_limits || !is_suffix(chain, &description->stored) ||
         backup_history_is_due(&description->content, &policy)) {
@@ -220,7 +220,7 @@ static bool prepare_chain(struct description_state *description, struct chain *c
     struct chain_plan plan = chain_plan(&view);
     *chain = plan.chain;
     description->upload_offset = plan.upload_offset;
-    /* The comparison with another history needs this log's copy of the same offsets. */
+    /* The comparison with a diverged log needs this log's copy of the same offsets. */
     if (description->may_have_loss && chain->end_offset < description->min_end_offset &&
         !log_configuration(partition->log)->remote_copy_disabled) {
         struct log_segment_info last;
@@ -397,7 +397,7 @@ static enum err write_point(struct description_task *task, const struct remote_c
     bool is_compacted = MAX(old->mapped_offset, next->mapped_offset) >= old->end_offset;
     if (task->description->may_have_loss &&
         !(is_compacted && task->description->shares_last_epoch)) {
-        RETURN_IF_ERROR(timeline_compare_end(call, location, old, next, &is_shared, &task->text));
+        RETURN_IF_ERROR(divergence_compare_end(call, location, old, next, &is_shared, &task->text));
         old->has_target |= !is_shared; /* As in adopt_content(). */
     }
     const struct backup_partition *archive =
@@ -408,8 +408,8 @@ static enum err write_point(struct description_task *task, const struct remote_c
         (next->archives.count > 0 && next->archives.items->generation == BACKUP_UNREAD_GENERATION);
     cursor->is_settled &= has_unread || cursor->unread_epoch == 0;
     cursor->unread_epoch =
-        has_unread ? backup_timeline_epoch(next->timeline, MAX(next->first_epoch, 0)) : 0;
-    cursor->epoch = backup_timeline_epoch(next->timeline, next->leader_epoch);
+        has_unread ? backup_branch_epoch(next->branch, MAX(next->first_epoch, 0)) : 0;
+    cursor->epoch = backup_branch_epoch(next->branch, next->leader_epoch);
     bool lists = !cursor->is_settled || (old->archives.count > 0 && next->archives.count == 0);
     if (archive != NULL) {
         RETURN_IF_ERROR(backup_write_archive(call, location, archive, &task->text));
@@ -429,7 +429,7 @@ static enum err load_history(struct description_task *task, const struct remote_
                                          &task->arena, &task->text);
     task->was_denied = error == ERR_ACCESS && task->is_load_optional;
     if (error == ERR_NOT_FOUND || error == ERR_CORRUPT || task->was_denied) {
-        *content = (struct backup_partition){.timeline = content->timeline};
+        *content = (struct backup_partition){.branch = content->branch};
     } else {
         RETURN_IF_ERROR(error);
     }
@@ -517,7 +517,7 @@ static void begin_history(struct description_task *task)
     }
 }
 
-static void set_needed(struct description_state *description, struct history_segments needed)
+static void set_needed(struct description_state *description, struct needed_segments needed)
 {
     mem_free(description->needed.items);
     description->needed.items =
@@ -541,15 +541,14 @@ static void set_content(struct description_state *description, struct descriptio
     }
 }
 
-/* Two histories can have other records with the same offset and epoch, but never the same segment.
- */
+/* Diverged logs can have other records with the same offset and epoch, but no common segment. */
 static bool has_unknown_end(const struct tiered_partition *partition, const struct chain *chain)
 {
     return chain->count > 0 &&
            chain_segment(partition->remote, &chain->items[chain->count - 1]) == NULL;
 }
 
-/* A history that has changed no metadata leaves this cluster's own stamps. Its last segment is then
+/* A revert that has lost no metadata leaves this cluster's own stamps. The last segment is then
  * one that the remote log metadata has neither recorded nor deleted. */
 static bool has_unrecorded_end(const struct tiered_partition *partition, const struct chain *chain)
 {
@@ -569,8 +568,8 @@ static void revert_limits(const struct tiered_partition *partition,
     }
 }
 
-/* A segment that both histories know is older than the revert. The restart has ended its leader
- * epoch, so every record of that epoch in this log was also in the other history. */
+/* A segment that both branches know is older than the revert. The restart has ended its leader
+ * epoch, so every record of that epoch in this log was also in the lost branch. */
 static bool shares_last_epoch(const struct tiered_partition *partition,
                               const struct description_task *task)
 {
@@ -611,8 +610,8 @@ static void adopt_content(struct description_state *description, struct descript
         /* The point has the only trace of the lost segments, also of a topic that is only tiered.
          */
         content->has_target |= description->has_loss;
-        backup_history_switch_timeline(content, description->leader_epoch,
-                                       image_offset(description->partition->tier->config.image));
+        backup_history_start_branch(content, description->leader_epoch,
+                                    image_offset(description->partition->tier->config.image));
         revert_limits(description->partition, content);
     } else if (content->has_target && !description->has_loss) {
         description->may_have_loss = has_unrecorded_end(description->partition, chain);
@@ -639,7 +638,7 @@ static enum stamp_verdict judge_content(struct description_state *description,
     const struct image_partition *state = image_partition_of(
         partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
     enum stamp_verdict verdict =
-        timeline_judge(partition->tier, STAMP_OF(content), &description->doubt);
+        divergence_judge(partition->tier, STAMP_OF(content), &description->doubt);
     /* The image has passed the writer's, so it would have the writer's leader epoch. */
     return verdict == STAMP_OWN && state != NULL &&
                    (content->leader_epoch > state->leader_epoch ||
@@ -699,7 +698,7 @@ static void finish_write(struct description_state *description, struct descripti
         description->has_stale_memory = task->error == ERR_STALE;
         description->is_retired = true; /* The next review starts as a new leader does. */
     } else if (description->is_unlisted && task->error == ERR_ACCESS) {
-        description->is_loaded = false; /* The store denies everything, so it may have a history. */
+        description->is_loaded = false; /* The store denies everything, so it may have points. */
     } else if (description->backoff.message != NULL &&
                now_ms - description->backoff.since_ms >= TIER_PROTECTION_MAX_MS) {
         set_needed(description, task->needed);
@@ -714,7 +713,7 @@ static void description_finished(void *ctx)
         tier_note_store_error(description->partition->tier);
     }
     if (task->step == STEP_WRITE) {
-        timeline_note_error(description->partition->tier, task->error);
+        divergence_note_error(description->partition->tier, task->error);
         finish_write(description, task);
     } else if (task->error == ERR_NONE && !description->is_retired) {
         finish_load(description, task);
@@ -762,7 +761,7 @@ static void describe_partition(struct description_task *task)
     const struct image_partition *state = topic->partitions[partition->key.partition];
     const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
     int64_t last_id = image_next_producer_id(image) - 1;
-    struct metadata_stamp stamp = timeline_own_stamp(partition->tier);
+    struct metadata_stamp stamp = divergence_own_stamp(partition->tier);
     struct arena *arena = &task->arena;
     struct backup_partition *out = &task->content;
     ASSERT(partition->synced_epoch == task->description->leader_epoch);
@@ -838,7 +837,7 @@ static void start_step(struct description_state *description)
                              description->partition->damage.count == 0;
     if (step == STEP_WRITE) {
         describe_partition(task);
-        task->policy = references_history_policy(description->partition);
+        task->policy = references_backup_history_policy(description->partition);
         task->policy.keyless_end = log_keyless_end(description->partition->log);
         description->is_in_doubt = true;
         description->has_new_outcome = false;

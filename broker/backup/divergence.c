@@ -1,12 +1,12 @@
-/* Recognizes a backup that another history of the cluster's metadata has written, as happens when
+/* Recognizes a backup whose writer's metadata log has diverged from this cluster's, as happens when
  * all nodes are reverted to snapshots of their disks.
  *
  * Happy path: each description has the stamp of its writer's image, and the next writer finds that
- * stamp in its own history.
+ * stamp in its own metadata log.
  *
  * Failure modes: after a foreign stamp, the broker watches the cluster's description. If that still
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
- * writer keeps what it finds, and goes on in the next timeline (format/backup_objects.h). The
+ * writer keeps what it finds, and goes on in the next branch (format/backup_objects.h). The
  * controller records the topics that only the store has as deleted topics that never expire. */
 #include "broker/metadata/held_topics.h"
 #include "broker/backup/backup_internal.h"
@@ -20,14 +20,14 @@ enum { LOST_TOPICS_MAX = 500 }; /* A later search finds the others. */
 enum { RECENT_BATCHES_KEPT = 16384 }; /* Up to twice as many are in memory. */
 
 /* A controller that is resumed with its memory stays in its epoch, so only the content of a batch
- * tells its two histories apart. */
+ * shows that its log has diverged. */
 struct batch_checksum {
     int64_t base_offset;
     int32_t last_offset_delta;
     uint32_t checksum; /* 31 bits of the CRC, which also covers the timestamps. */
 };
 
-void timeline_note_batches(struct tier *tier, const uint8_t *batches, size_t size_bytes)
+void divergence_note_batches(struct tier *tier, const uint8_t *batches, size_t size_bytes)
 {
     if (tier == NULL) {
         return;
@@ -57,7 +57,7 @@ static int64_t find_batch_checksum(const struct tier *tier, int64_t offset)
     return at < count && items[at].base_offset <= offset ? items[at].checksum : 0;
 }
 
-struct metadata_stamp timeline_own_stamp(const struct tier *tier)
+struct metadata_stamp divergence_own_stamp(const struct tier *tier)
 {
     int64_t offset = image_offset(tier->config.image);
     int32_t epoch = image_epoch(tier->config.image);
@@ -77,7 +77,7 @@ static bool is_contradicted(const struct tier *tier, struct metadata_stamp stamp
                is_known ? stamp.epoch_checksum & UINT32_MAX : -1);
 }
 
-void timeline_end_doubt(struct stamp_doubt *doubt)
+void divergence_end_doubt(struct stamp_doubt *doubt)
 {
     if (doubt->state == DOUBT_SYNCING) {
         list_remove(&doubt->wait.node);
@@ -90,13 +90,13 @@ static void on_image_current(struct image_wait *wait)
     CONTAINER_OF(wait, struct stamp_doubt, wait)->state = DOUBT_SYNCED;
 }
 
-enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp,
-                                  struct stamp_doubt *doubt)
+enum stamp_verdict divergence_judge(struct tier *tier, struct metadata_stamp stamp,
+                                    struct stamp_doubt *doubt)
 {
     int64_t own_offset = image_offset(tier->config.image);
     int64_t now_ms = env_now_ms(tier->env);
     if (own_offset >= doubt->offset || stamp.offset < doubt->offset) {
-        timeline_end_doubt(doubt);
+        divergence_end_doubt(doubt);
     }
     if (doubt->state == DOUBT_SYNCED || is_contradicted(tier, stamp)) {
         return STAMP_FOREIGN;
@@ -115,7 +115,7 @@ enum stamp_verdict timeline_judge(struct tier *tier, struct metadata_stamp stamp
     return STAMP_AHEAD;
 }
 
-bool timeline_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored)
+bool divergence_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored)
 {
     const struct image *image = tier->config.image;
     bool has_unique_id = !str_equal(backup_of(tier)->cluster_id, tier->config.cluster_id);
@@ -131,7 +131,7 @@ static void enter(struct tier *tier, enum watch_state state)
         return;
     }
     if (state == WATCH_CLEAR) {
-        timeline_end_doubt(&watch->doubt);
+        divergence_end_doubt(&watch->doubt);
         env_post(tier->env, &tier->review_post);
     }
     if (state == WATCH_CLEAR && watch->state >= WATCH_QUIET) {
@@ -146,17 +146,17 @@ static void enter(struct tier *tier, enum watch_state state)
     watch->state = state;
     watch->entered_ms = env_now_ms(tier->env);
     if (state >= WATCH_QUIET) {
-        env_error(tier->env, "tiered storage: %s", timeline_failure(tier).message);
+        env_error(tier->env, "tiered storage: %s", divergence_failure(tier).message);
     }
 }
 
-void timeline_review(struct tier *tier)
+void divergence_review(struct tier *tier)
 {
     struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     if (watch->state == WATCH_UNREAD || watch->state == WATCH_CLEAR) {
         return;
     }
-    enum stamp_verdict verdict = timeline_judge(tier, watch->stamp, &watch->doubt);
+    enum stamp_verdict verdict = divergence_judge(tier, watch->stamp, &watch->doubt);
     if (verdict == STAMP_OWN) {
         enter(tier, WATCH_CLEAR);
     } else if (verdict == STAMP_FOREIGN && watch->state == WATCH_JUDGING) {
@@ -164,12 +164,12 @@ void timeline_review(struct tier *tier)
     }
 }
 
-void timeline_note_description(struct tier *tier, const struct backup_cluster *stored,
-                               int64_t read_ms)
+void divergence_note_description(struct tier *tier, const struct backup_cluster *stored,
+                                 int64_t read_ms)
 {
     struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     ASSERT(watch->state != WATCH_CLEAR);
-    if (stored == NULL || !timeline_is_same_cluster(tier, stored)) {
+    if (stored == NULL || !divergence_is_same_cluster(tier, stored)) {
         enter(tier, WATCH_CLEAR);
         return;
     }
@@ -183,17 +183,17 @@ void timeline_note_description(struct tier *tier, const struct backup_cluster *s
     if (watch->state == WATCH_UNREAD) {
         enter(tier, WATCH_JUDGING);
     } else if (watch->state >= WATCH_QUIET && has_changed) {
-        if (timeline_judge(tier, watch->stamp, &watch->doubt) == STAMP_FOREIGN) {
+        if (divergence_judge(tier, watch->stamp, &watch->doubt) == STAMP_FOREIGN) {
             enter(tier, WATCH_SECOND_WRITER);
         }
     } else if (watch->state == WATCH_QUIET &&
                read_ms - watch->changed_ms >= ownership_permit_ms(tier)) {
         enter(tier, WATCH_CLEAR);
     }
-    timeline_review(tier);
+    divergence_review(tier);
 }
 
-void timeline_note_error(struct tier *tier, enum err error)
+void divergence_note_error(struct tier *tier, enum err error)
 {
     if ((error == ERR_IN_USE || error == ERR_STALE) &&
         backup_of(tier)->ownership.watch.state == WATCH_CLEAR) {
@@ -201,7 +201,7 @@ void timeline_note_error(struct tier *tier, enum err error)
     }
 }
 
-struct tier_failure timeline_failure(const struct tier *tier)
+struct tier_failure divergence_failure(const struct tier *tier)
 {
     const struct writer_watch *watch = &backup_of(tier)->ownership.watch;
     if (watch->state < WATCH_QUIET) {
@@ -253,11 +253,11 @@ static enum err read_batch(const struct remote_call *call, const struct backup_l
     return e;
 }
 
-enum err timeline_compare_end(const struct remote_call *call,
-                              const struct backup_location *location,
-                              const struct backup_partition *foreign,
-                              const struct backup_partition *own, bool *is_shared,
-                              struct err_text *text)
+enum err divergence_compare_end(const struct remote_call *call,
+                                const struct backup_location *location,
+                                const struct backup_partition *foreign,
+                                const struct backup_partition *own, bool *is_shared,
+                                struct err_text *text)
 {
     int64_t offset = foreign->segments.items[foreign->segments.count - 1].valid_end - 1;
     struct batch theirs = {0};
@@ -271,7 +271,7 @@ enum err timeline_compare_end(const struct remote_call *call,
     return backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
 }
 
-/* A topic that is deleted here may have been undeleted in the other history. */
+/* A topic that is deleted here may have been undeleted before the revert. */
 static bool may_be_lost(const struct image *image, const struct backup_cluster *stored,
                         const struct uuid *id, bool *needs_foreign_stamp)
 {
@@ -285,9 +285,10 @@ static bool may_be_lost(const struct image *image, const struct backup_cluster *
     return !is_deleted || listed != NULL || held_topic_exists(image, id);
 }
 
-enum err timeline_find_lost_topics(const struct remote_call *call, struct backup_location location,
-                                   const struct image *image, const struct backup_cluster *stored,
-                                   struct lost_topics *out, struct err_text *text)
+enum err divergence_find_lost_topics(const struct remote_call *call,
+                                     struct backup_location location, const struct image *image,
+                                     const struct backup_cluster *stored, struct lost_topics *out,
+                                     struct err_text *text)
 {
     LOCAL_ARENA(names);
     struct object_listing folders;
@@ -341,11 +342,11 @@ static enum stamp_verdict judge_topic(struct tier *tier, const struct backup_clu
     }
     /* An old stamp must not end the doubt about another topic. */
     bool is_ahead = topic->stamp.offset > image_offset(tier->config.image);
-    return timeline_judge(tier, topic->stamp, is_ahead ? doubt : &(struct stamp_doubt){0});
+    return divergence_judge(tier, topic->stamp, is_ahead ? doubt : &(struct stamp_doubt){0});
 }
 
-bool timeline_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
-                                  struct lost_topics *topics, struct stamp_doubt *doubt)
+bool divergence_confirm_lost_topics(struct tier *tier, const struct backup_cluster *own,
+                                    struct lost_topics *topics, struct stamp_doubt *doubt)
 {
     bool is_decided = true;
     size_t count = 0;

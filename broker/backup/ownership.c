@@ -60,8 +60,8 @@ static void note_description(struct ownership_task *task)
         return;
     }
     if (error == ERR_NONE || error == ERR_NOT_FOUND || error == ERR_CORRUPT) {
-        timeline_note_description(tier, error == ERR_NONE ? &task->description : NULL,
-                                  backup_of(tier)->ownership.read_ms);
+        divergence_note_description(tier, error == ERR_NONE ? &task->description : NULL,
+                                    backup_of(tier)->ownership.read_ms);
     } else if (error != ERR_ACCESS && error != ERR_INVALID) {
         task->error = ERR_FAIL(&task->text, error, "%s", task->description_text.text);
     }

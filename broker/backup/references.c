@@ -1,5 +1,5 @@
 /* Gathers from the committed metadata what still needs a topic's objects: the settings of its
- * history, an operator's purge, and the restored topics that borrow them. */
+ * backup history, an operator's purge, and the restored topics that borrow them. */
 #include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
 
@@ -17,9 +17,9 @@ int64_t references_backup_history_ms(const struct tier *tier, const struct image
         settings_has_value(values, name) ? settings_long(values, name) : -1);
 }
 
-/* A line that is only missing from this broker's file must not shorten the history. */
+/* A line that is only missing from this broker's file must not shorten the backup history. */
 static void keep_file_history(const struct tiered_partition *partition,
-                              struct history_policy *policy)
+                              struct backup_history_policy *policy)
 {
     const struct tier *tier = partition->tier;
     const char *name = "remote.backup.history.ms";
@@ -48,7 +48,8 @@ struct retention_limits references_retention_limits(const struct tiered_partitio
         .is_uncompacted = !config->compacted};
 }
 
-struct history_policy references_history_policy(const struct tiered_partition *partition)
+struct backup_history_policy
+references_backup_history_policy(const struct tiered_partition *partition)
 {
     const struct tier *tier = partition->tier;
     const struct image *image = tier->config.image;
@@ -59,7 +60,7 @@ struct history_policy references_history_policy(const struct tiered_partition *p
         (void)stored_row_read(stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(id)), &arena,
                               &purge);
     }
-    struct history_policy policy = {
+    struct backup_history_policy policy = {
         .history_ms = references_backup_history_ms(
             tier, image_configs(image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition))),
         .limits = references_retention_limits(partition),

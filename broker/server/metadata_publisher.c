@@ -390,7 +390,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     p->base_offset = committed->base_offset;
     p->last_offset = committed->last_offset;
     p->reader.in = wire_in_of(p->batches, committed->size_bytes);
-    timeline_note_batches(broker->tier, p->batches, committed->size_bytes);
+    divergence_note_batches(broker->tier, p->batches, committed->size_bytes);
     run_slice(&p->resume);
 }
 

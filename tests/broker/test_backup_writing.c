@@ -810,10 +810,10 @@ static void a_file_without_the_history_does_not_shorten_it(void **state UNUSED)
     brokers_produce(t, "t", 1);
     brokers_run(t, TARGET_MS);
     assert_int_equal(described()->file_history_ms, TWO_WEEKS_MS);
-    assert_int_equal(references_history_policy(leader()->remote).history_ms, TWO_WEEKS_MS);
+    assert_int_equal(references_backup_history_policy(leader()->remote).history_ms, TWO_WEEKS_MS);
     configure("remote.backup.history.ms", "1");
     brokers_run(t, 1000);
-    assert_int_equal(references_history_policy(leader()->remote).setting.configured_ms, 1);
+    assert_int_equal(references_backup_history_policy(leader()->remote).setting.configured_ms, 1);
 }
 
 static void retention_waits_for_the_upload_until_the_target_is_missed(void **state UNUSED)
@@ -1327,7 +1327,7 @@ static void a_lower_history_applies_once_the_former_has_passed(void **state UNUS
     assert_int_equal(described_cluster()->former_history_ms, 40000 + TARGET_MS);
     brokers_run(t, 25000);
     assert_int_equal(tiered_object_count(t), 0);
-    assert_int_equal(references_history_policy(leader()->remote).history_ms, 0);
+    assert_int_equal(references_backup_history_policy(leader()->remote).history_ms, 0);
 }
 
 static void a_deletion_keeps_the_former_history(void **state UNUSED)
@@ -1365,7 +1365,7 @@ static void a_purge_ends_the_former_history(void **state UNUSED)
     purge_backup_before(INT64_MAX);
     brokers_run(t, 2 * TARGET_MS);
     assert_int_equal(tiered_object_count(t), 0);
-    assert_int_equal(references_history_policy(leader()->remote).history_ms, 0);
+    assert_int_equal(references_backup_history_policy(leader()->remote).history_ms, 0);
     struct uuid id = leader()->key.topic_id;
     brokers_delete_topic(t, "t");
     brokers_run(t, TARGET_MS);

@@ -193,7 +193,7 @@ static void a_newer_topic_keeps_its_backup_until_it_is_purged(void **state UNUSE
 {
     for (int count = ONE_BROKER; count <= THREE_BROKERS; count += 2) {
         start_cluster(1, count);
-        if (count == THREE_BROKERS) { /* Otherwise the two histories share no topic. */
+        if (count == THREE_BROKERS) { /* Otherwise the two branches share no topic. */
             create_topic("old", 3);
         }
         take_snapshots();
@@ -281,7 +281,7 @@ static void a_failed_read_does_not_skip_the_watch(void **state UNUSED)
     assert_non_null(tier_status(tier_of(1)).store.message);
 }
 
-/* The lost history has used higher leader epochs, or the ones that this one uses again. */
+/* The lost branch has used higher leader epochs, or the ones that this one uses again. */
 static void the_backup_goes_on_and_keeps_the_lost_records(void **state UNUSED)
 {
     for (int variant = 0; variant < 6; variant++) {
@@ -303,7 +303,7 @@ static void the_backup_goes_on_and_keeps_the_lost_records(void **state UNUSED)
         restart(1);
         assert_no_failure();
         assert_int_equal(described("t")->end_offset, start + 20);
-        assert_int_equal(described("t")->timeline, 1);
+        assert_int_equal(described("t")->branch, 1);
         const struct backup_partition_archive *loss = find_loss("t");
         assert_int_equal(loss != NULL ? loss->end_offset : -1, 10);
         assert_unchanged(segments);
@@ -330,7 +330,7 @@ static void records_that_were_uploaded_after_the_snapshot_are_no_loss(void **sta
     revert();
     brokers_run(t, RESUME_MS);
     assert_no_failure();
-    assert_int_equal(described("t")->timeline, 1);
+    assert_int_equal(described("t")->branch, 1);
     assert_int_equal(described("t")->end_offset, 7);
     assert_null(find_loss("t"));
 }
@@ -384,13 +384,13 @@ static void compaction_is_no_loss_and_hides_none(void **state UNUSED)
         tiered_set_outage(t, false);
         brokers_run(t, 2 * RESUME_MS);
         assert_no_failure();
-        assert_int_equal(described("t")->timeline, 1);
+        assert_int_equal(described("t")->branch, 1);
         assert_int_equal(find_loss("t") != NULL, is_lost);
         end_cluster(NULL);
     }
 }
 
-/* The two histories share no segment, so only the batches can show that nothing is lost. */
+/* The two branches share no segment, so only the batches can show that nothing is lost. */
 static void compaction_waits_for_the_comparison(void **state UNUSED)
 {
     start_cluster(1, ONE_BROKER);
@@ -411,7 +411,7 @@ static void compaction_waits_for_the_comparison(void **state UNUSED)
     brokers_run(t, RESUME_MS);
     tiered_set_outage(t, false);
     brokers_run(t, RESUME_MS);
-    assert_int_equal(described("t")->timeline, 1);
+    assert_int_equal(described("t")->branch, 1);
     assert_null(find_loss("t"));
     assert_int_equal(log_mapped_offset(log), 2);
 }
@@ -570,7 +570,7 @@ static void restarts_and_deletions_are_no_other_history(void **state UNUSED)
     tiered_set_outage(t, false);
     brokers_run(t, 2 * RESUME_MS);
     assert_no_failure();
-    assert_int_equal(described("t")->timeline, 0);
+    assert_int_equal(described("t")->branch, 0);
     assert_false(remote_data_is_kept(image(), &id));
     assert_int_equal(find_objects(UUID_TEXT(&id)).count, 0);
 }
@@ -616,7 +616,7 @@ static void an_older_history_erases_no_point(void **state UNUSED)
     brokers_run(t, SETTLE_MS);
     revert();
     brokers_run(t, RESUME_MS);
-    assert_int_equal(described("t")->timeline, 1);
+    assert_int_equal(described("t")->branch, 1);
     assert_unchanged(segments);
 }
 
@@ -654,7 +654,7 @@ static void a_loss_is_reported_without_a_stamp_or_an_epoch(void **state UNUSED)
     assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &(int64_t){6}), KAFKA_NONE);
     tiered_set_outage(t, false);
     brokers_run(t, RESUME_MS);
-    assert_int_equal(described("t")->timeline, 0);
+    assert_int_equal(described("t")->branch, 0);
     assert_non_null(find_loss("t"));
 }
 

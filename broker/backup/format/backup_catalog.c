@@ -432,10 +432,10 @@ static enum err fill_checkpoint(struct catalog_page *page, int32_t index UNUSED,
                                 struct wire_value entry)
 {
     const struct describe_backup_request *request = page->request;
-    struct checkpoint_search search = {.max_id = INT64_MAX,
-                                       .at_ms = request->at_ms,
-                                       .cuts = request->cuts.items,
-                                       .cut_count = request->cuts.count};
+    struct backup_checkpoint_search search = {.max_id = INT64_MAX,
+                                              .at_ms = request->at_ms,
+                                              .cuts = request->cuts.items,
+                                              .cut_count = request->cuts.count};
     RETURN_IF_ERROR(backup_find_checkpoint(page->call, &page->location, &page->cluster, &search,
                                            &page->entry_arena, &page->text));
     *(struct describe_backup_response_checkpoint *)entry.at =

@@ -45,7 +45,7 @@ static enum err find_size(struct segment_lookup *lookup, int64_t *size)
         *(char *)mempcpy(lookup->folder, lookup->key, length) = '\0';
         object_listing_free(&lookup->listing);
         if (length > 0) {
-            /* A name begins with the segment's offset. The earlier ones belong to the history. */
+            /* A name begins with the segment's offset. Earlier ones belong to older points. */
             LOCAL_ARENA(arena);
             const char *name = lookup->key + length;
             const char *offset = arena_printf(&arena, "%.*s", (int)strcspn(name, "-"), name);

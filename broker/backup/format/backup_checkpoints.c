@@ -171,12 +171,14 @@ static bool cut_reaches(const backup_cut *cut, const struct backup_cluster *clus
     return range->end_offset == 0 || (range->end_offset <= cut->stable_offset && !may_diverge);
 }
 
-static bool is_candidate(const struct checkpoint_search *search, int64_t id, int64_t changed_ms)
+static bool is_candidate(const struct backup_checkpoint_search *search, int64_t id,
+                         int64_t changed_ms)
 {
     return id <= search->max_id && (search->at_ms <= 0 || changed_ms <= search->at_ms);
 }
 
-static bool check_cuts(struct checkpoint_search *search, const struct backup_cluster *cluster)
+static bool check_cuts(struct backup_checkpoint_search *search,
+                       const struct backup_cluster *cluster)
 {
     FOR_EACH(cut, search->cuts, search->cut_count) {
         if (!cut_reaches(cut, cluster)) {
@@ -191,7 +193,7 @@ static bool check_cuts(struct checkpoint_search *search, const struct backup_clu
 static enum err try_checkpoint(const struct remote_call *call,
                                const struct backup_location *location,
                                struct backup_checkpoint checkpoint,
-                               struct checkpoint_search *search, struct arena *arena,
+                               struct backup_checkpoint_search *search, struct arena *arena,
                                struct err_text *text)
 {
     LOCAL_ARENA(scratch);
@@ -215,7 +217,7 @@ static enum err try_checkpoint(const struct remote_call *call,
 }
 
 struct wire_str backup_checkpoint_omission(const struct backup_cluster *newest,
-                                           const struct checkpoint_search *search,
+                                           const struct backup_checkpoint_search *search,
                                            struct arena *arena)
 {
     const char *omission = wire_str_dup(arena, newest->omission);
@@ -229,7 +231,7 @@ struct wire_str backup_checkpoint_omission(const struct backup_cluster *newest,
 enum err backup_find_checkpoint(const struct remote_call *call,
                                 const struct backup_location *location,
                                 const struct backup_cluster *newest,
-                                struct checkpoint_search *search, struct arena *arena,
+                                struct backup_checkpoint_search *search, struct arena *arena,
                                 struct err_text *text)
 {
     if (newest->time_ms > 0 && is_candidate(search, newest->checkpoint_id, newest->changed_ms) &&
@@ -257,7 +259,7 @@ enum err backup_rewind_cluster(const struct remote_call *call,
                                struct backup_cluster *cluster, struct arena *arena,
                                struct err_text *text)
 {
-    struct checkpoint_search search = {.max_id = INT64_MAX, .at_ms = at_ms};
+    struct backup_checkpoint_search search = {.max_id = INT64_MAX, .at_ms = at_ms};
     struct backup_cluster *past = &search.found;
     if (at_ms <= 0) {
         return ERR_NONE;

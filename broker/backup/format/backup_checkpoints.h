@@ -48,7 +48,7 @@ int backup_compare_ranges(const void *left, const void *right);
 const struct backup_cluster_range *backup_find_range(const struct backup_cluster *cluster,
                                                      struct uuid topic_id, int32_t partition);
 
-struct checkpoint_search {
+struct backup_checkpoint_search {
     /* In: the conditions. */
     int64_t max_id;
     int64_t at_ms;          /* 0 for any time. */
@@ -65,11 +65,11 @@ struct checkpoint_search {
 enum err backup_find_checkpoint(const struct remote_call *call,
                                 const struct backup_location *location,
                                 const struct backup_cluster *newest,
-                                struct checkpoint_search *search, struct arena *arena,
+                                struct backup_checkpoint_search *search, struct arena *arena,
                                 struct err_text *text);
 /* Returns why the groups' offsets are incomplete or older than they could be, or "". */
 struct wire_str backup_checkpoint_omission(const struct backup_cluster *newest,
-                                           const struct checkpoint_search *search,
+                                           const struct backup_checkpoint_search *search,
                                            struct arena *arena);
 /* Gives the newest description the content and the time of the last one at or before `at_ms`, if
  * that is positive and there is one. It keeps its own set of topics and partitions, its ACLs and

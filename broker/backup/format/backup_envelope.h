@@ -2,7 +2,7 @@
  * Jobs only.
  *
  * A missing or wrong key pair is ERR_INVALID. Callers tolerate ERR_ACCESS from a store that denies
- * listings, and replace an object after ERR_CORRUPT, so either could destroy an intact history. */
+ * listings, and replace an object after ERR_CORRUPT, so either could destroy an intact backup. */
 #pragma once
 
 #include "broker/tier/format/remote_objects.h"

@@ -21,10 +21,10 @@ enum {
 
 DEFINE_ORDER(by_segment_id, struct backup_partition_reference, memcmp(&a->id, &b->id, sizeof a->id))
 
-struct history_segments backup_history_segments(const struct backup_partition *description,
-                                                struct arena *arena)
+struct needed_segments backup_history_segments(const struct backup_partition *description,
+                                               struct arena *arena)
 {
-    struct history_segments all = {0};
+    struct needed_segments all = {0};
     ITEMS_RESERVE(arena, all, description->segments.count + description->archived_segments.count);
     FOR_EACH_ITEM(segment, description->segments) {
         all.items[all.count++] = (struct backup_partition_reference){
@@ -44,7 +44,7 @@ struct history_segments backup_history_segments(const struct backup_partition *d
     return all;
 }
 
-const struct backup_partition_reference *backup_history_find(struct history_segments segments,
+const struct backup_partition_reference *backup_history_find(struct needed_segments segments,
                                                              const struct uuid *id)
 {
     struct backup_partition_reference key = {.id = *id};
@@ -52,7 +52,7 @@ const struct backup_partition_reference *backup_history_find(struct history_segm
 }
 
 void backup_history_keep_unread(struct backup_partition *description,
-                                struct history_segments segments, struct arena *arena)
+                                struct needed_segments segments, struct arena *arena)
 {
     __typeof__(description->archived_segments) all = {0};
     ITEMS_RESERVE(arena, all, description->archived_segments.count + segments.count);
@@ -190,19 +190,20 @@ void backup_history_prepend(struct backup_partition *to, const struct backup_par
     to->segments = all;
 }
 
-static bool is_purged(const struct history_policy *policy, int64_t metadata_offset, int64_t time_ms)
+static bool is_purged(const struct backup_history_policy *policy, int64_t metadata_offset,
+                      int64_t time_ms)
 {
     return (metadata_offset < policy->purge_offset && time_ms < policy->purge_before_ms) ||
            ARRAY_ANY(purge, policy->earlier_purges, BACKUP_EARLIER_PURGES_MAX,
                      metadata_offset < purge->metadata_offset && time_ms < purge->before_ms);
 }
 
-struct history_setting backup_history_next_setting(struct history_setting old,
-                                                   int64_t configured_ms, int64_t expiry_ms,
-                                                   int64_t start_ms)
+struct backup_history_setting backup_history_next_setting(struct backup_history_setting old,
+                                                          int64_t configured_ms, int64_t expiry_ms,
+                                                          int64_t start_ms)
 {
-    struct history_setting next =
-        old.former_until_ms > expiry_ms ? old : (struct history_setting){0};
+    struct backup_history_setting next =
+        old.former_until_ms > expiry_ms ? old : (struct backup_history_setting){0};
     if (old.configured_ms > configured_ms) {
         next.former_ms = MAX(next.former_ms, old.configured_ms);
         next.former_until_ms =
@@ -214,23 +215,23 @@ struct history_setting backup_history_next_setting(struct history_setting old,
 }
 
 void backup_history_delay_reduction(const struct backup_partition *description,
-                                    struct history_policy *policy)
+                                    struct backup_history_policy *policy)
 {
     bool has_points = (description->has_target || description->points.count > 0 ||
                        description->archives.count > 0) &&
                       !is_purged(policy, description->metadata_offset, policy->replaced_ms);
     policy->setting = backup_history_next_setting(
-        has_points ? HISTORY_SETTING_OF(description) : (struct history_setting){0},
+        has_points ? BACKUP_HISTORY_SETTING_OF(description) : (struct backup_history_setting){0},
         policy->history_ms, policy->expiry_ms, policy->replaced_ms);
     policy->history_ms = MAX(policy->history_ms, policy->setting.former_ms);
 }
 
-static bool is_past_history(const struct history_policy *policy, int64_t replaced_ms)
+static bool is_past_history(const struct backup_history_policy *policy, int64_t replaced_ms)
 {
     return policy->history_ms == 0 || replaced_ms <= policy->expiry_ms - policy->history_ms;
 }
 
-static bool keeps_point(const struct history_policy *policy,
+static bool keeps_point(const struct backup_history_policy *policy,
                         const struct backup_partition_point *point)
 {
     return policy->is_being_restored ||
@@ -238,7 +239,7 @@ static bool keeps_point(const struct history_policy *policy,
              is_past_history(policy, point->replaced_ms));
 }
 
-static bool keeps_archive(const struct history_policy *policy,
+static bool keeps_archive(const struct backup_history_policy *policy,
                           const struct backup_partition_archive *archive)
 {
     return policy->is_being_restored ||
@@ -246,7 +247,7 @@ static bool keeps_archive(const struct history_policy *policy,
             (archive->precedes_loss || !is_past_history(policy, archive->serves_until_ms)));
 }
 
-static bool keeps_unread(const struct history_policy *policy,
+static bool keeps_unread(const struct backup_history_policy *policy,
                          const struct backup_partition *description)
 {
     struct backup_partition_archive unread = {.precedes_loss =
@@ -258,10 +259,10 @@ static bool keeps_unread(const struct history_policy *policy,
 }
 
 /* A purge is ordered by metadata offsets, so only those from now on may cover the points. */
-void backup_history_switch_timeline(struct backup_partition *description, int32_t leader_epoch,
-                                    int64_t metadata_offset)
+void backup_history_start_branch(struct backup_partition *description, int32_t leader_epoch,
+                                 int64_t metadata_offset)
 {
-    description->timeline++;
+    description->branch++;
     description->first_epoch = MIN(description->first_epoch, leader_epoch);
     description->metadata_offset = metadata_offset;
     FOR_EACH_MUTABLE(point, description->points.items, description->points.count) {
@@ -313,7 +314,7 @@ static bool advance_limits(const struct backup_partition *old, struct retention_
 }
 
 bool backup_history_is_due(const struct backup_partition *description,
-                           const struct history_policy *policy)
+                           const struct backup_history_policy *policy)
 {
     if (description->history_ms != policy->setting.configured_ms) {
         return true;
@@ -324,7 +325,7 @@ bool backup_history_is_due(const struct backup_partition *description,
         return true;
     }
     /* An idle partition gives up its points in a few steps, and only if they keep records. */
-    struct history_policy late = *policy;
+    struct backup_history_policy late = *policy;
     late.expiry_ms = lowest_start(description) < description->log_start_offset
                          ? policy->expiry_ms - policy->history_ms / GENERATIONS_PER_HISTORY
                          : 0;
@@ -377,7 +378,7 @@ static bool is_borrowed_segment(const struct backup_partition_segment *segment)
 }
 
 static bool is_generation_full(const struct backup_partition *old,
-                               const struct history_policy *policy)
+                               const struct backup_history_policy *policy)
 {
     int32_t count = old->points.count;
     if (count < GENERATION_POINTS_MIN) {
@@ -394,7 +395,7 @@ static bool is_generation_full(const struct backup_partition *old,
 /* Any copy of uncompacted records can take the place of another, as after a repair. */
 static enum backup_archive_cause find_archive_cause(const struct backup_partition *old,
                                                     bool has_loss,
-                                                    const struct history_policy *policy,
+                                                    const struct backup_history_policy *policy,
                                                     const struct backup_partition *next)
 {
     if (has_loss || !has_all_offsets(old, next)) {
@@ -412,7 +413,8 @@ static enum backup_archive_cause find_archive_cause(const struct backup_partitio
 }
 
 /* Only the oldest points go, because a point takes its configs from the next one. */
-static void drop_points(struct backup_partition *description, const struct history_policy *policy)
+static void drop_points(struct backup_partition *description,
+                        const struct backup_history_policy *policy)
 {
     while (description->points.count > 0 && !keeps_point(policy, description->points.items)) {
         description->points.items++;
@@ -421,8 +423,8 @@ static void drop_points(struct backup_partition *description, const struct histo
 }
 
 static void continue_generation(const struct backup_partition *old,
-                                const struct history_policy *policy, struct backup_partition *next,
-                                struct arena *arena)
+                                const struct backup_history_policy *policy,
+                                struct backup_partition *next, struct arena *arena)
 {
     struct backup_partition_point replaced = backup_history_point(old, old->points.count);
     bool keeps_configs = has_same_configs(old, next);
@@ -452,7 +454,7 @@ static void continue_generation(const struct backup_partition *old,
 /* Returns the archive of `old`, or NULL if none of its points is to be kept. */
 static struct backup_partition *end_generation(const struct backup_partition *old, bool has_loss,
                                                enum backup_archive_cause cause,
-                                               const struct history_policy *policy,
+                                               const struct backup_history_policy *policy,
                                                struct backup_partition *next, struct arena *arena)
 {
     struct backup_partition *archive = arena_dup(arena, old, sizeof *old);
@@ -483,7 +485,7 @@ static struct backup_partition *end_generation(const struct backup_partition *ol
  * and if a restore would then go back at most twice as far as it was asked to. */
 static bool may_thin(const struct backup_partition_archive *previous,
                      const struct backup_partition_archive *archive, int64_t next_start,
-                     const struct history_policy *policy)
+                     const struct backup_history_policy *policy)
 {
     int64_t gap_ms = archive->serves_until_ms - previous->replaced_ms;
     return archive->cause == ARCHIVE_COMPACTED_AGAIN && !policy->is_being_restored &&
@@ -495,7 +497,7 @@ static bool may_thin(const struct backup_partition_archive *previous,
            gap_ms <= policy->history_ms / GAPS_PER_HISTORY;
 }
 
-static void thin_archives(struct backup_partition *next, const struct history_policy *policy)
+static void thin_archives(struct backup_partition *next, const struct backup_history_policy *policy)
 {
     struct backup_partition_archive *all = next->archives.items;
     for (int32_t i = next->archives.count - 1; i > 0; i--) {
@@ -523,9 +525,9 @@ static void add_if_archived(struct backup_partition *next,
 static void update_references(const struct backup_partition *old, struct backup_partition *next,
                               struct arena *arena)
 {
-    struct history_segments before =
+    struct needed_segments before =
         backup_history_segments(&(struct backup_partition){.segments = old->segments}, arena);
-    struct history_segments after = backup_history_segments(next, arena);
+    struct needed_segments after = backup_history_segments(next, arena);
     FOR_EACH_MUTABLE(segment, next->segments.items, next->segments.count) {
         const struct backup_partition_reference *known = backup_history_find(before, &segment->id);
         segment->first_generation = known != NULL ? known->first_generation : next->generation;
@@ -545,7 +547,7 @@ static void update_references(const struct backup_partition *old, struct backup_
 }
 
 struct backup_partition *backup_history_advance(const struct backup_partition *old, bool has_loss,
-                                                const struct history_policy *policy,
+                                                const struct backup_history_policy *policy,
                                                 struct backup_partition *next, struct arena *arena)
 {
     ASSERT(next->points.count == 0 && next->archives.count == 0);
@@ -553,7 +555,7 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
     struct backup_partition *archive = NULL;
     next->generation = old->generation;
     next->first_epoch = old->first_epoch;
-    next->timeline = old->timeline;
+    next->branch = old->branch;
     next->history_ms = policy->setting.configured_ms;
     next->former_history_ms = policy->setting.former_ms;
     next->former_until_ms = policy->setting.former_until_ms;

@@ -1,6 +1,6 @@
-/* Decides which restore points a partition's description keeps. These functions do no I/O, and may
- * run on any thread. schema/backup_description.msg explains the fields, and README.md the objects.
- * Times are Unix times. */
+/* Decides which restore points a partition's backup history keeps. These functions do no I/O, and
+ * may run on any thread. schema/backup_description.msg explains the fields, and README.md the
+ * objects. Times are Unix times. */
 #pragma once
 
 #include "common/wire/backup.h"
@@ -12,21 +12,21 @@ enum { BACKUP_UNREAD_GENERATION = -1 };
 
 /* A lower remote.backup.history.ms takes effect once the former value has passed. The descriptions
  * store this struct, so the rule also holds for a cluster that has lost its newer settings. */
-struct history_setting {
+struct backup_history_setting {
     int64_t configured_ms;
     int64_t former_ms; /* 0 if no former value applies. */
     int64_t former_until_ms;
 };
 
-#define HISTORY_SETTING_OF(description)                                                            \
-    ((struct history_setting){(description)->history_ms, (description)->former_history_ms,         \
-                              (description)->former_until_ms})
+#define BACKUP_HISTORY_SETTING_OF(description)                                                     \
+    ((struct backup_history_setting){(description)->history_ms, (description)->former_history_ms,  \
+                                     (description)->former_until_ms})
 
 /* Returns the successor of `old`, which may have any values. See env_expiry_ms() and
  * env_retention_start_ms() for the two times. */
-struct history_setting backup_history_next_setting(struct history_setting old,
-                                                   int64_t configured_ms, int64_t expiry_ms,
-                                                   int64_t start_ms);
+struct backup_history_setting backup_history_next_setting(struct backup_history_setting old,
+                                                          int64_t configured_ms, int64_t expiry_ms,
+                                                          int64_t start_ms);
 
 /* What a log's settings keep. INT64_MAX stands for no limit. */
 struct retention_limits {
@@ -40,9 +40,9 @@ enum stricter_cleanup { STRICTER_RETENTION = 1, STRICTER_COMPACTION = 2 };
 /* Returns the bits of enum stricter_cleanup by which `limits` keep less than `other`. */
 int8_t backup_history_compare_limits(struct retention_limits limits, struct retention_limits other);
 
-struct history_policy {
+struct backup_history_policy {
     struct retention_limits limits;
-    struct history_setting setting;
+    struct backup_history_setting setting;
     int64_t history_ms;  /* The remote.backup.history.ms that is in effect. */
     int64_t expiry_ms;   /* See env_expiry_ms(). */
     int64_t replaced_ms; /* See env_retention_start_ms(). */
@@ -58,7 +58,7 @@ struct history_policy {
 /* Sets policy->setting from the configured policy->history_ms, and raises that to a former value
  * which still applies to `description`. A purge of all points ends such a value. */
 void backup_history_delay_reduction(const struct backup_partition *description,
-                                    struct history_policy *policy);
+                                    struct backup_history_policy *policy);
 
 /* Gives `next`, which has only a new newest point, the history of its predecessor `old`. That has a
  * partition count of 0 if the store had no description. `has_loss` says that the log lacks records
@@ -67,13 +67,13 @@ void backup_history_delay_reduction(const struct backup_partition *description,
  * Returns NULL, or a new archive that must be stored before `next`. Its only entry in `archives`
  * describes itself. Both results point into `old` and `arena`. */
 struct backup_partition *backup_history_advance(const struct backup_partition *old, bool has_loss,
-                                                const struct history_policy *policy,
+                                                const struct backup_history_policy *policy,
                                                 struct backup_partition *next, struct arena *arena);
 
-/* Prepares a description from another history of the metadata to be continued in the next timeline,
+/* Prepares a description from a diverged cluster to be continued in the next branch,
  * by a leader of `leader_epoch` whose image ends at `metadata_offset`. */
-void backup_history_switch_timeline(struct backup_partition *description, int32_t leader_epoch,
-                                    int64_t metadata_offset);
+void backup_history_start_branch(struct backup_partition *description, int32_t leader_epoch,
+                                 int64_t metadata_offset);
 
 /* Notes in such a description whether the log's `limits` are stricter than those of its writer.
  * Unless they are raised, the first records that they remove count as a loss. */
@@ -82,7 +82,7 @@ void backup_history_revert_limits(struct backup_partition *description,
 
 /* Returns true if the description should be written again without a new point. */
 bool backup_history_is_due(const struct backup_partition *description,
-                           const struct history_policy *policy);
+                           const struct backup_history_policy *policy);
 
 /* Returns the point at `index`, from 0 for the oldest to description->points.count for the newest.
  */
@@ -100,17 +100,17 @@ void backup_history_prepend(struct backup_partition *to, const struct backup_par
                             int64_t from_offset, struct arena *arena);
 
 /* Segments, sorted by id and without duplicates. */
-struct history_segments {
+struct needed_segments {
     struct backup_partition_reference *items;
     int32_t count;
 };
 
 /* Returns the segments that the description's points and archives need, in `arena`. */
-struct history_segments backup_history_segments(const struct backup_partition *description,
-                                                struct arena *arena);
+struct needed_segments backup_history_segments(const struct backup_partition *description,
+                                               struct arena *arena);
 /* Returns NULL if there is no segment with this id. */
-const struct backup_partition_reference *backup_history_find(struct history_segments segments,
+const struct backup_partition_reference *backup_history_find(struct needed_segments segments,
                                                              const struct uuid *id);
 /* Makes the description keep these segments as those of BACKUP_UNREAD_GENERATION. */
 void backup_history_keep_unread(struct backup_partition *description,
-                                struct history_segments segments, struct arena *arena);
+                                struct needed_segments segments, struct arena *arena);

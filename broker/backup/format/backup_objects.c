@@ -22,7 +22,7 @@ enum {
     EPOCH_DIGITS = 19,
     SLOT_DIGITS = 9,
     WRITER_EPOCH_BITS = 44,
-    TIMELINE_MAX = (1 << (63 - WRITER_EPOCH_BITS)) - 1,
+    BRANCH_MAX = (1 << (63 - WRITER_EPOCH_BITS)) - 1,
     VERSIONS_READ_MAX = 16,
     LISTING_ATTEMPTS = 3
 };
@@ -67,13 +67,13 @@ int64_t backup_version_epoch(const char *name)
     return parse_version(name, &version) ? version.epoch : -1;
 }
 
-int64_t backup_timeline_epoch(int32_t timeline, int64_t writer_epoch)
+int64_t backup_branch_epoch(int32_t branch, int64_t writer_epoch)
 {
-    ASSERT(timeline >= 0 && writer_epoch >= 0);
-    return (int64_t)MIN(timeline, TIMELINE_MAX) << WRITER_EPOCH_BITS | writer_epoch;
+    ASSERT(branch >= 0 && writer_epoch >= 0);
+    return (int64_t)MIN(branch, BRANCH_MAX) << WRITER_EPOCH_BITS | writer_epoch;
 }
 
-int32_t backup_last_timeline(const struct backup_names *names)
+int32_t backup_last_branch(const struct backup_names *names)
 {
     int64_t epoch = 0;
     FOR_EACH_ITEM(name, *names) {

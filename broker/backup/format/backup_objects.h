@@ -31,15 +31,15 @@ enum backup_level { BACKUP_OF_PREFIX, BACKUP_OF_CLUSTER, BACKUP_OF_TOPIC, BACKUP
 char *backup_folder(const struct backup_location *location, enum backup_level level,
                     struct arena *arena);
 
-/* Reverted metadata uses leader epochs and offsets again. As in PostgreSQL, each such history gets
- * the next timeline. Returns the epoch of a writer's versions, which sort after those of all
- * earlier timelines. */
-int64_t backup_timeline_epoch(int32_t timeline, int64_t writer_epoch);
+/* Reverted metadata uses leader epochs and offsets again. The backup therefore continues in
+ * its next branch. Returns the epoch of a writer's versions, which sort after those of all
+ * earlier branches. */
+int64_t backup_branch_epoch(int32_t branch, int64_t writer_epoch);
 
 /* The state that a writer keeps between its puts of one description, also failed ones. A new
  * writer sets `epoch` and `writer_id`, and zeroes the rest. */
 struct backup_cursor {
-    /* Above that of any other broker which wrote the description before: backup_timeline_epoch() of
+    /* Above that of any other broker which wrote the description before: backup_branch_epoch() of
      * the leader epoch, or of the metadata offset at which this broker became the writer. */
     int64_t epoch;
     int64_t writer_id; /* Tells the cursors of one epoch apart. 0 skips the check for ERR_STALE. */
@@ -93,8 +93,8 @@ struct backup_names {
     int32_t count;
 };
 
-/* Returns the highest timeline of the versions among `names`, or 0. Does not block. */
-int32_t backup_last_timeline(const struct backup_names *names);
+/* Returns the highest branch of the versions among `names`, or 0. Does not block. */
+int32_t backup_last_branch(const struct backup_names *names);
 
 /* Like backup_read(), but also sets `names` to those in the folder, even without a version. */
 enum err backup_read_and_list(const struct remote_call *call,
@@ -121,7 +121,7 @@ enum err backup_read_archive(const struct remote_call *call, const struct backup
                              struct wire_str name, struct backup_partition *archive,
                              struct arena *arena, struct err_text *text);
 /* Deletes the archives that `stored`, which has just replaced `old`, no longer names. With `lists`,
- * also those that interrupted writers of the same history have left, unless listing is denied. */
+ * also those that interrupted writers of the same branch have left, unless listing is denied. */
 enum err backup_delete_archives(const struct remote_call *call,
                                 const struct backup_location *location,
                                 const struct backup_partition *old,

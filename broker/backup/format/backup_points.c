@@ -88,7 +88,7 @@ static bool is_unread_object(const struct backup_partition *history, const char 
     int64_t first_epoch = MAX(history->first_epoch, 0);
     if (epoch < 0 && history->unread_since_ms > 0) {
         epoch = backup_version_epoch(name);
-        first_epoch = backup_timeline_epoch(history->timeline, first_epoch);
+        first_epoch = backup_branch_epoch(history->branch, first_epoch);
     }
     return epoch >= 0 && (history->partition_count == 0 || epoch < first_epoch) &&
            !backup_names_archive(history, name);
@@ -151,7 +151,7 @@ enum err backup_read_history(const struct remote_call *call, const struct backup
     } else {
         RETURN_IF_ERROR(e);
     }
-    history->timeline = backup_last_timeline(&names);
+    history->branch = backup_last_branch(&names);
     RETURN_IF_ERROR(adopt_unread_objects(&reader, &names, history));
     if (e == ERR_NOT_FOUND && history->archives.count > 0) {
         report_object(&reader, BACKUP_MISSING, wire_str(""));
@@ -390,7 +390,7 @@ static void sum_history(const struct backup_partition *history,
                         struct describe_backup_response_partition *entry)
 {
     LOCAL_ARENA(arena);
-    struct history_segments segments = backup_history_segments(history, &arena);
+    struct needed_segments segments = backup_history_segments(history, &arena);
     entry->stored_bytes = ARRAY_SUM(int64_t, s, segments.items, segments.count, s->size_bytes);
     entry->point_count = history->points.count + (history->partition_count > 0);
     entry->oldest_point_ms = history->archives.count > 0 ? history->archives.items[0].first_ms

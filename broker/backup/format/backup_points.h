@@ -22,7 +22,7 @@ enum err backup_read_point(const struct remote_call *call, const struct backup_l
                            struct err_text *text);
 
 /* The two steps of that function. The first is like backup_read(), but also adds to `archives` what
- * the store had before the description's history began. If only archives are left, it adds a
+ * the store had before the description's backup history began. If only archives are left, it adds a
  * problem, and the description has a partition count of 0. */
 enum err backup_read_history(const struct remote_call *call, const struct backup_location *location,
                              struct backup_partition *history, struct backup_problems *problems,
@@ -38,8 +38,8 @@ enum err backup_select_point(const struct remote_call *call, const struct backup
 void backup_suggest_point(const struct remote_call *call, const struct backup_location *location,
                           int64_t at_ms, struct backup_problems *problems, struct arena *arena);
 
-/* Sets the entry's totals of the history. With `lists_points`, also reads the archives and sets
- * entry->points, from the oldest on. An unusable archive adds a problem. */
+/* Sets the entry's totals of the backup history. With `lists_points`, also reads the archives and
+ * sets entry->points, from the oldest on. An unusable archive adds a problem. */
 enum err backup_list_points(const struct remote_call *call, const struct backup_location *location,
                             const struct backup_partition *history, bool lists_points,
                             struct describe_backup_response_partition *entry,

@@ -2,7 +2,7 @@
  * every segment's objects.
  *
  * Failure modes: a direct request confirms that an object is missing. To limit those requests, an
- * object of the history is skipped once a later point is known to be affected. */
+ * object of the backup history is skipped once a later point is known to be affected. */
 #include "broker/backup/format/backup_scrub.h"
 
 #include "broker/backup/format/backup_check.h"

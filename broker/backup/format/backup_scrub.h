@@ -18,7 +18,7 @@ struct backup_scrub {
     struct backup_location location;
     const char *topic;
     const struct backup_partition *written;
-    struct history_segments needed; /* By `written`. */
+    struct needed_segments needed; /* By `written`. */
     struct {
         struct scrub_segment *items;
         size_t count;

@@ -1,12 +1,12 @@
 /* Decides where the groups resume in a restored topic.
  *
- * Happy path: a group resumes at its offset in the restore's checkpoint. A group that committed
- * its first offset later resumes where the log then started, because auto.offset.reset could skip
- * records.
+ * Happy path: a group resumes at its offset in the restore's backup checkpoint. A group that
+ * committed its first offset later resumes where the log then started, because auto.offset.reset
+ * could skip records.
  *
  * Failure modes: if a running source has deleted the checkpoint, the next older one is used. The
  * same applies if the source has lost records between the choice of the checkpoint and the load of
- * a log. Without one, the groups start at the oldest record of the history. */
+ * a log. Without one, the groups start at the oldest record of the backup history. */
 #include "broker/backup/format/backup_checkpoints.h"
 #include "broker/backup/restore/restore_internal.h"
 #include "common/wire/reflection.h"
@@ -90,7 +90,8 @@ find_needed_offsets(const struct remote_call *call, const struct backup_location
 {
     struct backup_checkpoints all = {0};
     enum err e = backup_list_checkpoints(call, source, &all, text);
-    struct checkpoint_search oldest = {.max_id = all.count > 0 ? all.items[0].id : INT64_MAX};
+    struct backup_checkpoint_search oldest = {.max_id =
+                                                  all.count > 0 ? all.items[0].id : INT64_MAX};
     mem_free(all.items);
     RETURN_IF_ERROR(e);
     RETURN_IF_ERROR(backup_find_checkpoint(call, source, newest, &oldest, arena, text));
@@ -100,7 +101,7 @@ find_needed_offsets(const struct remote_call *call, const struct backup_location
     return ERR_NONE;
 }
 
-static void add_loaded_cuts(struct checkpoint_search *search, const restored_topic *topic,
+static void add_loaded_cuts(struct backup_checkpoint_search *search, const restored_topic *topic,
                             const restored_partition *loaded, struct arena *arena)
 {
     backup_cut *cuts = arena_array(arena, (size_t)topic->partition_count, sizeof *cuts);
@@ -125,8 +126,8 @@ enum err restore_plan_groups(const struct remote_call *call, const restored_topi
 {
     struct backup_location source = {.key_prefix = wire_str_dup(arena, topic->key_prefix),
                                      .cluster_id = wire_str_dup(arena, topic->cluster_id)};
-    struct checkpoint_search search = {.max_id = topic->checkpoint_id != 0 ? topic->checkpoint_id
-                                                                           : INT64_MAX};
+    struct backup_checkpoint_search search = {
+        .max_id = topic->checkpoint_id != 0 ? topic->checkpoint_id : INT64_MAX};
     if (loaded != NULL) {
         add_loaded_cuts(&search, topic, loaded, arena);
     }

@@ -87,7 +87,7 @@ static void report_expired_extension(struct partition_restore *r)
     }
 }
 
-/* The checkpoint was chosen before this leader read the source, so groups.c checks it again. */
+/* The backup checkpoint was chosen before this leader read the source, so groups.c rechecks it. */
 static void report_cut(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;

@@ -194,8 +194,8 @@ static enum err choose_checkpoint(struct restore_request *r, const struct remote
 {
     LOCAL_ARENA(arena);
     backup_cut *cuts = arena_array(&arena, (size_t)r->topic.partition_count, sizeof *cuts);
-    struct checkpoint_search search = {INT64_MAX, r->topic.at_ms, cuts,
-                                       .cut_count = r->topic.partition_count};
+    struct backup_checkpoint_search search = {INT64_MAX, r->topic.at_ms, cuts,
+                                              .cut_count = r->topic.partition_count};
     for (int32_t i = 0; i < search.cut_count; i++) {
         LOCAL_ARENA(scratch);
         struct restore_plan plan = {0};

@@ -30,7 +30,7 @@ struct restored_groups {
     int64_t *from_offsets; /* For each partition, the first record that a group may need, or -1. */
     int64_t *needed_offsets;    /* Likewise, the first one that a group is known to need. */
     struct wire_str omission;   /* Why the backup lacks groups, or empty. */
-    int32_t limiting_partition; /* Its loaded log has ruled out a newer checkpoint, or -1. */
+    int32_t limiting_partition; /* Its log has ruled out a newer backup checkpoint, or -1. */
 };
 
 /* One try at loading the log or at restoring the offsets. A failure discards it. While a job runs,

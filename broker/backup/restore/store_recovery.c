@@ -8,7 +8,7 @@
  * Failure modes:
  * - The store fails or does not answer. The leader retries, and gives up after the timeout only if
  *   the topic accepts losses. Leader recovery treats a broker in the same way.
- * - The description is from another history of the metadata (divergence.c). Its leader epochs
+ * - The description is from a cluster with diverged metadata (divergence.c). Its leader epochs
  *   say nothing about this log, so the leader loads nothing.
  * - An object is missing or damaged. The load ends before it.
  * - The load replaces local records. The leader first reads their replacements once, so that a
@@ -325,12 +325,12 @@ static void apply_comparison(struct partition_restore *r)
     }
 }
 
-/* A stamp that stays ahead of the image until the timeout is from another history too. */
+/* A stamp that stays ahead of the image until the timeout is from a diverged cluster too. */
 static void check_stamp(struct partition_restore *r)
 {
     const struct backup_partition *stored = &r->attempt.plan.description;
     enum stamp_verdict verdict =
-        timeline_judge(r->tier, STAMP_OF(stored), &(struct stamp_doubt){0});
+        divergence_judge(r->tier, STAMP_OF(stored), &(struct stamp_doubt){0});
     r->recovery->is_stamp_ahead =
         verdict == STAMP_AHEAD && stored->leader_epoch <= r->target.leader_epoch;
     if (verdict == STAMP_FOREIGN) {

@@ -92,8 +92,8 @@ data backup_partition versions 0 flexible 0- key 20001
   # The epoch of the record at metadata_offset, and its quorum_epoch_checksum().
   metadata_epoch int32 0- tag 10490 0-
   epoch_checksum int64 0- tag 10491 0-
-  timeline int32 0- tag 10492 0-  # See backup_timeline_epoch(). Readers take it from the names of the versions.
-  # See struct history_setting.
+  branch int32 0- tag 10492 0-  # See backup_branch_epoch(). Readers take it from the names of the versions.
+  # See struct backup_history_setting.
   history_ms int64 0- tag 10600 0-
   former_history_ms int64 0- tag 10601 0-
   former_until_ms int64 0- tag 10602 0-

@@ -127,9 +127,9 @@ static void check_partition(struct simulation *run, struct kept_partition *parti
     }
     sim_note(run->sim,
              "backup of %s: offsets [%" PRId64 ", %" PRId64
-             ") in epoch %d of timeline %d at metadata offset %" PRId64 ", %d archives",
+             ") in epoch %d of branch %d at metadata offset %" PRId64 ", %d archives",
              partition->name, stored->log_start_offset, stored->end_offset, stored->leader_epoch,
-             stored->timeline, stored->metadata_offset, stored->archives.count);
+             stored->branch, stored->metadata_offset, stored->archives.count);
     FOR_EACH_ITEM(record, *partition) {
         check_record(run, partition, record);
     }
@@ -274,7 +274,7 @@ void kept_backups_step(struct simulation *run)
         if (tier != NULL && backup_of(tier)->ownership.watch.state >=
                                 (self->lost != NULL ? WATCH_SECOND_WRITER : WATCH_QUIET)) {
             report_violation(&run->status, "false alarm: server %d reports that %s", server->id,
-                             timeline_failure(tier).message);
+                             divergence_failure(tier).message);
         }
     }
     FOR_EACH_ROW(row, checker_committed_image(run->checker), STORED_DELETED_BACKUPS, "") {

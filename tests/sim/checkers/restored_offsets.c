@@ -114,7 +114,8 @@ void restored_offsets_plan(struct simulation *run, const struct remote_call *cal
     struct backup_location location = {.key_prefix = history->key_prefix,
                                        .cluster_id = history->cluster_id};
     backup_cut cuts[ROUTE_PARTITIONS_MAX];
-    struct checkpoint_search search = {INT64_MAX, 0, cuts, .cut_count = topic->partition_count};
+    struct backup_checkpoint_search search = {INT64_MAX, 0, cuts,
+                                              .cut_count = topic->partition_count};
     struct backup_cluster newest;
     struct err_text text;
     for (int32_t i = 0; i < topic->partition_count; i++) {

@@ -19,7 +19,7 @@ static const struct remote_call CALL = {{.store = &memory_store.store}, &CONFIG}
 static const struct backup_location CLUSTER = {.key_prefix = "", .cluster_id = "c"};
 static struct backup_checkpoints all;
 static struct backup_cluster newest;
-static struct checkpoint_search search;
+static struct backup_checkpoint_search search;
 static struct arena arena;
 static struct err_text text;
 
@@ -58,7 +58,7 @@ static int64_t choose(struct backup_partition point, int64_t at_ms)
 {
     static backup_cut cut;
     cut = backup_cut_of(&(struct backup_location){.topic_id = uuid_from_number(7)}, &point, &arena);
-    search = (struct checkpoint_search){INT64_MAX, at_ms, &cut, .cut_count = 1};
+    search = (struct backup_checkpoint_search){INT64_MAX, at_ms, &cut, .cut_count = 1};
     assert_int_equal(backup_find_checkpoint(&CALL, &CLUSTER, &newest, &search, &arena, &text),
                      ERR_NONE);
     return search.found.checkpoint_id;

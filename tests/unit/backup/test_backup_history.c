@@ -19,7 +19,7 @@ static const struct remote_storage_config CONFIG = {.key_prefix = "p/"};
 static const struct remote_call CALL = {{.store = &memory_store.store}, &CONFIG};
 static struct backup_location orders;
 static struct backup_cursor cursor;
-static struct history_policy policy;
+static struct backup_history_policy policy;
 static struct backup_partition stored;
 static struct backup_problems problems;
 static struct arena stored_arena;
@@ -45,7 +45,7 @@ static int reset(void **state UNUSED)
     arena_free(&arena);
     arena_free(&stored_arena);
     orders = (struct backup_location){"p/", "c", uuid_from_number(7), 0};
-    policy = (struct history_policy){.history_ms = WEEK_MS, .expiry_ms = WEEK_MS};
+    policy = (struct backup_history_policy){.history_ms = WEEK_MS, .expiry_ms = WEEK_MS};
     cursor = (struct backup_cursor){0};
     stored = (struct backup_partition){0};
     return 0;
@@ -125,7 +125,7 @@ static struct backup_partition expect_point(int64_t at_ms, int64_t from_offset, 
     assert_int_equal(problems.count, 0);
     assert_int_equal(point.log_start_offset, start);
     assert_int_equal(point.end_offset, end);
-    struct history_segments kept = backup_history_segments(&stored, &arena);
+    struct needed_segments kept = backup_history_segments(&stored, &arena);
     FOR_EACH_ITEM(segment, point.segments) {
         assert_true(segment->start_offset <= start && segment->valid_end > start);
         assert_non_null(backup_history_find(kept, &segment->id));
