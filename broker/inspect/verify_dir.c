@@ -193,7 +193,7 @@ static void find_missing_partitions(struct verify *v, const struct listing *dirs
              bsearch(&name, dirs->names, dirs->count, sizeof name, str_compare_elements) == NULL)) {
             verify_report(v, INSPECT_DAMAGED, (struct verify_file){name, NULL},
                           "start the node, which copies the partition from its leader. If it has "
-                          "no other replica, restore the directory from a backup first.",
+                          "no other replica, restore the directory from a saved copy first.",
                           "the partition had records at the last shutdown, but is missing");
             reported = name;
         }

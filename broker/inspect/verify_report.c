@@ -13,10 +13,10 @@ static const struct {
     [INSPECT_REBUILDABLE] = {"rebuildable",
                              "none is needed. No record is affected, and the node rebuilds the "
                              "file at its start or when it next checks it."},
-    [INSPECT_DAMAGED] = {"damaged",
-                         "start the node, which copies the records from another replica. If no "
-                         "replica has them, restore the file from a backup, or give them up with "
-                         "'barnabas partition skip-damage'. Check the disk."},
+    [INSPECT_DAMAGED] =
+        {"damaged", "start the node, which copies the records from another replica. If no "
+                    "replica has them, restore the file from a saved copy, or give them up with "
+                    "'barnabas partition skip-damage'. Check the disk."},
     [INSPECT_FAILED] = {"not checked", "correct the cause, and verify the directory again."},
 };
 

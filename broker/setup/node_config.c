@@ -303,7 +303,7 @@ enum broker_exit node_config_check_age(struct setup *setup)
         return SETUP_FAIL(
             setup, BROKER_EXIT_REFUSED,
             "the files in %s are older than the revocation list %s: copy the current ones. If the "
-            "cluster's directory is from a backup, see " GUIDE_OUTDATED_DIR,
+            "cluster's directory is an old copy, see " GUIDE_OUTDATED_DIR,
             setup->options->source, list->path);
     }
     return BROKER_EXIT_OK;

@@ -171,7 +171,7 @@ void verification_note_export(struct tiered_partition *partition, int64_t base_o
         discard->abandoned_end = local.end_offset;
         tier_log_line(partition, LOGGER_WARN,
                       "offsets %lld to %lld are set aside without a new remote copy, because the "
-                      "local log is damaged; restore their objects from a backup",
+                      "local log is damaged; restore their objects from a copy of the bucket",
                       (long long)base_offset, (long long)local.end_offset - 1);
     }
 }

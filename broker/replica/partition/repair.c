@@ -133,11 +133,12 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
     const char *remedy = "Bring that broker back; the repair is retried";
     if (state == LOG_DAMAGE_NO_COPY) {
         problem = "no replica has an intact copy";
-        remedy = strcmp(replica->topic, REMOTE_LOG_METADATA_TOPIC) == 0
-                     ? "Restore the file from a backup, or delete the partition's records up to "
-                       "the end of this range with kafka-delete-records.sh; do not skip the range"
-                     : "Restore the file from a backup, or give up these records with "
-                       "\"barnabas partition skip-damage\"";
+        remedy =
+            strcmp(replica->topic, REMOTE_LOG_METADATA_TOPIC) == 0
+                ? "Restore the file from a saved copy, or delete the partition's records up to "
+                  "the end of this range with kafka-delete-records.sh; do not skip the range"
+                : "Restore the file from a saved copy, or give up these records with "
+                  "\"barnabas partition skip-damage\"";
     } else if (repair->compacted_source >= 0) {
         problem = "only a new copy of the partition can replace them";
         remedy = "The copy starts once min.insync.replicas other replicas, or all of them, are in "
@@ -198,7 +199,7 @@ static void accept_gap(struct repair *repair, int64_t end_offset, int64_t now_ms
     }
     replica_log_line(replica, is_plausible && !repair->unanswered ? LOGGER_INFO : LOGGER_WARN,
                      "%s-%d: no replica has supplied the offsets %lld to %lld (%s), so they count "
-                     "as compacted. If a segment file was removed, restore it from a backup",
+                     "as compacted. If a segment file was removed, restore it from a saved copy",
                      replica->topic, replica->key.partition, (long long)range->first_offset,
                      (long long)range->next_offset - 1,
                      repair->reasons.text[0] != '\0' ? repair->reasons.text

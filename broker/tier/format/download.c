@@ -15,8 +15,10 @@
 static enum err name_object(enum err e, const char *key, struct err_text *text)
 {
     if (e == ERR_CORRUPT) {
-        err_wrap(text, "object %s is damaged (restore it from a backup or an earlier version)",
-                 key);
+        err_wrap(
+            text,
+            "object %s is damaged (restore it from an earlier version or a copy of the bucket)",
+            key);
     } else if (e != ERR_NONE) {
         err_wrap(text, "cannot read object %s", key);
     }
