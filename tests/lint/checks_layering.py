@@ -9,6 +9,7 @@ INCLUDE = re.compile(r'#[ \t]*include[ \t]+"([^"\n]+)"')
 VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
+BACKUP_FILES_MAX = 30
 # The folders of these modules are layers, lowest first. Their other files are above all layers.
 LAYERS = {
     "broker/log": ("state", "files", "set_aside", "dir", "journal", "producers", "write", "repair", "append", "cleaner", "read",
@@ -129,5 +130,20 @@ def check_view_identity(tree):
                                   "declare the difference in struct view_ops, such as the kind of its objects")
 
 
-CHECKS = [check_parent_includes, check_action_kinds, check_view_identity]
+def check_backup_reach(tree):
+    """Few files outside broker/backup may name backups, and that module uses only the tier's declared interface."""
+    outside = [path for path in tree.text_files() if path.startswith("broker/") and not path.startswith("broker/backup/")
+               and not path.endswith(".md") and "backup" in tree.text(path).lower()]
+    if len(outside) > BACKUP_FILES_MAX:
+        yield Finding("backup-reach", "broker/backup", 1,
+                      f"{len(outside)} other broker files name backups, but only {BACKUP_FILES_MAX} may",
+                      "move the new code to broker/backup, and call it through a hook (see its README.md)")
+    for path in tree.c_files():
+        if path.startswith("broker/backup/"):
+            for number, included in includes(tree, path):
+                if included == "broker/tier/tier_internal.h":
+                    yield Finding("backup-reach", path, number, f'"{included}" is private', "use broker/tier/extension.h")
+
+
+CHECKS = [check_parent_includes, check_action_kinds, check_view_identity, check_backup_reach]
 MODULE_CHECKS = [check_dependencies, check_includes, check_symbols, check_layers]

@@ -105,6 +105,14 @@ class LintTest(unittest.TestCase):
         self.assertEqual(sorted((path, line) for rule, path, line in self.found() if rule == "view-identity"),
                          [("console/ui/keys.c", line) for line in (1, 2, 3)] + [("console/ui/topics.c", 3)])
 
+    def test_backup_reach(self):
+        for path in ["broker/backup/own.h", "broker/guide.md", "console/view.h", *(f"broker/high/h{i}.h" for i in range(30))]:
+            self.write(path, "/* A backup. */\n")
+        self.expect()
+        self.add("broker/side/side.h", "enum { SIDE_BACKUP_MS };\n")
+        self.add("broker/backup/own.h", '#include "broker/tier/tier_internal.h"\n')
+        self.expect(("backup-reach", "broker/backup", 1), ("backup-reach", "broker/backup/own.h", 2))
+
     def test_contents(self):
         self.write("guide.md", "# Guide\n## Start\n## Contents\n[One](#one)\n## One\n## Two\n[Two](#two)\n")
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "contents"], [("guide.md", 6)])
