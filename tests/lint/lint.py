@@ -24,11 +24,12 @@ import checks_markdown
 import checks_settings
 import checks_snapshot_fields
 import checks_source_style
+import checks_terms
 from source_tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length", "history"}
-SUPPRESSIBLE = {"file-length", "function-length", "call", "columns", "setting", "setting-name", "sys-path"}
+SUPPRESSIBLE = {"term", "file-length", "function-length", "call", "columns", "setting", "setting-name", "sys-path"}
 
 
 class Exceptions:
@@ -69,7 +70,7 @@ def run(root, build=None):
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
               + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS
               + checks_complexity.CHECKS + checks_determinism.CHECKS + checks_headers.CHECKS
-              + checks_baseline_history.CHECKS)
+              + checks_baseline_history.CHECKS + checks_terms.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS + checks_complexity.MODULE_CHECKS
     exceptions = Exceptions(tree)

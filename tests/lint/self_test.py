@@ -117,6 +117,20 @@ class LintTest(unittest.TestCase):
         self.write("guide.md", "# Guide\n## Start\n## Contents\n[One](#one)\n## One\n## Two\n[Two](#two)\n")
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "contents"], [("guide.md", 6)])
 
+    def test_terms_in_file_names(self):
+        wrong = ["broker/log/checkpoint.md", "broker/quorum/history.md", "broker/timeline.md", "console/journal/files.md"]
+        for path in wrong + ["broker/log/journal_checkpoint.md", "broker/quorum/voter_history.md", "broker/history/file.md",
+                             "console/timeline.md", "console/change_journal/files.md"]:
+            self.write(path, "# Title\n")
+        self.assertEqual([path for rule, path, _ in self.found() if rule == "term"], wrong)
+
+    def test_recovery_point_of_a_backup(self):
+        wrong = ["broker/docs/backup.md", "console/list.c"]
+        for path in wrong + ["broker/log/flush.c"]:
+            self.write(path, "/* A restore point.\n * A recovery\n * point. */\nint recovery_points;\n")
+        self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "term"],
+                         [(path, line) for path in wrong for line in (2, 4)])
+
     def test_unbuilt_test(self):
         self.write("tests/unit/CMakeLists.txt", "unit_tests(built_tests)\n")
         self.write("tests/unit/test_built.c", "int built;\n")
