@@ -38,7 +38,7 @@ enum { STORED_NAME_HASHES = 16384 };
 /* The keys of STORED_CLUSTER. The row of the first one exists if Barnabas created the cluster.
  * Its id is random, and tells apart clusters with the same cluster id. */
 #define STORED_KEY_NEW_CLUSTER "created.with.self.healing"
-/* Exists if Barnabas created the cluster, whose backups then have a history. */
+/* Exists if Barnabas created the cluster, which then keeps a backup history. */
 #define STORED_KEY_BACKUP_HISTORY "created.with.backup.history"
 /* The metadata offset of the last change to STORED_BLOCKED_PRINCIPALS. */
 #define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"

@@ -998,7 +998,7 @@ static struct uuid restore_while_source_changes(const struct saved_objects *late
     return id;
 }
 
-static void assert_other_history_is_refused(int record_count)
+static void assert_diverged_log_is_refused(int record_count)
 {
     struct saved_objects later = {0};
     brokers_cycle_power(f.cluster);
@@ -1010,16 +1010,16 @@ static void assert_other_history_is_refused(int record_count)
     assert_contains(status->partitions.items->error_message, "restore it again with --at");
 }
 
-static void a_retry_does_not_continue_in_another_history(void **state)
+static void a_retry_does_not_continue_in_a_diverged_log(void **state)
 {
     (void)state;
-    assert_other_history_is_refused(END + 1);
+    assert_diverged_log_is_refused(END + 1);
 }
 
 static void a_retry_does_not_end_at_a_shorter_history(void **state)
 {
     (void)state;
-    assert_other_history_is_refused(SEGMENT + 1);
+    assert_diverged_log_is_refused(SEGMENT + 1);
 }
 
 /* The source keeps only its first segment, and writes other records, before the leader reads it. */
@@ -1679,7 +1679,7 @@ TEST_MAIN()
         RESTORE_TEST(damaged_checkpoints_are_reported),
         RESTORE_TEST(without_a_checkpoint_only_a_known_skip_is_reported),
         RESTORE_TEST(the_expiry_of_returned_records_is_reported),
-        RESTORE_TEST(a_retry_does_not_continue_in_another_history),
+        RESTORE_TEST(a_retry_does_not_continue_in_a_diverged_log),
         RESTORE_TEST(a_retry_does_not_end_at_a_shorter_history),
         RESTORE_TEST(an_emptied_log_is_not_a_loss),
         RESTORE_TEST(offsets_of_replaced_records_are_not_restored),

@@ -416,7 +416,7 @@ static void compaction_waits_for_the_comparison(void **state UNUSED)
     assert_int_equal(log_mapped_offset(log), 2);
 }
 
-static void an_unclean_leader_loads_nothing_from_the_lost_history(void **state UNUSED)
+static void an_unclean_leader_loads_nothing_from_the_lost_branch(void **state UNUSED)
 {
     start_cluster(1, ONE_BROKER);
     create_topic("t", 3);
@@ -558,7 +558,7 @@ static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
     assert_int_equal(described("t")->end_offset, 6);
 }
 
-static void restarts_and_deletions_are_no_other_history(void **state UNUSED)
+static void restarts_and_deletions_begin_no_new_branch(void **state UNUSED)
 {
     start_cluster(1, THREE_BROKERS);
     create_topic("t", 3);
@@ -762,7 +762,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(records_that_were_uploaded_after_the_snapshot_are_no_loss,
                                   end_cluster),
         cmocka_unit_test_teardown(compaction_is_no_loss_and_hides_none, end_cluster),
-        cmocka_unit_test_teardown(an_unclean_leader_loads_nothing_from_the_lost_history,
+        cmocka_unit_test_teardown(an_unclean_leader_loads_nothing_from_the_lost_branch,
                                   end_cluster),
         cmocka_unit_test_teardown(an_undeleted_topic_outlasts_its_old_deletion, end_cluster),
         cmocka_unit_test_teardown(a_topic_that_the_cluster_has_not_described_is_reported,
@@ -773,7 +773,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_denied_left_over_description_is_reported_until_its_purge,
                                   end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
-        cmocka_unit_test_teardown(restarts_and_deletions_are_no_other_history, end_cluster),
+        cmocka_unit_test_teardown(restarts_and_deletions_begin_no_new_branch, end_cluster),
         cmocka_unit_test_teardown(an_undelete_that_only_the_partition_shows_is_reported,
                                   end_cluster),
         cmocka_unit_test_teardown(an_undelete_is_reported_after_the_old_deletion_has_expired,

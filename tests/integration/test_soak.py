@@ -224,7 +224,7 @@ class Soak(faults.Namespaces):
         self.creator.end()
         print('%d faults in %d s, %d topics created and deleted' % (injected, SOAK_S, self.creator.requested))
         features = self.features
-        checks = {'memory': lambda: self.check_usage(usage), 'stop': features.stop_producers, 'histories': self.verify,
+        checks = {'memory': lambda: self.check_usage(usage), 'stop': features.stop_producers, 'client histories': self.verify,
                   'transactions': features.check_transactions, 'streams': features.check_streams,
                   'share group': lambda: features.check_share_group(self.read_all()), 'compaction': features.check_compaction,
                   'tiering': features.check_tiering, 'monitoring': features.check_monitoring,

@@ -745,7 +745,7 @@ static void run_recovery_phase(struct simulation *run)
 }
 
 /* Returns the next cluster's part of the disaster, or NULL. */
-static struct disaster *run_phases(struct simulation *run, struct lost_history *lost)
+static struct disaster *run_phases(struct simulation *run, struct lost_branch *lost)
 {
     if (lost == NULL) {
         run_fault_phase(run);
@@ -767,7 +767,7 @@ static struct disaster *run_phases(struct simulation *run, struct lost_history *
 /* Frees `disaster`, which may be NULL. Returns that of the next cluster, or NULL. `lost` is NULL
  * except with SCENARIO_REVERT. */
 static struct disaster *run_cluster(const struct simulation_options *options,
-                                    struct disaster *disaster, struct lost_history *lost,
+                                    struct disaster *disaster, struct lost_branch *lost,
                                     struct run_stats *stats, struct simulation_result *result)
 {
     struct simulation *run = mem_zalloc(sizeof *run);
@@ -837,7 +837,7 @@ static void run_scenario(const struct simulation_options *given, struct run_stat
                                          .servers = given->servers,
                                          .scenario = choose_scenario(given),
                                          .sink = given->sink};
-    struct lost_history lost = {0};
+    struct lost_branch lost = {0};
     if (options.scenario != SCENARIO_NONE) {
         (void)run_cluster(&options, NULL, options.scenario == SCENARIO_REVERT ? &lost : NULL, stats,
                           result);
@@ -845,7 +845,7 @@ static void run_scenario(const struct simulation_options *given, struct run_stat
     if (lost.end_us > 0 && !result->failed) {
         (void)run_cluster(&options, NULL, &lost, stats, result);
     }
-    lost_history_free(&lost);
+    lost_branch_free(&lost);
 }
 
 static void run_ordinary_clusters(const struct simulation_options *options, struct run_stats *stats,

@@ -15,11 +15,11 @@ struct kept_partition {
     char name[48];
     char folder[192];
     struct stored_points points; /* As they are in the bucket. */
-    /* The end of the lost history's newest point, or 0 if that has no record, and its last record.
+    /* The end of the lost branch's newest point, or 0 if that has no record, and its last record.
      */
     int64_t lost_end_offset;
     uint32_t lost_hash;
-    bool may_be_lost_topic; /* The lost history has described it, and no snapshot has its deletion.
+    bool may_be_lost_topic; /* The lost branch has described it, and no snapshot has its deletion.
                              */
     struct stored_record *items; /* The records that must stay. */
     size_t count;
@@ -27,7 +27,7 @@ struct kept_partition {
 };
 
 struct kept_backups {
-    const struct lost_history *lost; /* NULL until the revert. */
+    const struct lost_branch *lost; /* NULL until the revert. */
     struct stored_segments segments;
     struct kept_partition *items;
     size_t count;
@@ -94,7 +94,7 @@ static bool reports_loss(const struct kept_partition *partition)
                      archive->precedes_loss);
 }
 
-/* Returns false if this history has acknowledged the last record that the other has backed up. */
+/* Returns false if this branch has acknowledged the last record that the other has backed up. */
 static bool may_have_loss(const struct store_scenario *scenario,
                           const struct kept_partition *partition)
 {
@@ -155,7 +155,7 @@ static int compare_key(const void *key, const void *object)
  * records. check_record() judges those changes. */
 static void check_lost_object(struct simulation *run, enum sim_store_op op, const char *key)
 {
-    const struct lost_history *lost = run->scenario->backups->lost;
+    const struct lost_branch *lost = run->scenario->backups->lost;
     struct uuid id;
     if (lost == NULL || ARRAY_SEARCH(key, lost->items, lost->count, compare_key) == NULL ||
         !remote_history_parse_folder(key, &id, &(int32_t){0})) {
@@ -164,7 +164,7 @@ static void check_lost_object(struct simulation *run, enum sim_store_op op, cons
     bool is_version =
         strstr(key, BACKUP_FOLDER) != NULL && backup_version_epoch(strrchr(key, '/') + 1) >= 0;
     if (is_lost_topic(run, &id) || (op == SIM_STORE_PUT && !is_version)) {
-        report_violation(&run->status, "a broker has %s the lost history's object %s",
+        report_violation(&run->status, "a broker has %s the lost branch's object %s",
                          op == SIM_STORE_PUT ? "overwritten" : "deleted", key);
     }
 }
@@ -188,7 +188,7 @@ static void keep_record(struct kept_partition *partition, struct stored_record r
     }
 }
 
-void kept_backups_on_revert(struct simulation *run, const struct lost_history *lost)
+void kept_backups_on_revert(struct simulation *run, const struct lost_branch *lost)
 {
     struct kept_backups *self = run->scenario->backups;
     self->lost = lost;

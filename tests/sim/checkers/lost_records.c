@@ -5,7 +5,7 @@
  * no replica may have given up a copy that it had.
  *
  * The other replicas may return to a restored leader after leader.recovery.timeout.ms. The leader
- * must have waited that long, and must know of no better log. Two histories then exist, and the
+ * must have waited that long, and must know of no better log. The logs then diverge, and the
  * faults end. A replica that knows the missing records to be committed must keep them, and
  * must report the conflict unless the leader has copied them.
  *

@@ -708,7 +708,7 @@ static bool has_expired(const struct simulation *run, const struct known_segment
         later_bytes = (log_end(replica_log(leader)) - segment->record.end_offset - 1) *
                       MISTAKE_RECORD_MIN_BYTES;
     }
-    /* The offsets of a discarded history say nothing about the size of this log. Such a segment
+    /* The offsets of a discarded log say nothing about the size of this log. Such a segment
      * must go once the log start offset has passed it. */
     if (matching_end(segment, replica_log(leader)) <= segment->record.start_offset) {
         later_bytes = 0;

@@ -427,7 +427,7 @@ static const char *check_content(struct backed_up_partition *partition,
     FOR_EACH(record, point->records, point->record_count) {
         now.digest += record->hash * (uint64_t)(record->offset + 1);
         if (record > point->records && !may_precede(partition, record - 1, record)) {
-            return "joins diverged histories";
+            return "joins diverged logs";
         }
     }
     __typeof__(partition->digests) *all = &partition->digests;

@@ -2,7 +2,7 @@
  *   - A record that a leader has reported as backed up is in a point whose objects all exist, until
  *     remote.backup.history.ms has passed since it left the newest point or its topic was deleted.
  *   - If it left because a leader had lost it, it stays as long as its topic does.
- *   - Every listed point has its objects, keeps its records, and joins no diverged histories.
+ *   - Every listed point has its objects, keeps its records, and joins no diverged logs.
  *   - In the end, every earlier point has expired or was purged, and has left no archive or
  *     description. remote_segments.c then demands the same of the segments.
  * Purges and values that compaction has superseded are exempt. */

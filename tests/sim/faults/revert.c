@@ -13,14 +13,14 @@ enum { CLEAN_STOP_PERCENT = 25, IDLE_PERCENT = 20 };
 
 static void copy_object(void *ctx, const char *key, struct bytes *content)
 {
-    struct lost_history *copy = ctx;
+    struct lost_branch *copy = ctx;
     const uint8_t *data =
         content->size > 0 ? arena_dup(&copy->arena, content->data, content->size) : NULL;
     *MEM_PUSH(copy->items, copy->count, copy->capacity) = (struct lost_object){
         arena_strdup(&copy->arena, key), {.data = data, .size = content->size}};
 }
 
-void lost_history_free(struct lost_history *lost)
+void lost_branch_free(struct lost_branch *lost)
 {
     mem_free(lost->items);
     arena_free(&lost->arena);
@@ -49,20 +49,20 @@ static bool stop_all(struct simulation *run, bool (*check_invariants)(void *run)
     return true;
 }
 
-static void replace_bucket(struct simulation *run, const struct lost_history *lost)
+static void replace_bucket(struct simulation *run, const struct lost_branch *lost)
 {
-    struct lost_history own = {0};
+    struct lost_branch own = {0};
     sim_store_walk_prefix(run->sim, "", copy_object, &own);
     FOR_EACH_ITEM(object, own) {
         sim_store_remove(run->sim, object->key);
     }
-    lost_history_free(&own);
+    lost_branch_free(&own);
     FOR_EACH_ITEM(object, *lost) {
         sim_store_put(run->sim, object->key, object->content.data, object->content.size);
     }
 }
 
-static void revert(struct simulation *run, const struct lost_history *lost,
+static void revert(struct simulation *run, const struct lost_branch *lost,
                    bool (*check_invariants)(void *run))
 {
     ASSERT(sim_hash(run->sim) == lost->snapshot_hash);
@@ -84,7 +84,7 @@ static void revert(struct simulation *run, const struct lost_history *lost,
     sim_run_until(run->sim, check_invariants, run, random_below(run, AFTER_MAX_MS), 0);
 }
 
-bool revert_run(struct simulation *run, struct lost_history *lost,
+bool revert_run(struct simulation *run, struct lost_branch *lost,
                 bool (*check_invariants)(void *run))
 {
     /* A node that has not stored the cluster's id would start another cluster. */

@@ -1,6 +1,6 @@
 /* Two faults that affect all nodes and the object store at once. Each runs in a cluster of its own,
  * with one workload (workloads/stored_topics.c) and the ordinary faults that lose no records.
- * simulation.tiering is NULL there, because its checkers assume a single history of the bucket. */
+ * simulation.tiering is NULL there, because its checkers assume that nothing is reverted. */
 #pragma once
 
 #include "broker/metadata/image.h"
@@ -22,7 +22,7 @@ struct sent_record {
 
 /* The bucket's contents just before the revert. The first run of a seed saves them for the second.
  */
-struct lost_history {
+struct lost_branch {
     int64_t end_us;         /* 0 until the first run has ended. */
     uint64_t snapshot_hash; /* sim_hash() at the time of the snapshots. */
     struct lost_object {
@@ -58,9 +58,9 @@ struct actor *stored_topics_workload_new(struct simulation *run);
 
 /* Runs the fault phase of --revert, and calls `check_invariants` after every event. Given a zeroed
  * `lost`, it fills that and returns true; the caller must then run the seed again with it. */
-bool revert_run(struct simulation *run, struct lost_history *lost,
+bool revert_run(struct simulation *run, struct lost_branch *lost,
                 bool (*check_invariants)(void *run));
-void lost_history_free(struct lost_history *lost);
+void lost_branch_free(struct lost_branch *lost);
 
 /* Runs the fault phase of --full-disks in the same way. */
 void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run));

@@ -97,7 +97,7 @@ static void an_unknown_outcome_lowers_the_cut(void **state)
     assert_int_equal(choose(point, 0), 5);
 }
 
-static void another_history_does_not_count(void **state)
+static void a_diverged_log_does_not_count(void **state)
 {
     (void)state;
     add_life_of_topic();
@@ -138,7 +138,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         TEST(the_newest_reached_checkpoint_is_chosen),
         TEST(an_unknown_outcome_lowers_the_cut),
-        TEST(another_history_does_not_count),
+        TEST(a_diverged_log_does_not_count),
         SLOW_TEST(TEST(a_week_is_thinned_in_proportion_to_age)),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
