@@ -100,11 +100,10 @@ const struct setting_def table_cluster[] = {
     NUMBER("initial.broker.registration.timeout.ms", INT, "60000", 0, 0, "ms", IMPLEMENTED, 0,
            "Specifies how long a broker tries to register with the controller at startup before "
            "it exits."),
-    NUMBER(
-        "internal.log.checkpoint.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IMPLEMENTED,
-        OURS | HIDDEN,
-        "The number of appended bytes after which the active segment gets a checkpoint for crash "
-        "recovery. This setting is intended for tests."),
+    NUMBER("internal.log.checkpoint.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IMPLEMENTED,
+           OURS | HIDDEN,
+           "The number of appended bytes after which a log writes a segment checkpoint for crash "
+           "recovery. This setting is intended for tests."),
     NUMBER("internal.metadata.delete.delay.millis", LONG, "60000", 0, 0, "ms", IGNORED, HIDDEN,
            "Specifies how long the files of a deleted metadata log segment are kept before they "
            "are removed from disk."),
@@ -193,8 +192,8 @@ const struct setting_def table_cluster[] = {
         "The maximum time that a leader delays a follower's Fetch request while waiting for data."),
     NUMBER("replica.high.watermark.checkpoint.interval.ms", LONG, "5000", 1, INT64_MAX, "ms",
            IMPLEMENTED, 0,
-           "Specifies how often the broker writes the high watermark of each partition to a "
-           "checkpoint file."),
+           "Specifies how often the broker writes the high watermark of each partition to an "
+           "offset checkpoint file."),
     NUMBER("replica.lag.time.max.ms", LONG, "30000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long a follower may fail to catch up with the leader's log end offset "
            "before it is removed from the ISR."),

@@ -96,8 +96,8 @@ const struct setting_def table_log[] = {
            "The interval at which logs are flushed to disk if log.flush.interval.ms is not set."),
     NUMBER("log.flush.start.offset.checkpoint.interval.ms", INT, "60000", 0, INT32_MAX, "ms",
            IMPLEMENTED, 0,
-           "Specifies how often the broker writes the log start offset of each partition to a "
-           "checkpoint file."),
+           "Specifies how often the broker writes the log start offset of each partition to an "
+           "offset checkpoint file."),
     NUMBER("log.initial.task.delay.ms", LONG, "30000", 0, INT64_MAX, "ms", IGNORED, HIDDEN,
            "Specifies how long the broker waits after startup before it begins periodic log tasks "
            "such as retention and flushing."),

@@ -172,8 +172,8 @@ static void report_verdicts(struct log *log, const struct load *load)
                                                   : "keeps them for log.set.aside.retention.ms");
         } else if (range->action == ACTION_REPORT && range->next_offset == INT64_MAX) {
             log_report(log, LOGGER_WARN,
-                       "%s ends at offset %" PRId64 ", and no checkpoint confirms that. Any later "
-                       "records are copied from other replicas where those exist",
+                       "%s ends at offset %" PRId64 ", and no offset checkpoint confirms that. Any "
+                       "later records are copied from other replicas where those exist",
                        log->name, range->first_offset);
         } else if (range->action == ACTION_REPORT) {
             log_report(log, LOGGER_WARN,

@@ -506,7 +506,7 @@ const char *judge_explain(const struct log_range *range)
         [EVIDENCE_READ_ERROR] = "the disk cannot read them",
         [EVIDENCE_OFFSET_CHECKPOINTS] = "they are below the log's checkpointed offsets",
         [EVIDENCE_COMMIT_POINT] = "the log's commit point shows how far it was synced",
-        [EVIDENCE_SEGMENT_CHECKPOINT] = "a later segment has a checkpoint",
+        [EVIDENCE_SEGMENT_CHECKPOINT] = "a later segment checkpoint exists",
         [EVIDENCE_CLEAN_SHUTDOWN] = "the last shutdown was clean",
         [EVIDENCE_MANIFEST] = "the files differ from those at the last shutdown",
         [EVIDENCE_LOG_START] = "the checkpointed log start offset has not passed them",
