@@ -1098,8 +1098,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "max_over_time(barnabas_remote_storage_failing_seconds[15m]) > 0",
             .summary = "{{ $labels.instance }} cannot read some remote segments.",
             .runbook = "An object is probably missing or damaged, and the broker's log names it. "
-                "Restore it from the bucket's versions or from a backup, and remove any "
-                "lifecycle rule that expires or archives objects. To give up the records "
+                "Restore it from the bucket's versions or from a copy of the bucket, and remove "
+                "any lifecycle rule that expires or archives objects. To give up the records "
                 "instead, run `barnabas topic truncate` with an offset after them."}},
     [MODEL_REASON_DEAD_LETTERS] = {
         .key = "dead_letters_dropped", .severity = MODEL_HEALTH_WARNING,
