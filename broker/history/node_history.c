@@ -256,17 +256,17 @@ static void on_event(struct history_recorder *recorder, const struct history_eve
     record_from(self, source, event, text);
 }
 
-static void on_warning(void *ctx, const struct logger_record *record)
+/* The format string identifies the statement. Its file and line would change whenever code moves,
+ * and with them the stored bytes, from which the simulator computes the hash of a run. */
+static void on_warning(void *ctx, const struct logger_record *record, const char *format)
 {
     const struct logger_context *at = &record->context;
-    const char *slash = strrchr(at->file, '/'); /* The directories depend on the build. */
-    const char *file = slash != NULL ? slash : at->file;
     struct history_event event = {.kind = record->level == LOGGER_ERROR ? HISTORY_LOG_ERROR
                                                                         : HISTORY_LOG_WARNING,
                                   .object_type = HISTORY_OBJECT_TOPIC,
                                   .name = at->topic,
                                   .partition = at->topic != NULL ? &at->partition : NULL};
-    record_from(ctx, (int32_t)crc32c(file, strlen(file)) ^ at->line, &event, record->message);
+    record_from(ctx, (int32_t)crc32c(format, strlen(format)), &event, record->message);
 }
 
 struct node_history *node_history_new(struct env *env, int32_t node_id, bool is_broker,

@@ -23,7 +23,7 @@ void logger_write(const struct logger *t, enum logger_level level, struct logger
     }
     struct logger_record record = {level, context, line};
     if (is_observed) {
-        t->on_warning(t->warning_ctx, &record);
+        t->on_warning(t->warning_ctx, &record, fmt);
     }
     if (level <= t->level) {
         t->sink(t->ctx, &record);

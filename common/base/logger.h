@@ -29,8 +29,9 @@ struct logger {
     enum logger_level level; /* messages more verbose than this level are discarded */
     void (*sink)(void *ctx, const struct logger_record *record);
     void *ctx;
-    /* Optional. Also receives each warning and error, whatever the level. It must not log. */
-    void (*on_warning)(void *warning_ctx, const struct logger_record *record);
+    /* Optional. Also receives each warning and error, whatever the level, with the format string of
+     * its statement. It must not log. */
+    void (*on_warning)(void *warning_ctx, const struct logger_record *record, const char *format);
     void *warning_ctx;
 };
 

@@ -449,6 +449,22 @@ static void test_series_keep_an_incident_that_no_console_saw(UNUSED void **state
     three_brokers_free(t);
 }
 
+/* Otherwise moving a statement would change the hash of every simulated run that logs it. */
+static void test_warning_is_identified_by_its_format_and_not_its_line(UNUSED void **state)
+{
+    struct one_broker *b = one_broker_new(8, NULL);
+    const struct logger *logger = b->broker->env->logger;
+    for (int line = 1; line <= 30; line++) {
+        struct logger_context context = {.file = "a.c", .line = line};
+        logger_write(logger, LOGGER_WARN, context, "frequent warning %d", line);
+    }
+    logger_warn(logger, "rare warning");
+    one_broker_run(b, 6000);
+    expect(list(b), "frequent warning", 11); /* Ten events, and one summary of the rest. */
+    expect(list(b), "rare warning", 1);
+    one_broker_free(b);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -462,6 +478,7 @@ TEST_MAIN()
         cmocka_unit_test(test_disk_faults_do_not_stop_the_node),
         cmocka_unit_test(test_values_obey_acls),
         cmocka_unit_test(test_offset_resets),
+        cmocka_unit_test(test_warning_is_identified_by_its_format_and_not_its_line),
         cmocka_unit_test(test_series_keep_an_incident_that_no_console_saw),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
