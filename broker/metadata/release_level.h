@@ -2,16 +2,15 @@
 #pragma once
 
 #include "broker/metadata/image.h"
+#include "common/base/version.h"
 
 #define BARNABAS_FEATURE "barnabas.version"
 enum {
     BARNABAS_LEVEL_0_12 = 3,
-    BARNABAS_LEVEL_OLDEST = BARNABAS_LEVEL_0_12, /* that can share a cluster with this release */
+    BARNABAS_LEVEL_OLDEST = BARNABAS_LEVEL_0_12, /* that of RELEASE_OLDEST */
     BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_12
 };
 
-#define RELEASE_OLDEST         "0.12.0"
-#define RELEASE_OBSOLETE       "a release before " RELEASE_OLDEST
 #define RELEASE_UPGRADE_REMEDY "upgrade it to " RELEASE_OLDEST " first, by one release at a time"
 
 /* Returns the level in a registration's features, or 0 for Apache Kafka. */

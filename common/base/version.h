@@ -1,9 +1,18 @@
 /* The version of the running program. Both strings are static. */
 #pragma once
 
-/* Returns the release, such as "0.9.0". It is a valid client software version (KIP-511). */
+#include <stdbool.h>
+
+/* The oldest release whose nodes, consoles and files this one accepts. */
+#define RELEASE_OLDEST   "0.12.0"
+#define RELEASE_OBSOLETE "a release before " RELEASE_OLDEST
+
+/* Returns the release, such as "0.12.0". It is a valid client software version (KIP-511). */
 const char *version_release(void);
 
-/* Returns the release and the commit that the program was built from, such as "0.9.0+1d3f678c".
+/* Returns the release and the commit that the program was built from, such as "0.12.0+1d3f678c".
  * If the commit is unknown, and in tests and the simulator, it is only the release. */
 const char *version_string(void);
+
+/* Returns true if `version`, which may be any text, names a release before RELEASE_OLDEST. */
+bool version_is_obsolete(const char *version);

@@ -236,17 +236,6 @@ static void fill_client_failures(struct request *request,
     }
 }
 
-/* A console of 0.11.0 reads the traffic only from these fields, and would show 0 without them. */
-static void fill_traffic_for_0_11(const struct counters *counters,
-                                  struct describe_statistics_response_broker *out)
-{
-    const int64_t *totals = counters->totals;
-    out->bytes_in = totals[METRIC_BYTES_IN];
-    out->bytes_out = totals[METRIC_BYTES_OUT] - totals[METRIC_CONSOLE_BYTES_OUT];
-    out->replication_bytes_in = totals[METRIC_REPLICATION_BYTES_IN];
-    out->replication_bytes_out = totals[METRIC_REPLICATION_BYTES_OUT];
-}
-
 void statistics_begin_broker(struct statistics_call *call)
 {
     struct request *request = call->request;
@@ -259,7 +248,6 @@ void statistics_begin_broker(struct statistics_call *call)
     struct describe_statistics_response_broker *out = arena_alloc(&request->arena, sizeof *out);
     out->version = wire_str(version_string());
     out->numbers = api->render_numbers(request, -1);
-    fill_traffic_for_0_11(api->counters, out);
     fill_restart_settings(request, out);
     fill_latencies(request, out);
     fill_pauses(request, out);

@@ -19,7 +19,7 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
     total_bytes int64 4- default -1 ignorable
     usable_bytes int64 4- default -1 ignorable
     is_cordoned bool 5- ignorable
-    # Present if the request asks for it and the directory is online. Counters start with the broker.
+    # Present if the request asks for it and the directory is online.
     integrity integrity 2- null 2- tag 10030 2- default null ignorable
       damaged_ranges []damaged_range 2-  # Of the requested partitions; those that are being repaired come last.
         topic string 2-
@@ -31,11 +31,12 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
         size_bytes int64 2-
         found_ms int64 2-
       unlisted_count int64 2-  # The ranges beyond the broker's limit for one response.
-      found_count int64 2- default -1  # Only release 0.11.0 fills these five fields, account and load. See `numbers`.
-      repaired_count int64 2- default -1
-      skipped_count int64 2- default -1
-      repaired_bytes int64 2- default -1
-      rebuilt_files int64 2- default -1
+      # The unused fields are always -1. They have no tags, so removing them needs a new tag for this struct.
+      unused_1 int64 2- default -1
+      unused_2 int64 2- default -1
+      unused_3 int64 2- default -1
+      unused_4 int64 2- default -1
+      unused_5 int64 2- default -1
       scrub_enabled bool 2-
       scrub_checked_bytes int64 2-  # In the current pass.
       scrub_total_bytes int64 2-
@@ -46,20 +47,5 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
       conflict_partition int32 2-
       conflict_first_offset int64 2-
       conflict_next_offset int64 2-
-    account account 2- null 2- tag 10210 2- default null ignorable  # See common/base/disk_account.h.
-      live_bytes int64 2-
-      overhead_bytes int64 2-
-      set_aside_bytes int64 2-
-      reclaimable_bytes int64 2-
-      reserved_bytes int64 2-
-      promised_bytes int64 2-
-      reassigned_bytes int64 2-
-      waiting_bytes int64 2-
-      growth_bytes_per_hour int64 2-
-      volume int64 2-
-    load load 2- null 2- tag 10460 2- default null ignorable  # See common/base/disk_load.h. Null without block statistics.
-      verdict int8 2-
-      requests_per_second int64 2-
-      bytes_per_second int64 2-
-      wait_us int64 2-
+    # Tags 10210 and 10460 are retired.
     numbers bytes 2- tag 10470 2- ignorable  # As in DescribeStatistics. Present with `integrity`.

@@ -64,7 +64,7 @@ response describe_self_healing_response versions 0 flexible 0- key 20003
     time_ms int64 0-
     text string 0-
 
-  # Whether planned changes of leader are handovers. Release 0.11.0 sends neither field.
+  # Whether planned changes of leader are handovers.
   has_handovers bool 0- tag 10020 0- ignorable
   older_node_id int32 0- tag 10021 0- default -1 ignorable  # A broker or voter that prevents them.
 

@@ -46,20 +46,19 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     version string 0-  # With the build's commit, if that is known.
     # Changed in the configuration file as of the last reload. Null without DESCRIBE_CONFIGS.
     restart_settings []string 0- null 0-
-    # `numbers` replaces the next seven fields, loop_stalled_ms, account and load. Of these, a broker after
-    # 0.11.0 fills only the four counts of bytes, which a console of 0.11.0 cannot show as unknown.
-    bytes_in int64 0-
-    records_in int64 0-
-    bytes_out int64 0-
-    records_out int64 0-
-    replication_bytes_in int64 0-
-    replication_bytes_out int64 0-
-    requests int64 0-
+    # The unused fields are always 0. They have no tags, so removing them needs a new version.
+    unused_1 int64 0-
+    unused_2 int64 0-
+    unused_3 int64 0-
+    unused_4 int64 0-
+    unused_5 int64 0-
+    unused_6 int64 0-
+    unused_7 int64 0-
     bucket_bounds_us []int32 0-  # Inclusive upper bounds.
     produce_latency histogram 0-  # Includes the wait for the sync and for the followers.
     request_latency histogram 0-  # Requests that wait for nothing, such as Metadata and Heartbeat.
     loop_latency histogram 0-  # How late a 100 ms timer ran.
-    loop_stalled_ms int64 0-
+    unused_8 int64 0-
     log_dirs []log_dir 0-
       path string 0-
       error_code int16 0-  # KAFKA_STORAGE_ERROR if the directory is offline.
@@ -71,22 +70,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       pending_io_ms int64 0-  # The age of the oldest unfinished write or sync, or 0.
       damage_events int64 0-  # Damaged ranges found, repaired or skipped. See DescribeLogDirs.
       is_hung bool 0- tag 0 0-  # Writes have not completed for log.dir.hang.timeout.ms.
-      account account 0- null 0- tag 10210 0- default null ignorable  # See common/base/disk_account.h.
-        live_bytes int64 0-
-        overhead_bytes int64 0-
-        set_aside_bytes int64 0-
-        reclaimable_bytes int64 0-
-        reserved_bytes int64 0-
-        promised_bytes int64 0-
-        reassigned_bytes int64 0-
-        waiting_bytes int64 0-
-        growth_bytes_per_hour int64 0-
-        volume int64 0-
-      load load 0- null 0- tag 10460 0- default null ignorable  # See common/base/disk_load.h. Null without block statistics.
-        verdict int8 0-
-        requests_per_second int64 0-
-        bytes_per_second int64 0-
-        wait_us int64 0-
+      # Tags 10210 and 10460 are retired.
       numbers bytes 0- tag 10470 0-  # Like the broker's, without the label `path`. Empty if the directory is offline.
     remote_storage remote_storage 0- null 0- tag 0 0- default null  # Null without tiered storage.
       # The uptime_ms since which the object store, or __remote_log_metadata, has failed, or -1.
@@ -220,9 +204,9 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         committed_offset int64 0-
         commit_time_ms int64 0-  # Unix time.
         commit_interval_ms int32 0-  # Since the partition's commit before that one, or -1.
-        # For how long before that commit the offset had this value. 0.11.0 does not report it.
+        # For how long before that commit the offset had this value.
         unchanged_ms int32 0- tag 0 0-
-    # Null if it is unchanged, and from release 0.11.0. An age is -1 if the event is unknown.
+    # Null if it is unchanged. An age is -1 if the event is unknown.
     activity activity 0- null 0- tag 10830 0- default null
       rebalance_count int64 0-  # Since this broker loaded the group.
       empty_age_ms int64 0-  # Since the last member left.

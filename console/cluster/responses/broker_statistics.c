@@ -223,7 +223,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
                              const struct describe_statistics_response *r, int64_t now_ms)
 {
     struct broker_status *s = broker_status_set(draft, b);
-    apply_broker_numbers(s, WIRE_VIEW(describe_statistics_response_broker, 0, r->broker));
+    apply_broker_numbers(s, r->broker->numbers);
     const struct broker_sample sample = sample_of(r, s);
     if (s->counters == NULL || s->counters->incarnation != r->incarnation) {
         if (s->counters != NULL && broker_pauses_of(b)->down_since_ms == 0) {

@@ -476,8 +476,7 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
             d->integrity = read_integrity(draft, broker, r->results.items[i].integrity);
         }
         if (r->results.items[i].error_code == KAFKA_NONE) {
-            apply_dir_numbers(
-                draft, d, WIRE_VIEW(describe_log_dirs_response_result, 2, &r->results.items[i]));
+            apply_dir_numbers(draft, d, r->results.items[i].numbers);
             read_log_dir(draft, b, &r->results.items[i], now_ms);
         }
     }

@@ -121,7 +121,7 @@ int64_t history_backfill_series(struct series *to, const struct describe_history
         }
     }
     if (from_ms == 0) {
-        return now_ms; /* Release 0.11.0 keeps no series. */
+        return now_ms; /* The node has sent no known series. */
     }
     int64_t node_age_ms = history_clamp_time(r->now_ms) - history_clamp_time(r->begins_ms);
     return now_ms - from_ms + FIRST_SAMPLE_MS >= node_age_ms ? 1 : from_ms;

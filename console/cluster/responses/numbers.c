@@ -29,10 +29,8 @@ static double find_series(const struct field *f, struct wire_bytes text)
 }
 
 /* Sets every field that names a metric, and returns true if the broker has sent a valid value for
- * any. Release 0.11.0 sends no text, but the struct `old`, whose fields have the names and types of
- * the members. */
-static bool read_fields(struct field_table *t, void *object, struct wire_bytes text,
-                        struct wire_value old)
+ * any. */
+static bool read_fields(struct field_table *t, void *object, struct wire_bytes text)
 {
     bool has_value = false;
     for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
@@ -43,10 +41,7 @@ static bool read_fields(struct field_table *t, void *object, struct wire_bytes t
         int64_t max = f->kind == FIELD_FLAG      ? 1
                       : f->kind == FIELD_BOUNDED ? f->max
                                                  : FIELD_MAX_QUANTITY;
-        const void *sent = wire_value_field(old, f->member_name).at;
-        double value = text.size > 0  ? find_series(f, text)
-                       : sent != NULL ? (double)field_get_number(f, sent)
-                                      : -1;
+        double value = find_series(f, text);
         bool is_valid = value >= 0 && value <= (double)max;
         field_set_number(f, (char *)object + f->offset,
                          is_valid ? (int64_t)(value + 0.5) : f->initial);
@@ -55,39 +50,24 @@ static bool read_fields(struct field_table *t, void *object, struct wire_bytes t
     return has_value;
 }
 
-static struct wire_bytes text_of(struct wire_value from)
+void apply_broker_numbers(struct broker_status *s, struct wire_bytes text)
 {
-    return *(const struct wire_bytes *)wire_value_field(from, "numbers").at;
-}
-
-void apply_broker_numbers(struct broker_status *s, struct wire_value from)
-{
-    read_fields(&broker_status_fields, s, text_of(from), from);
-}
-
-static struct wire_value old_struct(struct wire_value from, const char *name)
-{
-    struct wire_value old = wire_value_field(from, name);
-    old.at = old.at != NULL ? *(void **)old.at : NULL;
-    return old.at != NULL ? old : (struct wire_value){0};
+    read_fields(&broker_status_fields, s, text);
 }
 
 /* Returns NULL if the directory has none of the table's numbers. */
-static void *read_optional(struct model *draft, struct field_table *t, struct wire_value from,
-                           const char *old_name)
+static void *read_optional(struct model *draft, struct field_table *t, struct wire_bytes text)
 {
     void *object = fields_new(&draft->arena, t, 1);
-    return read_fields(t, object, text_of(from), old_struct(from, old_name)) ? object : NULL;
+    return read_fields(t, object, text) ? object : NULL;
 }
 
-void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_value from)
+void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_bytes text)
 {
-    read_fields(&dir_fields, d, text_of(from), from);
-    d->account = read_optional(draft, &account_fields, from, "account");
-    d->load = read_optional(draft, &load_fields, from, "load");
-    /* Release 0.11.0 sends the damage counters only in DescribeLogDirs. */
-    struct wire_value old = old_struct(from, "integrity");
-    if (d->integrity != NULL && (text_of(from).size > 0 || old.at != NULL)) {
-        read_fields(&integrity_fields, d->integrity, text_of(from), old);
+    read_fields(&dir_fields, d, text);
+    d->account = read_optional(draft, &account_fields, text);
+    d->load = read_optional(draft, &load_fields, text);
+    if (d->integrity != NULL && text.size > 0) { /* An offline directory sends no numbers. */
+        read_fields(&integrity_fields, d->integrity, text);
     }
 }

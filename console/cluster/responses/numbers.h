@@ -4,14 +4,14 @@
  * milliseconds, or to microseconds if that is the field's unit. */
 #pragma once
 
-#include "common/wire/reflection.h"
+#include "common/wire/wire.h"
 #include "console/model/snapshot/broker_status.h"
 
 #define NUMBERS_CRL_NUMBER "barnabas_revocation_list_number"
 
 /* Returns the value of a series, or -1 if it is absent. */
 double numbers_find(struct wire_bytes text, const char *series);
-/* `from` is the broker section of DescribeStatistics. */
-void apply_broker_numbers(struct broker_status *s, struct wire_value from);
-/* `from` is a directory of DescribeStatistics or DescribeLogDirs. d->integrity may be NULL. */
-void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_value from);
+/* `text` is from the broker section of DescribeStatistics. */
+void apply_broker_numbers(struct broker_status *s, struct wire_bytes text);
+/* `text` is from a directory of DescribeStatistics or DescribeLogDirs. d->integrity may be NULL. */
+void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_bytes text);

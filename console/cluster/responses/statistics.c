@@ -134,7 +134,7 @@ bool apply_log_dir_statistics(struct model *draft, struct model_broker *broker,
         if (same && d->error == NULL) {
             same = d->total_bytes == model_or_unknown(dir->total_bytes) && d->future == 0;
             d->usable_bytes = model_or_unknown(dir->usable_bytes);
-            apply_dir_numbers(draft, d, WIRE_VIEW(describe_statistics_response_log_dir, 0, dir));
+            apply_dir_numbers(draft, d, dir->numbers);
         }
     }
     if (same) {

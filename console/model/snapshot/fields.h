@@ -84,7 +84,6 @@ struct field {
     uint16_t count_offset;
     /* The series that fills the member (cluster/responses/numbers.h), or NULL. */
     const char *metric;
-    const char *member_name;
 
     const char
         *key; /* Names the field in JSON and in views, or is NULL. A JSON key never changes. */

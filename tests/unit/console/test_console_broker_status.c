@@ -164,6 +164,11 @@ static void test_a_replica_outside_the_isr_is_not_always_lagging(void **state)
     model_unref(m);
 }
 
+static struct wire_bytes text_of(const char *text)
+{
+    return (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)};
+}
+
 /* Applies the statistics of a broker that has received 1000 bytes and synced once per second. */
 static void report(struct model *m, int32_t broker, int64_t sync_ms, int64_t pending_ms)
 {
@@ -179,7 +184,9 @@ static void report(struct model *m, int32_t broker, int64_t sync_ms, int64_t pen
     struct describe_statistics_response_broker section = {
         .version = wire_str("0.1.0+1d3f678c"),
         .restart_settings = {settings, 2},
-        .bytes_in = 1000 * seconds,
+        .numbers = text_of(
+            arena_printf(&m->arena, "kafka_server_brokertopicmetrics_bytesin_total %" PRId64 "\n",
+                         1000 * seconds)),
         .bucket_bounds_us = {bounds_us, 2},
         .request_latency = {100 * seconds, 50000 * seconds, {buckets, 2}},
         .log_dirs = {&dir, 1}};
@@ -401,11 +408,6 @@ static void test_a_forgotten_maintenance_mark_is_a_notice(UNUSED void **state)
     model_unref(m);
 }
 
-static struct wire_bytes text_of(const char *text)
-{
-    return (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)};
-}
-
 static const struct model_dir *read_dir(struct model *m,
                                         struct describe_log_dirs_response_result dir)
 {
@@ -447,16 +449,6 @@ static void test_numbers_of_a_directory(void **state)
     const struct model_dir *d = read_dir(m, dir);
     assert_true(d->account->live_bytes == 10 && d->account->overhead_bytes == 4503599627370495);
     assert_true(d->load->verdict == DISK_VERDICT_UNKNOWN && d->load->wait_us == 249);
-
-    /* Release 0.11.0 sends a field for each number. */
-    integrity.found_count = 3;
-    dir.numbers = text_of("");
-    dir.account = &(struct describe_log_dirs_response_account){.live_bytes = 5, .volume = 2};
-    dir.load = &(struct describe_log_dirs_response_load){.verdict = DISK_AT_LIMIT, .wait_us = 40};
-    d = read_dir(m, dir);
-    assert_true(d->integrity->found_count == 3 && d->account->live_bytes == 5);
-    assert_true(d->account->volume == 2 && d->load->verdict == DISK_AT_LIMIT &&
-                d->load->wait_us == 40);
     model_unref(m);
 }
 
@@ -476,16 +468,6 @@ static void test_fetches_of_consoles_are_not_traffic(void **state)
         apply_broker_statistics(m, b, &r, START_MS + r.uptime_ms);
     }
     assert_int_equal(broker_status_of(b)->bytes_per_s[TRAFFIC_OUT], 700);
-
-    /* The broker goes back to 0.11.0, whose bytes_out already excludes the consoles. */
-    for (int seconds = 1; seconds <= 2; seconds++) {
-        struct describe_statistics_response_broker section = {.version = wire_str("0.11.0"),
-                                                              .bytes_out = 100 * seconds};
-        struct describe_statistics_response r = {
-            .incarnation = 1, .uptime_ms = seconds * 1000, .broker = &section};
-        apply_broker_statistics(m, b, &r, START_MS + 5000 + r.uptime_ms);
-    }
-    assert_int_equal(broker_status_of(b)->bytes_per_s[TRAFFIC_OUT], 100);
     model_unref(m);
 }
 

@@ -16,7 +16,7 @@
 
 /* clang-format off */
 #define SIZE(member) sizeof(((OWNER *)NULL)->member)
-#define AT(member) .member_name = #member, .offset = offsetof(OWNER, member), SIZE(member), 1
+#define AT(member) .offset = offsetof(OWNER, member), SIZE(member), 1
 #define ARRAY(member) \
     .offset = offsetof(OWNER, member), SIZE(member[0]), SIZE(member) / SIZE(member[0])
 #define LIST(member, count) AT(member), FIELD_LIST, .count_offset = offsetof(OWNER, count)
