@@ -310,7 +310,7 @@ static const struct command commands[] = {
     {"partition skip-damage", "TOPIC-PARTITION [OFFSET]",
      "give up the records of a damaged range that cannot be repaired; OFFSET is any offset in it",
      .action = &action_skip_damage, .confirm = "TOPIC-PARTITION",
-     .former_synopsis = "TOPIC PARTITION [OFFSET]", .example = "orders-0 1200 --dry-run"},
+     .example = "orders-0 1200 --dry-run"},
 
     {"set-aside list", "[TOPIC]", "list the data that brokers keep apart from their live replicas",
      .view = &view_set_aside},
@@ -662,18 +662,4 @@ static const struct command_alias aliases[] = {
     {.name = NULL},
 };
 
-/* The names of earlier releases, which scripts may use. The guide lists them. */
-static const struct command_alias former_names[] = {
-    {"backup status", "backup describe"},
-    {"broker describe", "broker list-partitions"},
-    {"broker restore", "broker return-leaders"},
-    {"change resume", "change continue"},
-    {"cluster balance-bytes", "cluster rebalance"},
-    {"connector offsets", "connector list-offsets"},
-    {"connector plugins", "connector list-plugins"},
-    {"partition-details", "partition describe"},
-    {.name = NULL},
-};
-
-const struct grammar command_table = {commands, nouns, aliases, former_names,
-                                      prompt_options_run_action};
+const struct grammar command_table = {commands, nouns, aliases, prompt_options_run_action};

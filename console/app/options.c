@@ -427,7 +427,7 @@ static const struct option_row rows[] = {
     {"rate", 0, "COUNT|SIZE", "the most records, such as 500, or bytes, such as 10MB, per second",
      .parse = parse_copy_rate},
     {"continue", 0, "FILE", "continue a copy from the state file that it named",
-     .former_name = "resume", OFFSET(records.resume)},
+     OFFSET(records.resume)},
     {"follow", 'f', NULL, "keep printing new records; --from defaults to -10",
      OFFSET(records.follow)},
     {"limit", 'n', "COUNT", "stop after this many records", .parse = parse_limit},
@@ -548,16 +548,12 @@ static void report_unknown_option(const char *word, struct err_text *text)
 static enum err read_option(int argc, char **argv, struct given_option *out, struct err_text *text)
 {
     char letters[TEXT_MAX] = "+:";
-    struct option long_options[2 * OPTION_COUNT + 1] = {{0}};
-    struct option *former = long_options + OPTION_COUNT;
+    struct option long_options[OPTION_COUNT + 1] = {{0}};
     for (int i = 0; i < OPTION_COUNT; i++) {
         int has_arg = rows[i].value == NULL     ? no_argument
                       : rows[i].value[0] == '[' ? optional_argument
                                                 : required_argument;
         long_options[i] = (struct option){rows[i].name, has_arg, NULL, FIRST_LONG_OPTION + i};
-        if (rows[i].former_name != NULL) {
-            *former++ = (struct option){rows[i].former_name, has_arg, NULL, FIRST_LONG_OPTION + i};
-        }
         if (rows[i].letter != 0) {
             text_add(letters, "%c%.*s", rows[i].letter, has_arg, "::");
         }

@@ -188,7 +188,6 @@ struct option_row {
     size_t field_offset;
     bool is_general; /* Every command accepts it. Any other option is listed in a command's row. */
     bool at_prompt;  /* It also works at the `:` prompt. */
-    const char *former_name; /* Accepted too, but never shown. May be NULL. */
 };
 
 /* Returns all options. The last row's name is NULL. */

@@ -13,42 +13,18 @@
 
 struct skip_args {
     int64_t offset; /* In the damaged range, or MODEL_NONE if there is only one range. */
-    const char *possible_topic; /* The first argument if the arguments fit both forms, or NULL. */
 };
 
-/* Release 0.10.0 took the topic and the partition as two arguments, which still works. */
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct skip_args *args = spec->data;
     args->offset = MODEL_NONE;
-    int used = 1;
-    enum err e = action_spec_set_partition(spec, spec->args[0], text);
-    if (spec->arg_count == 3 || (spec->arg_count == 2 && e != ERR_NONE)) {
-        RETURN_IF_ERROR(action_spec_set_topic(spec, spec->args[0], text));
-        e = action_parse_number(spec->args[used++], "a partition number", 0, INT32_MAX,
-                                &spec->partition, text);
-    } else if (spec->arg_count == 2) {
-        args->possible_topic = arena_strdup(&spec->arena, spec->args[0]);
-    }
-    if (spec->arg_count > used && !str_parse_unsigned(spec->args[used], INT64_MAX, &args->offset)) {
+    RETURN_IF_ERROR(action_spec_set_partition(spec, spec->args[0], text));
+    if (spec->arg_count > 1 && !str_parse_unsigned(spec->args[1], INT64_MAX, &args->offset)) {
         return ERR_FAIL(text, ERR_INVALID, "%.300s: expected an offset in the damaged range",
-                        spec->args[used]);
+                        spec->args[1]);
     }
-    return e;
-}
-
-/* "logs-1 0" has both forms. It keeps its former meaning if topic logs-1 has a partition 0. */
-static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
-{
-    struct skip_args *args = spec->data;
-    const struct model_topic *t =
-        args->possible_topic != NULL ? model_find_topic(m, args->possible_topic) : NULL;
-    if (t == NULL || args->offset >= t->partition_count) {
-        return ERR_NONE;
-    }
-    spec->partition = (int32_t)args->offset;
-    args->offset = MODEL_NONE;
-    return action_spec_set_topic(spec, t->name, text);
+    return ERR_NONE;
 }
 
 static bool is_requested(const struct action_spec *spec, const struct damaged_range *r)
@@ -353,7 +329,6 @@ ACTION_KIND(action_skip_damage) = {
     .name = "skip-damage",
     .data_size = sizeof(struct skip_args),
     .parse = parse,
-    .resolve = resolve,
     .needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
     .plan = plan_skip,
     .send = send_request,

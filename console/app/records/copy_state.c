@@ -84,9 +84,8 @@ static bool decode(struct copy_state *c, json_t *document, struct query *q)
     json_int_t identity = 0;
     json_int_t first = 0;
     json_int_t second = 0;
-    const char *partitioner =
-        partitioner_name(PARTITIONER_MURMUR2); /* Release 0.10.0 had no other. */
-    if (json_unpack(document, "{sI sI sI so so s?s}", "identity", &identity, "from", &first, "to",
+    const char *partitioner = NULL;
+    if (json_unpack(document, "{sI sI sI so so ss}", "identity", &identity, "from", &first, "to",
                     &second, "ranges", &ranges, "copied", &copied, "partitioner",
                     &partitioner) != 0 ||
         !partitioner_parse(partitioner, &c->partitioner) || json_array_size(ranges) == 0) {
@@ -127,7 +126,10 @@ bool copy_state_load(struct copy_state *c, const char *path, struct query *q,
     } else if (document == NULL && syntax.line < 0) {
         err_set(error, "%s; a copy deletes its state file when it finishes", syntax.text);
     } else {
-        err_set(error, "%s is not a state file of topic copy", path);
+        err_set(error,
+                "%s is not a state file of topic copy in a supported format; continue a copy with "
+                "the release that began it",
+                path);
     }
     return loaded;
 }

@@ -718,7 +718,7 @@ struct model {
     int64_t spark[MODEL_SPARK_POINTS];
     /* The estimated bytes per second (throughput.h) at the same times, or MODEL_UNKNOWN. */
     int64_t spark_bytes[MODEL_SPARK_POINTS];
-    int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times, or 0 in an old recording. */
+    int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times. */
     int spark_count;
     struct series *series; /* See cluster_series.h. A copy and a recording lack it. */
     /* The changes between snapshots that no node reports, newest first and at most

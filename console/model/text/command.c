@@ -17,10 +17,10 @@ static int match_words(const char *name, const char *const words[], int count)
     return matched;
 }
 
-static bool resolve_alias(const struct grammar *g, const struct command_alias *aliases,
-                          const char *const words[], int count, struct command_call *out)
+static bool resolve_alias(const struct grammar *g, const char *const words[], int count,
+                          struct command_call *out)
 {
-    for (const struct command_alias *a = aliases; a->name != NULL; a++) {
+    for (const struct command_alias *a = g->aliases; a->name != NULL; a++) {
         int used = match_words(a->name, words, count);
         if (used > 0) {
             *out =
@@ -41,15 +41,11 @@ bool command_resolve(const struct grammar *g, const char *const words[], int cou
             return true;
         }
     }
-    return resolve_alias(g, g->aliases, words, count, out) ||
-           resolve_alias(g, g->former_names, words, count, out);
+    return resolve_alias(g, words, count, out);
 }
 
 const struct command *command_named(const struct grammar *g, const char *name)
 {
-    for (const struct command_alias *a = g->former_names; a->name != NULL; a++) {
-        name = strcmp(a->name, name) == 0 ? a->command : name;
-    }
     for (const struct command *c = g->commands; c->name != NULL; c++) {
         if (strcmp(c->name, name) == 0) {
             return c;
@@ -131,10 +127,6 @@ struct command command_form(const struct command *c, const char *const words[], 
     if (c->file_action != NULL && count > 0 && words[0][0] == '@' && !is_group) {
         form.action = c->file_action;
         form.synopsis = c->file_synopsis;
-    }
-    if (c->former_synopsis != NULL &&
-        (count == 3 || (count == 2 && strpbrk(words[0], ":-/") == NULL))) {
-        form.synopsis = c->former_synopsis;
     }
     return form;
 }

@@ -39,8 +39,6 @@ struct command {
     const struct action_ops *file_action;
     const char *file_synopsis;
     const char *file_help;
-    /* Replaces `synopsis` if a partition is given as two arguments, as in 0.10.0. May be NULL. */
-    const char *former_synopsis;
     const struct view_ops *view;
     int (*run)(const struct options *o); /* Returns the exit status. */
     void (*prompt)(struct ui *ui, const struct command_call *call);
@@ -76,8 +74,6 @@ struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;
     const struct command_alias *aliases; /* Short forms: one word, which is not a noun. */
-    /* These keep working, but help, completion and suggestions omit them. */
-    const struct command_alias *former_names;
     /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
     void (*run_with_options)(struct ui *ui, const struct command_call *call);
 };
@@ -94,13 +90,11 @@ struct command_call {
  * there is none. The number of arguments is not checked. */
 bool command_resolve(const struct grammar *g, const char *const words[], int count,
                      struct command_call *out);
-/* These return NULL if there is no such name. They ignore short forms; a former name gives its
- * command. */
+/* These return NULL if there is no such name. They ignore short forms. */
 const struct command *command_named(const struct grammar *g, const char *name);
 const struct command_noun *command_noun_named(const struct grammar *g, const char *name);
 
-/* Returns the row as it applies to these arguments, which may select its form for a file or its
- * former synopsis. */
+/* Returns the row as it applies to these arguments, which may select its form for a file. */
 struct command command_form(const struct command *c, const char *const words[], int count);
 bool command_is_available(const struct command *c, enum command_where where);
 bool command_is_action(const struct command *c);

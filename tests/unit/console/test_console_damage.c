@@ -210,9 +210,9 @@ static void open_skip(struct action *a, const struct cluster *c, const char *off
     struct action_spec spec;
     struct err_text text;
     const struct model *m = observe(c);
-    const char *const args[] = {m->topics[0].name, "0", offset};
+    const char *const args[] = {TEXT_FORMAT("%s-0", m->topics[0].name), offset};
     assert_int_equal(
-        action_parse(&spec, &action_skip_damage, args, offset == NULL ? 2 : 3, 0, NULL, &text),
+        action_parse(&spec, &action_skip_damage, args, offset == NULL ? 1 : 2, 0, NULL, &text),
         ERR_NONE);
     assert_int_equal(action_open(a, m, "localhost:9092", &spec, &text), ERR_NONE);
     model_unref(m);
@@ -280,13 +280,13 @@ static void show(struct action *a, struct cluster c, int64_t elapsed_ms)
 static void test_spellings_of_the_partition(UNUSED void **state)
 {
     static const struct {
-        const char *args[3];
+        const char *args[2];
         int count;
         bool is_possible;
-    } cases[] = {{{"logs-1-0"}, 1, true},         {{"logs-1-0", "12"}, 2, true},
-                 {{"logs-1:0", "12"}, 2, true},   {{"logs-1-0", "0"}, 2, false},
-                 {{"logs-1", "0"}, 2, true},      {{"logs-1", "0", "12"}, 3, true},
-                 {{"logs-1", "0", "0"}, 3, false}};
+    } cases[] = {{{"logs-1-0"}, 1, true},
+                 {{"logs-1-0", "12"}, 2, true},
+                 {{"logs-1:0", "12"}, 2, true},
+                 {{"logs-1-0", "0"}, 2, false}};
     const struct model *m = observe(&(struct cluster){.reports = {LOST(2)}, .topic = "logs-1"});
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct action a = {0};

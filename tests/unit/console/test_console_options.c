@@ -188,57 +188,13 @@ static char *read_source(const char *path)
     return text;
 }
 
-static void expect_former_command(char *row)
-{
-    const char *name = strsep(&row, ";");
-    const struct command former = {name, .synopsis = strsep(&row, ";")};
-    char *option_names = strsep(&row, ";");
-    char *verb = TEXT_FORMAT("%s", name);
-    const char *noun = strsep(&verb, " ");
-    struct command_call call;
-    if (!command_resolve(&command_table, (const char *[]){noun, verb}, 1 + (verb != NULL), &call) ||
-        call.count != 0) {
-        fail_msg("%s is no longer a command", name);
-    }
-    const char *const words[] = {"a", "1", "2", "3", "4", "5"};
-    for (int count = 0; count <= (int)ARRAY_LENGTH(words); count++) {
-        struct command form = command_form(call.command, words, count);
-        if (command_check_count(&former, count, NULL) && !command_check_count(&form, count, NULL)) {
-            fail_msg("%s no longer takes %d arguments", name, count);
-        }
-    }
-    while (option_names != NULL && option_names[0] != '\0') {
-        const char *option = strsep(&option_names, " ");
-        if (parse(TEXT_FORMAT("%s --help --%s 1", name, option)) != ERR_NONE &&
-            strstr(error.text, " 1: expected") == NULL) {
-            fail_msg("%s: %s", name, error.text);
-        }
-    }
-    if (!str_equal(row, "") && parse(TEXT_FORMAT("%s %s", name, row)) != ERR_NONE) {
-        fail_msg("%s: %s", name, error.text);
-    }
-}
-
-static void test_commands_of_0_10_0_keep_working(UNUSED void **state)
-{
-    char *text = read_source("tests/unit/console/commands-0.10.0.txt");
-    char *rest = text;
-    int count = 0;
-    strsep(&rest, "\n");
-    for (; rest != NULL && rest[0] != '\0'; count++) {
-        expect_former_command(strsep(&rest, "\n"));
-    }
-    assert_int_equal(count, 186);
-    free(text);
-}
-
 static void test_each_verb_is_defined_once(UNUSED void **state)
 {
     char *guide = read_source("console/ARCHITECTURE.md");
     char *verbs = strstr(guide, "| Verbs | Meanings |");
-    char *former = strstr(guide, "| Former | Current |");
-    ASSERT(verbs != NULL && former != NULL && former > verbs);
-    *former++ = '\0';
+    char *end = verbs != NULL ? strstr(verbs, "\n\n") : NULL;
+    ASSERT(end != NULL);
+    *end = '\0';
     for (const struct command *c = command_table.commands; c->name != NULL; c++) {
         const char *verb = strchr(c->name, ' ');
         if (verb == NULL) {
@@ -253,11 +209,6 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
         if (found == NULL || strstr(found + 1, word) != NULL) {
             fail_msg("ARCHITECTURE.md must define the verb of %s once", c->name);
         }
-    }
-    for (const struct command_alias *a = command_table.former_names; a->name != NULL; a++) {
-        assert_non_null(strstr(former, TEXT_FORMAT("| `%s` | `%s` |", a->name, a->command)));
-        assert_int_equal(parse(TEXT_FORMAT("%s --help", a->name)), ERR_NONE);
-        assert_string_equal(options.command->name, a->command);
     }
     free(guide);
 }
@@ -357,7 +308,6 @@ TEST_MAIN()
         cmocka_unit_test(test_a_mistaken_check_is_still_a_check),
         cmocka_unit_test(test_help_fits_the_screen),
         cmocka_unit_test(test_every_row_is_well_formed),
-        cmocka_unit_test(test_commands_of_0_10_0_keep_working),
         cmocka_unit_test(test_each_verb_is_defined_once),
         cmocka_unit_test(test_a_partition_is_one_argument),
         cmocka_unit_test(test_every_alias_runs_its_command),
