@@ -5,7 +5,6 @@
 
 #define GUIDE(page, heading) "\"" heading "\" in " page
 
-#define GUIDE_SHARED_PASSWORD  GUIDE("credentials.md", "A cluster that 0.11.0 created")
 #define GUIDE_OUTDATED_DIR     GUIDE("credentials.md", "An outdated directory")
 #define GUIDE_MOVING_REPLICAS  GUIDE("disks.md", "Moving replicas")
 #define GUIDE_DISK_SIZING      GUIDE("disks.md", "Sizing a disk")

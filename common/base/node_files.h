@@ -3,10 +3,9 @@
  */
 #pragma once
 
-#define NODE_FILE_CONFIG     "broker.ini"
-#define NODE_FILE_KEYSTORE   "node.pem" /* the private key and the certificate chain */
-#define NODE_FILE_TRUSTSTORE "ca.pem"
-/* A cluster that 0.11.0 created lacks the next three until its first rotation. */
+#define NODE_FILE_CONFIG          "broker.ini"
+#define NODE_FILE_KEYSTORE        "node.pem" /* the private key and the certificate chain */
+#define NODE_FILE_TRUSTSTORE      "ca.pem"
 #define NODE_FILE_CRL             "crl.pem"
 #define NODE_FILE_PEER_TRUSTSTORE "peer-ca.pem" /* for the listeners between nodes */
 #define NODE_FILE_PEER_KEYSTORE   "peer.pem" /* likewise, if node.pem is from the operator's CA */

@@ -67,7 +67,7 @@ static const struct command commands[] = {
      "each host; repeat it to add or replace a host, or to renew or rotate credentials",
      .run = cluster_init_run, .prepare = cluster_init_prepare, .access = COMMAND_STANDALONE,
      .options = "out racks data-dirs controllers port certificates renew replace-host remove-host "
-                "rotate promote external backup metrics kubernetes name config confirm",
+                "rotate promote external backup kubernetes name config confirm",
      .example = "host1 host2 host3 --out prod"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},

@@ -281,8 +281,6 @@ static const struct option_row rows[] = {
      "back up all topics to s3://BUCKET/PREFIX?region=REGION, "
      "azure://CONTAINER/PREFIX?account=NAME or file:///DIRECTORY",
      OFFSET(init.layout.backup_url)},
-    {"metrics", 0, NULL, "serve metrics with TLS and a password (the default for a new cluster)",
-     OFFSET(init.layout.enables_metrics)},
     {"kubernetes", 0, NULL,
      "write a Secret and values for the Helm chart; each HOST is RELEASE-N.RELEASE.NAMESPACE.svc",
      OFFSET(init.layout.is_on_kubernetes)},

@@ -139,13 +139,6 @@ static enum err check_request(const struct preparation *p)
             p->text, ERR_INVALID,
             "the cluster has a CA of its own, so --certificates does not apply: use --renew");
     }
-    if (!after->has_own_ca && !cluster_layout_has_peer_keystores(after) && request->renews &&
-        request->certificates == NULL) {
-        return ERR_FAIL(
-            p->text, ERR_INVALID,
-            "the cluster uses your certificates: give the new ones with --certificates, "
-            "without --renew");
-    }
     return ERR_NONE;
 }
 
@@ -260,10 +253,8 @@ enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_r
         RETURN_IF_ERROR(prepare_settings(&p, node));
     }
     RETURN_IF_ERROR(prepare_client_files(&p));
-    if (dir->after.credentials.passwords[PASSWORD_METRICS].current != NULL) {
-        cluster_files_add(dir, NULL, CLUSTER_DIR_SCRAPE_FILE,
-                          node_settings_format_scrape(&dir->after, &dir->arena));
-    }
+    cluster_files_add(dir, NULL, CLUSTER_DIR_SCRAPE_FILE,
+                      node_settings_format_scrape(&dir->after, &dir->arena));
     cluster_files_add(dir, NULL, LAYOUT_FILE, cluster_layout_encode(&dir->after, &dir->arena));
     RETURN_IF_ERROR(helm_release_prepare(&p));
     prepare_removals(dir);

@@ -55,8 +55,7 @@ bool cluster_layout_has_listener(const struct layout_node *node, enum layout_lis
 
 bool cluster_layout_has_peer_keystores(const struct cluster_layout *layout)
 {
-    return !layout->has_own_ca && (layout->credentials.requires_certificates ||
-                                   layout->credentials.stage == ROTATION_USE_NEW);
+    return !layout->has_own_ca;
 }
 
 const char *cluster_layout_address(const struct cluster_layout *layout,
@@ -507,10 +506,6 @@ enum err cluster_layout_apply(const struct cluster_layout *before,
         after->has_own_ca = request->has_own_ca;
     }
     RETURN_IF_ERROR(change_nodes(&c, data_dirs));
-    if (request->enables_metrics &&
-        after->credentials.passwords[PASSWORD_METRICS].current == NULL) {
-        after->credentials.passwords[PASSWORD_METRICS].current = random_text_password(arena);
-    }
     if (is_new) {
         create_cluster(after, arena);
     }

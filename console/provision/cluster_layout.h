@@ -63,7 +63,6 @@ struct layout_request {
     const char *removed_host;
     const char *promoted_host;
     const char *backup_url;
-    bool enables_metrics;
     bool is_on_kubernetes;
     const char *rotated; /* --rotate */
     const char *const *settings;
@@ -94,8 +93,8 @@ bool cluster_layout_has_listener(const struct layout_node *node, enum layout_lis
  * operator's CA, which signs for others too. */
 bool cluster_layout_has_peer_keystores(const struct cluster_layout *layout);
 
-/* Converts to and from the text of cluster.json. Decoding returns ERR_CORRUPT for a damaged file.
- */
+/* Converts to and from the text of cluster.json. Decoding returns ERR_CORRUPT for a damaged file,
+ * and ERR_UNSUPPORTED for one that an earlier release must update first. */
 const char *cluster_layout_encode(const struct cluster_layout *layout, struct arena *arena);
 enum err cluster_layout_decode(const char *json, struct arena *arena, struct cluster_layout *out,
                                struct err_text *text);

@@ -25,10 +25,7 @@ static const char *const state_names[] = {"valid", "superseded", "withdrawn", "r
 
 struct credentials credentials_create(struct arena *arena)
 {
-    struct credentials c = {.admin_mechanism = SASL_SCRAM_SHA_512,
-                            .crl_number = 1,
-                            .version = 1,
-                            .requires_certificates = true};
+    struct credentials c = {.admin_mechanism = SASL_SCRAM_SHA_512, .crl_number = 1, .version = 1};
     FOR_EACH_MUTABLE(password, c.passwords, PASSWORDS) {
         password->current = random_text_password(arena);
     }
@@ -71,16 +68,6 @@ static enum err choose_kinds(struct credentials *c, const char *names, struct ar
                         "another rotation is in progress: finish it with --rotate %s",
                         credentials_name_kinds(c, arena));
     }
-    if (!c->requires_certificates && kinds != ROTATE_ALL) {
-        return ERR_FAIL(text, ERR_INVALID,
-                        "release 0.11.0 has created this cluster, and kept no list of its "
-                        "certificates: the first rotation must be --rotate all");
-    }
-    if (kinds == ROTATE_METRICS && c->passwords[PASSWORD_METRICS].current == NULL) {
-        return ERR_FAIL(
-            text, ERR_INVALID,
-            "--rotate metrics: cluster init has created no such password for this cluster");
-    }
     c->kinds = kinds;
     return ERR_NONE;
 }
@@ -96,11 +83,9 @@ enum err credentials_advance(struct credentials *c, const char *names, struct ar
     }
     c->stage++;
     c->version = ++c->crl_number;
-    c->requires_certificates |= c->stage == ROTATION_DROP_OLD;
     for (int i = 0; i < PASSWORDS; i++) {
         struct password *password = &c->passwords[i];
-        if (c->stage == ROTATION_ACCEPT_BOTH && password->current != NULL &&
-            (c->kinds & password_rows[i].kind)) {
+        if (c->stage == ROTATION_ACCEPT_BOTH && (c->kinds & password_rows[i].kind)) {
             password->other = random_text_password(arena);
         } else if (c->stage == ROTATION_USE_NEW && password->other != NULL) {
             *password = (struct password){password->other, password->current};
@@ -178,16 +163,10 @@ void credentials_encode(const struct credentials *c, json_t *document)
 {
     json_auto_t *others = json_object();
     for (int i = 0; i < PASSWORDS; i++) {
-        if (c->passwords[i].current != NULL) {
-            json_object_set_new(document, password_rows[i].key,
-                                json_string(c->passwords[i].current));
-        }
+        json_object_set_new(document, password_rows[i].key, json_string(c->passwords[i].current));
         if (c->passwords[i].other != NULL) {
             json_object_set_new(others, password_rows[i].key, json_string(c->passwords[i].other));
         }
-    }
-    if (c->crl_number == 0) {
-        return;
     }
     json_t *records = json_array();
     FOR_EACH(record, c->records, c->record_count) {
@@ -197,9 +176,9 @@ void credentials_encode(const struct credentials *c, json_t *document)
     json_object_set_new(document, "credentials",
                         json_pack(STATE_FORMAT, "version", c->version, "crl_number", c->crl_number,
                                   "stage", (int)c->stage, "kinds", c->kinds,
-                                  "requires_certificates", c->requires_certificates,
-                                  "admin_mechanism", sasl_mechanism_name(c->admin_mechanism),
-                                  "also_accepted", json_incref(others), "certificates", records));
+                                  "requires_certificates", true, "admin_mechanism",
+                                  sasl_mechanism_name(c->admin_mechanism), "also_accepted",
+                                  json_incref(others), "certificates", records));
 }
 
 static bool decode_records(const json_t *records, struct arena *arena, struct credentials *out)
@@ -221,24 +200,31 @@ static bool decode_records(const json_t *records, struct arena *arena, struct cr
     return json_is_array(records);
 }
 
+const char *credentials_find_missing_upgrade(const json_t *document)
+{
+    if (json_object_get(document, password_rows[PASSWORD_METRICS].key) == NULL) {
+        return "--metrics";
+    }
+    const json_t *state = json_object_get(document, "credentials");
+    return json_is_true(json_object_get(state, "requires_certificates")) ? NULL : "--rotate all";
+}
+
 bool credentials_decode(json_t *document, struct arena *arena, struct credentials *out)
 {
     json_t *state = json_object_get(document, "credentials");
     json_t *others = NULL;
     json_t *records = NULL;
-    const char *mechanism = "SCRAM-SHA-512";
+    const char *mechanism = NULL;
     int stage = ROTATION_NONE;
     int requires_certificates = false;
-    if (state != NULL &&
-        (json_unpack(state, STATE_FORMAT, "version", &out->version, "crl_number", &out->crl_number,
-                     "stage", &stage, "kinds", &out->kinds, "requires_certificates",
-                     &requires_certificates, "admin_mechanism", &mechanism, "also_accepted",
-                     &others, "certificates", &records) != 0 ||
-         !decode_records(records, arena, out))) {
+    if (json_unpack(state, STATE_FORMAT, "version", &out->version, "crl_number", &out->crl_number,
+                    "stage", &stage, "kinds", &out->kinds, "requires_certificates",
+                    &requires_certificates, "admin_mechanism", &mechanism, "also_accepted", &others,
+                    "certificates", &records) != 0 ||
+        !decode_records(records, arena, out)) {
         return false;
     }
     out->stage = (enum rotation_stage)stage;
-    out->requires_certificates = requires_certificates;
     out->admin_mechanism = sasl_mechanism_of(mechanism);
     for (int i = 0; i < PASSWORDS; i++) {
         const char *key = password_rows[i].key;
@@ -246,12 +232,9 @@ bool credentials_decode(json_t *document, struct arena *arena, struct credential
             arena_strdup_or_null(arena, json_string_value(json_object_get(document, key))),
             arena_strdup_or_null(arena, json_string_value(json_object_get(others, key)))};
     }
-    if (state == NULL) { /* In 0.11.0, a locked-out administrator uses the nodes' password. */
-        out->passwords[PASSWORD_RECOVERY] = out->passwords[PASSWORD_NODE];
-    }
-    return stage >= ROTATION_NONE && stage <= ROTATION_DROP_OLD && out->crl_number >= 0 &&
+    return stage >= ROTATION_NONE && stage <= ROTATION_DROP_OLD && out->crl_number > 0 &&
            out->crl_number < INT32_MAX / 2 &&
            (out->admin_mechanism == SASL_SCRAM_SHA_256 ||
             out->admin_mechanism == SASL_SCRAM_SHA_512) &&
-           !ARRAY_ANY(password, out->passwords, PASSWORD_METRICS, password->current == NULL);
+           !ARRAY_ANY(password, out->passwords, PASSWORDS, password->current == NULL);
 }

@@ -21,8 +21,8 @@ enum rotation_kind {
 enum password_id { PASSWORD_ADMIN, PASSWORD_NODE, PASSWORD_RECOVERY, PASSWORD_METRICS, PASSWORDS };
 
 struct password {
-    const char *current; /* NULL if the cluster does not have this password */
-    const char *other;   /* the new or the old one while both are accepted, or NULL */
+    const char *current;
+    const char *other; /* the new or the old one while both are accepted, or NULL */
 };
 
 enum certificate_state {
@@ -44,10 +44,9 @@ struct credentials {
     /* A SCRAM user has one password for each mechanism, so rotations alternate between the two. */
     enum sasl_mechanism admin_mechanism;
     enum rotation_stage stage;
-    int kinds;                          /* of the rotation in progress */
-    int32_t crl_number;                 /* 0 while the files are those of 0.11.0 */
+    int kinds; /* of the rotation in progress */
+    int32_t crl_number;
     int32_t version;                    /* the crl_number at the start of the last stage */
-    bool requires_certificates;         /* Otherwise the nodes' password suffices, as in 0.11.0. */
     struct certificate_record *records; /* A copy of this struct shares them. */
     size_t record_count;
     size_t record_capacity;
@@ -78,3 +77,6 @@ void credentials_revoke(struct credentials *c);
 /* These convert to and from members of cluster.json. Decoding returns false for a damaged file. */
 void credentials_encode(const struct credentials *c, struct json_t *document);
 bool credentials_decode(struct json_t *document, struct arena *arena, struct credentials *out);
+/* Returns the options of `cluster init` with which release 0.12.0 must first update the document,
+ * or NULL. */
+const char *credentials_find_missing_upgrade(const struct json_t *document);

@@ -159,10 +159,8 @@ static const char *format_node_login(const struct writer *w)
         bytes_printf(&login, "\n    " PASSWORD_HASH_OPTION LAYOUT_NODE_USER "=\"%s\"",
                      format_hashes(w, PASSWORD_NODE));
     }
-    if (w->layout->credentials.crl_number > 0) {
-        bytes_printf(&login, "\n    " PASSWORD_HASH_RECOVERY_OPTION LAYOUT_NODE_USER "=\"%s\"",
-                     format_hashes(w, PASSWORD_RECOVERY));
-    }
+    bytes_printf(&login, "\n    " PASSWORD_HASH_RECOVERY_OPTION LAYOUT_NODE_USER "=\"%s\"",
+                 format_hashes(w, PASSWORD_RECOVERY));
     return arena_printf(w->arena, "%s;", (const char *)login.data);
 }
 
@@ -187,18 +185,14 @@ static void put_node_certificates(const struct writer *w)
     if (cluster_layout_has_peer_keystores(w->layout)) {
         put_for_peers(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_PEER_KEYSTORE);
     }
-    if (w->layout->credentials.requires_certificates) {
-        put(w, "sasl.node.user", LAYOUT_NODE_USER);
-        put_for_peers(w, "ssl.client.auth", "requested"); /* An administrator has no certificate. */
-        put_for_peers(w, "ssl.principal.mapping.rules",
-                      "RULE:^CN=node [0-9]+$/" LAYOUT_NODE_USER "/");
-    }
+    put(w, "sasl.node.user", LAYOUT_NODE_USER);
+    put_for_peers(w, "ssl.client.auth", "requested"); /* An administrator has no certificate. */
+    put_for_peers(w, "ssl.principal.mapping.rules", "RULE:^CN=node [0-9]+$/" LAYOUT_NODE_USER "/");
 }
 
 static void put_security(const struct writer *w)
 {
-    bool can_rotate = w->layout->credentials.crl_number > 0;
-    const char *scram = can_rotate ? "SCRAM-SHA-512,SCRAM-SHA-256" : "SCRAM-SHA-512";
+    const char *scram = "SCRAM-SHA-512,SCRAM-SHA-256";
     const char *login = format_node_login(w);
     bytes_printf(w->out, "\n# Clients log in with SCRAM, and may do only what an ACL allows.\n");
     put(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_KEYSTORE);
@@ -217,17 +211,14 @@ static void put_security(const struct writer *w)
         put(w, "listener.name.brokers.sasl.enabled.mechanisms", "PLAIN");
         put(w, "listener.name.brokers.plain.sasl.jaas.config", login);
     }
-    if (can_rotate) {
-        put_node_certificates(w);
-    }
+    put_node_certificates(w);
 }
 
 /* Returns false if --config has replaced the generated login. */
 static bool has_metrics_login(const struct cluster_layout *layout)
 {
     const char *protocol = cluster_layout_setting(layout, "metrics.security.protocol");
-    return layout->credentials.passwords[PASSWORD_METRICS].current != NULL &&
-           (protocol == NULL || strcasecmp(protocol, "SASL_SSL") == 0) &&
+    return (protocol == NULL || strcasecmp(protocol, "SASL_SSL") == 0) &&
            cluster_layout_setting(layout, METRICS_USERS_KEY) == NULL;
 }
 
@@ -282,9 +273,7 @@ const char *node_settings_format(const struct cluster_layout *layout,
     put_network(&w);
     put_replication(&w);
     put_security(&w);
-    if (layout->credentials.passwords[PASSWORD_METRICS].current != NULL) {
-        put_metrics(&w);
-    }
+    put_metrics(&w);
     FOR_EACH(setting, layout->settings, layout->setting_count) {
         int key_size = (int)strcspn(*setting, "=");
         bytes_printf(&text, "%s%.*s = %s\n", setting == layout->settings ? "\n" : "", key_size,
@@ -306,17 +295,12 @@ const char *node_settings_admin_credential(const struct cluster_layout *layout, 
     bytes_printf(&text, "%s=[name=" LAYOUT_ADMIN_USER ",iterations=%d,salt=\"",
                  sasl_mechanism_name(mechanism), SCRAM_MIN_ITERATIONS);
     scram_append_base64(&text, salt.data, salt.size);
-    if (layout->credentials.crl_number == 0) { /* The host may still run 0.11.0. */
-        bytes_printf(&text, "\",saltedpassword=\"");
-        scram_append_base64(&text, salted, scram_key_size(mechanism));
-    } else {
-        struct scram_keys keys;
-        scram_derive_keys(mechanism, salted, &keys);
-        bytes_printf(&text, "\",storedkey=\"");
-        scram_append_base64(&text, keys.stored, scram_key_size(mechanism));
-        bytes_printf(&text, "\",serverkey=\"");
-        scram_append_base64(&text, keys.server, scram_key_size(mechanism));
-    }
+    struct scram_keys keys;
+    scram_derive_keys(mechanism, salted, &keys);
+    bytes_printf(&text, "\",storedkey=\"");
+    scram_append_base64(&text, keys.stored, scram_key_size(mechanism));
+    bytes_printf(&text, "\",serverkey=\"");
+    scram_append_base64(&text, keys.server, scram_key_size(mechanism));
     bytes_printf(&text, "\"]\n");
     return arena_strdup(arena, (const char *)text.data);
 }

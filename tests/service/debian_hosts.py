@@ -14,7 +14,6 @@ from tests.support import resources
 from tests.support.cluster import wait_for
 from tests.support.hosts import Network
 from tests.support.programs import ROOT
-from tests.support.software import older_release
 
 CANNOT_RUN = 77
 PACKAGES = ROOT / 'build/packages'
@@ -56,13 +55,6 @@ def build_packages_and_archive():
         raise unittest.SkipTest(done.stdout[-1000:])
     assert done.returncode == 0, done.stdout[-5000:]
     return done.stdout.splitlines()[-1]
-
-
-def older_packages():
-    """Builds the packages of 0.11.0, and returns their folder."""
-    source = Path(older_release('aa0217ae').program).parents[3]
-    subprocess.run([source / 'conf/build_packages.sh'], env=dict(os.environ, DEBFULLNAME='Package Test', DEBEMAIL='builder@example.org'), check=True)
-    return source / 'build/packages'
 
 
 def write_script(path, line):
@@ -144,14 +136,14 @@ class Site:
     `equip` is called with each host after its installation, and before it boots.
     """
 
-    def __init__(self, archive, count, equip=lambda host: None, packages=PACKAGES):
+    def __init__(self, archive, count, equip=lambda host: None):
         self.archive, self.equip, self.hosts = archive, equip, {}
         self.root = Path(tempfile.mkdtemp(prefix='barnabas-hosts.', dir='/var/tmp'))  # /tmp may be mounted without devices.
         self.network = Network(count, large_frames=True)
         resources.register(self)
         with open(self.network.hosts_file, 'a') as file:
             file.writelines('%s host%d\n' % (host.ip_address, number) for number, host in self.network.hosts.items())
-        self.use_packages(packages)
+        self.use_packages()
         for name, line in STAND_INS.items():
             write_script(self.root / 'usr/bin' / name, line)
         self.environment = dict(os.environ, HOSTS=str(self.root / 'hosts'), PATH='%s/usr/bin:%s' % (self.root, os.environ['PATH']),
@@ -160,10 +152,9 @@ class Site:
             self.hosts[number] = DebianHost(self, 'host%d' % number, namespace)
             self.hosts[number].boot()
 
-    def use_packages(self, folder):
-        """Gives the operator these packages, and installs their console."""
-        shutil.rmtree(self.root / 'build/packages', ignore_errors=True)
-        shutil.copytree(folder, self.root / 'build/packages')
+    def use_packages(self):
+        """Gives the operator the packages, and installs their console."""
+        shutil.copytree(PACKAGES, self.root / 'build/packages')
         subprocess.run(['dpkg-deb', '--extract', *self.root.glob('build/packages/barnabas_*.deb'), self.root], check=True)
 
     def run(self, *command, status=0, data=''):

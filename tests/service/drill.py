@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.console.incident_fixture import advised_commands
 from tests.incidents.clients import Clients
-from tests.service.debian_hosts import PACKAGES, Site
+from tests.service.debian_hosts import Site
 from tests.support import guide_steps
 from tests.support.cluster import wait_for
 from tests.support.hosts import Clock, SmallDisk
@@ -40,14 +40,14 @@ class Drill:
     With two disks, the metadata is on the system disk.
     """
 
-    def __init__(self, archive, runbook, brokers=3, controllers=0, spares=0, disks=2, settings=(), packages=PACKAGES):
+    def __init__(self, archive, runbook, brokers=3, controllers=0, spares=0, disks=2, settings=()):
         self.runbook, self.disk_numbers = runbook, range(1, disks + 1)
         self.store = SmallDisk(DISK_BYTES)
         Path(self.store.path).chmod(0o755)
         Path(self.store.path, 'barnabas').mkdir()
         Path(self.store.path, 'barnabas').chmod(0o777)
         self.disks = {}  # By the host's name and the disk's number.
-        self.site = Site(archive, brokers + controllers + spares, self.equip, packages)
+        self.site = Site(archive, brokers + controllers + spares, self.equip)
         self.hosts = self.site.hosts
         names = [host.name for host in self.hosts.values()][:brokers + controllers]
         self.site.run('barnabas', 'cluster', 'init', *names[:brokers], '--out', 'prod',

@@ -14,7 +14,7 @@ LEFTOVERS = 'find /opt /usr /etc/systemd/system/*.wants -iname "*barnabas*"'
 
 
 class Site(debian_hosts.Site):
-    def use_packages(self, folder):
+    def use_packages(self):
         shutil.copy(find_package(), self.root)
         unpack(self.root / 'usr')
 

@@ -12,7 +12,6 @@ from tests.support.stolen_files import StolenFiles
 
 pytestmark = [pytest.mark.long, pytest.mark.drills, pytest.mark.root, pytest.mark.needs('kcat')]
 AWAIT_HEALTH = 'barnabas cluster check --wait --timeout %d' % PATIENCE_S
-RESTART = "barnabas cluster restart --exec 'ssh {host} sudo systemctl restart barnabasd'"
 
 
 class Writer(threading.Thread):
@@ -55,27 +54,16 @@ def replace_live_host(drill, stolen):
     drill.brokers = 1, 3, 4
 
 
-@pytest.mark.parametrize('is_from_0_11', [False, True], ids=['new', 'from_0_11'])
-def test_a_host_is_replaced_and_everything_is_rotated(is_from_0_11):
+def test_a_host_is_replaced_and_everything_is_rotated():
     def follow(step, hosts='host1 host3 host4', **options):
         return drill.shell(guide_steps.block('credentials.md', 'Rotation', step).replace('host1 host2 host3', hosts), **options)
     confluent_kafka.version()  # This downloads the client while the machine's network is reachable.
-    packages = debian_hosts.older_packages() if is_from_0_11 else debian_hosts.PACKAGES
-    drill = Drill(debian_hosts.prepare(), 'A credential has leaked', spares=1, packages=packages)
+    drill = Drill(debian_hosts.prepare(), 'A credential has leaked', spares=1)
     first_writer, stolen = Writer(drill), StolenFiles(drill.site.root / 'prod')
-    if is_from_0_11:
-        drill.site.use_packages(debian_hosts.PACKAGES)
-        drill.shell('for h in host1 host2 host3; do ssh $h "rm *.deb"; scp -rp build/packages/barnabasd_*.deb $h:; '
-                    'ssh $h "apt install -y ./barnabasd_*.deb"; done')
-        drill.shell(RESTART)
-        drill.shell('barnabas cluster init --metrics --out prod')
-        stolen.add(drill.site.root / 'prod')
     replace_live_host(drill, stolen)
     pid = drill.hosts[1].unit_property('MainPID')
 
-    assert ('needs a restart' in follow(1)) == is_from_0_11
-    if is_from_0_11:
-        drill.shell(RESTART)
+    assert 'needs a restart' not in follow(1)
     follow(2)
     writer = Writer(drill)
     first_writer.stop_and_verify()
@@ -93,10 +81,8 @@ def test_a_host_is_replaced_and_everything_is_rotated(is_from_0_11):
 
     assert len(stolen.open_ports('host1', 9092)) == 4
     follow(4)
-    if is_from_0_11:
-        drill.shell(RESTART)
     assert 'is complete' in follow(5)
-    assert is_from_0_11 or drill.hosts[1].unit_property('MainPID') == pid
+    assert drill.hosts[1].unit_property('MainPID') == pid
     assert [stolen.open_ports('host%d' % number, 9092) for number in drill.brokers] == [set()] * 3
     writer.stop_and_verify()
     drill.verify(has_held_topic=False)

@@ -165,12 +165,9 @@ static void print_metrics_and_backup(const struct options *o, const struct clust
 {
     const struct cluster_layout *layout = &dir->after;
     bool is_new = dir->before.cluster_id == NULL;
-    if (layout->credentials.passwords[PASSWORD_METRICS].current == NULL &&
-        cluster_layout_setting(layout, "metrics.security.protocol") == NULL) {
-        puts("\nThe cluster has no metrics with TLS and a password: add them with --metrics.");
-    } else if (ARRAY_ANY(file, dir->files, dir->file_count,
-                         file->is_changed && file->contents != NULL &&
-                             ends_with(file->path, "/" CLUSTER_DIR_SCRAPE_FILE))) {
+    if (ARRAY_ANY(file, dir->files, dir->file_count,
+                  file->is_changed && file->contents != NULL &&
+                      ends_with(file->path, "/" CLUSTER_DIR_SCRAPE_FILE))) {
         printf("\nGive Prometheus %s/" CLUSTER_DIR_SCRAPE_FILE
                " and ca.pem, and let it reach the targets in that file.\n",
                TEXT_SAFE(dir->path));
@@ -199,13 +196,9 @@ static void print_warnings(const struct cluster_dir *dir, const struct file_cont
         PRINT_ERROR("warning: with fewer than three brokers or controllers, the failure of one "
                     "host can stop the cluster");
     }
-    if (!layout->credentials.requires_certificates) {
-        PRINT_ERROR(
-            "warning: every host that this cluster has ever had is a super user until --rotate all "
-            "is complete; see " GUIDE_SHARED_PASSWORD);
-    } else if (dir->before.cluster_id != NULL &&
-               layout->credentials.stage == dir->before.credentials.stage &&
-               layout->credentials.crl_number != dir->before.credentials.crl_number) {
+    if (dir->before.cluster_id != NULL &&
+        layout->credentials.stage == dir->before.credentials.stage &&
+        layout->credentials.crl_number != dir->before.credentials.crl_number) {
         PRINT_ERROR("warning: each node accepts the revoked certificates until its host is set up "
                     "again; if they were stolen, see " RUNBOOK_LEAK);
     }
@@ -234,7 +227,7 @@ static void print_result(const struct options *o, const struct cluster_dir *dir,
         print_next_steps(dir, context->name);
         print_metrics_and_backup(o, dir, context->name);
     }
-    cluster_rotation_print(o, dir, context->name);
+    cluster_rotation_print(o, dir);
     fflush(stdout);
     print_warnings(dir, context);
 }

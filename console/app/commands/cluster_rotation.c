@@ -281,8 +281,7 @@ enum err cluster_rotation_admit(const struct options *o, struct cluster_dir *dir
     return e;
 }
 
-void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir,
-                            const char *context)
+void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir)
 {
     static const char *const effects[] = {[ROTATION_ACCEPT_BOTH] =
                                               "accept both the old and the new credentials",
@@ -298,12 +297,6 @@ void cluster_rotation_print(const struct options *o, const struct cluster_dir *d
     }
     printf("\nRotation, stage %d of 3: %s. When every host is set up:\n", (int)c->stage,
            effects[c->stage]);
-    if (!dir->before.credentials.requires_certificates &&
-        (c->stage != ROTATION_USE_NEW || !dir->after.has_own_ca)) {
-        printf("  barnabas -c %s cluster restart --exec 'ssh {host} sudo systemctl restart "
-               "barnabasd'\n",
-               context);
-    }
     if (dir->after.has_own_ca && (c->kinds & ROTATE_CA) && c->stage != ROTATION_USE_NEW) {
         puts("  # Give ca.pem to every client and to Prometheus. `user provision NAME` updates a "
              "user's files.");

@@ -11,5 +11,4 @@ enum err cluster_rotation_admit(const struct options *o, struct cluster_dir *dir
                                 const struct file_context *context, struct err_text *text);
 /* Prints the stage and the operator's next steps, if a rotation is in progress or has just ended.
  */
-void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir,
-                            const char *context);
+void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir);
