@@ -35,7 +35,7 @@ const struct setting_def table_self_healing[] = {
     CHOICE("self.healing.rebuild.mode", STRING, NULL, MODES, IMPLEMENTED, FLAGS,
            "Controls whether the controller recreates the replicas of a lost broker or log "
            "directory (auto), or only proposes the moves. The default is auto, but propose in a "
-           "cluster that was created by Apache Kafka or by Barnabas 0.9.0 or earlier."),
+           "cluster that was created by Apache Kafka."),
     END_OF_TABLE,
 };
 

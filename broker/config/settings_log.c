@@ -31,7 +31,7 @@ const struct setting_def table_log[] = {
            SETTING_DYNAMIC_CLUSTER | OURS | UNLISTED,
            "Specifies how long the data of a deleted topic is held, so that the deletion can be "
            "undone. A topic may only shorten this time. The default is 24 hours, but 0 in a "
-           "cluster that was created by Apache Kafka or by Barnabas 0.9.0 or earlier."),
+           "cluster that was created by Apache Kafka."),
     NUMBER(
         "log.batch.cache.bytes", INT, "16777216", 0, INT32_MAX, "bytes", IMPLEMENTED,
         OURS | UNLISTED,

@@ -20,7 +20,7 @@ int64_t topic_memory_of_held(int32_t name_bytes, int32_t part_count, int32_t rep
 
 /* Returns the sum of the live topics for a node, without a scan. */
 int64_t topic_memory_used(const struct image *image, int32_t node_id);
-/* Returns the capacity in a registration, or 0 if it has none, as for Kafka and release 0.11.0. */
+/* Returns the capacity in a registration, or 0 if it has none, as for Kafka. */
 int64_t topic_memory_capacity(const struct image_feature_range *features, int32_t count);
 
 /* The appliers of records keep the sums with this. `before` or `after` may be NULL. */

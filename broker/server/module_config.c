@@ -66,7 +66,7 @@ void module_config_topic(void *ctx, const char *topic, const struct uuid *hosted
     out->log = log_config_of(&settings);
     set_tiering(topic, override_of(&from, "cleanup.policy") != NULL, &out->log);
     out->log.max_message_bytes = limit_batch_bytes(broker, settings.max_message_bytes);
-    /* Kafka and Barnabas 0.9.0 create this topic without the override (internal_topics.c). */
+    /* Kafka creates this topic without the override (internal_topics.c). */
     if (strcmp(topic, REMOTE_LOG_METADATA_TOPIC) == 0 &&
         (override_of(&from, "flush.messages") == NULL || settings.flush_messages == 1)) {
         out->log.flush_messages = 1;

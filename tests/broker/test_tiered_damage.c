@@ -398,7 +398,7 @@ static void a_power_cut_without_syncing_loses_no_remote_segment(void **state)
     three_brokers_free(t);
 }
 
-/* Kafka and Barnabas 0.9.0 create the topic without flush.messages. */
+/* Kafka creates the topic without flush.messages. */
 static void an_existing_metadata_topic_is_synced(void **state)
 {
     (void)state;

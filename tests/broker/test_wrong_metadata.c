@@ -163,7 +163,7 @@ static int64_t count_records(const char *topic)
     return brokers_read(t, brokers_leader(t, topic), topic, 0);
 }
 
-/* Makes the hold `age_days` older. Without its mark, the name is one that 0.10.0 wrote. */
+/* Makes the hold `age_days` older, and may remove the mark from its name. */
 static void rename_held(int32_t id, int64_t age_days, bool keeps_mark)
 {
     const char *path = find_dir(id, "/held-0.held");
@@ -247,7 +247,7 @@ static void a_broker_that_missed_the_expiry_erases_its_replica(UNUSED void **sta
     assert_null(find_dir(3, "/held-0"));
 }
 
-static void a_replica_that_0_10_held_is_erased_in_the_end(UNUSED void **state)
+static void a_held_replica_without_a_mark_is_erased_in_the_end(UNUSED void **state)
 {
     start(THREE_BROKERS);
     hold_topic("held");
@@ -628,7 +628,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(old_metadata_erases_no_undeleted_replica, stop),
         cmocka_unit_test_teardown(a_second_deletion_while_down_is_held_and_erased, stop),
         cmocka_unit_test_teardown(a_broker_that_missed_the_expiry_erases_its_replica, stop),
-        cmocka_unit_test_teardown(a_replica_that_0_10_held_is_erased_in_the_end, stop),
+        cmocka_unit_test_teardown(a_held_replica_without_a_mark_is_erased_in_the_end, stop),
         cmocka_unit_test_teardown(replicas_return_with_the_real_metadata, stop),
         cmocka_unit_test_teardown(a_stray_keeps_its_commit_point, stop),
         cmocka_unit_test_teardown(a_held_replica_keeps_its_commit_point, stop),

@@ -155,7 +155,7 @@ enum { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
             "only the newest point. The cluster's setting of the same name is the default."),      \
         BROKER_DOC("Specifies how long the restore points of topics with a backup target are "     \
                    "kept. The default is 7 days, but 0, which keeps only the newest point, in a "  \
-                   "cluster that was created by Apache Kafka or by Barnabas 0.10.0 or earlier."))  \
+                   "cluster that was created by Apache Kafka."))                                   \
     X(LONG, backup_target_ms, "remote.backup.target.ms", "-1", RANGE(-1, INT32_MAX, "ms"),         \
       FLAGS(SETTING_BARNABAS_ONLY | SETTING_UNLISTED), SYNONYMS("remote.backup.target.ms"),        \
       DOC("The time within which an acknowledged record should be restorable from remote "         \

@@ -2,7 +2,7 @@
  * before they were acknowledged, so a crash in that epoch lost no acknowledged records.
  *
  * That is true only after the journal has been replayed, and not of the topics that it lists. Such
- * a list comes first, so that release 0.11.0 finds no epoch. */
+ * a list precedes the epoch. */
 #include "broker/log/dir/durability_file.h"
 
 #include "broker/log/log_internal.h"

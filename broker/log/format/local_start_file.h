@@ -16,8 +16,8 @@ struct saved_start {
     int64_t log_start_offset; /* A lower bound, which does not exceed base_offset. */
 };
 
-/* An offset is -1 if the file is missing, unreadable or damaged. Release 0.10.0 saves no log start
- * offset. */
+/* An offset is -1 if the file is missing, unreadable or damaged. The log start offset is
+ * optional in the file. */
 struct saved_start local_start_file_read(struct env_fs *fs, const char *log_path);
 /* Durably records *start. If the disk is too full even to overwrite the file, this removes it and
  * sets start->base_offset to -1. */

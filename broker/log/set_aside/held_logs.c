@@ -24,7 +24,7 @@ enum {
     HELD_HIGH_WATERMARK,
     HELD_RECOVERY_POINT,
     HELD_FIRST_DIRTY,
-    HELD_MARK_OFFSET, /* Release 0.10.0 wrote none of the fields from here on. */
+    HELD_MARK_OFFSET,
     HELD_MARK_EPOCH,
     HELD_MARK_CHECKSUM,
     HELD_FIELDS

@@ -20,7 +20,7 @@ struct set_aside_key {
     int32_t partition;
 };
 
-/* The position of the metadata image that had a hold. All fields are -1 if 0.10.0 held the log. */
+/* The position of the metadata image that had a hold. A field is -1 if it is unknown. */
 struct held_mark {
     int64_t offset;
     int64_t epoch;

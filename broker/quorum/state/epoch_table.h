@@ -7,7 +7,7 @@
  *
  * The second batch stands in for a first one that is damaged.
  *
- * A table may lack any epoch, because of damage, its size limit, or a snapshot by Kafka or 0.10.0.
+ * A table may lack any epoch, because of damage, its size limit, or a snapshot by Kafka.
  * Only the entries that it has are evidence. Nothing here does I/O. Kafka has no equivalent. */
 #pragma once
 

@@ -475,7 +475,7 @@ static void on_epoch_start(struct rpc_call *call, const struct client_result *re
     follower_probe_end(replica);
 }
 
-/* Apache Kafka and release 0.11.0 can compact away the batches that show where an epoch starts. A
+/* Apache Kafka can compact away the batches that show where an epoch starts. A
  * replica that assumed a later start would, as the leader, accept a follower with other records at
  * those offsets (KIP-279). Returns true if the batches must be fetched again after a lookup. */
 static bool look_up_hidden_epochs(struct replica *replica, const uint8_t *data, size_t size)

@@ -369,7 +369,7 @@ static void test_lost_gap_is_forgotten(void **state)
     }
 }
 
-/* Kafka 4.4.0 and Barnabas 0.9.0 remove a partition's .deleted files when they load its log. */
+/* Kafka 4.4.0 removes a partition's .deleted files when it loads its log. */
 static void test_rebuilt_after_another_broker(void **state)
 {
     (void)state;

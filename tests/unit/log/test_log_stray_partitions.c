@@ -307,7 +307,7 @@ static void test_empty_directory_means_data_loss(void **state)
     }
 }
 
-/* A damaged list must not pass for a shorter one. Release 0.11.0 reads a number at the start. */
+/* A damaged list must not pass for a shorter one. */
 static void test_durability_file_lists_unsynced_topics(void **state)
 {
     (void)state;

@@ -604,7 +604,7 @@ static void test_partition_of_superseded_response_rejoins(void **state)
     fixture_free(peer.w);
 }
 
-/* Apache Kafka and Barnabas 0.9.0 fail the superseded request. */
+/* Apache Kafka fails the superseded request. */
 static void test_rejected_superseded_fetch_keeps_session(void **state)
 {
     (void)state;
