@@ -1,4 +1,4 @@
-"""Compares the cost of a backup's history with release 0.10.0, which keeps only the newest point.
+"""Compares the cost of a backup's history with that in the previous release, or in another baseline.
 
     python3 -m tests.bench.backup_history [--build DIR] [--baseline COMMIT_OR_BARNABASD] [requests] [restore]
 

@@ -9,15 +9,14 @@ from tests.support.cluster import Cluster
 from tests.support.downloads import confluent_kafka
 from tests.support.kafka_client import text
 from tests.support.metrics_fixture import Endpoint
-from tests.support.software import THIS_BUILD, older_release
 
 GROUP = 'billing'
 
 
-def start(*settings, software=THIS_BUILD):
+def start(*settings):
     cluster = Cluster(1, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0',
                       'group.min.session.timeout.ms=1000', 'group.consumer.heartbeat.interval.ms=500',
-                      'group.consumer.min.heartbeat.interval.ms=500', *settings, software=software).start()
+                      'group.consumer.min.heartbeat.interval.ms=500', *settings).start()
     for topic in 'old', 'new':
         cluster.command('topic', 'create', topic, '1', '1')
     cluster.kcat('-P', '-t', 'old', data=b'x\n' * 50)
@@ -102,11 +101,11 @@ def test_a_refused_assignment_is_reported_with_its_size():
 
 
 @pytest.mark.slow
-def test_the_console_observes_a_group_of_the_previous_release():
-    cluster = start(software=older_release())
+def test_the_console_observes_a_group_through_the_standard_apis():
+    cluster = start()
     member = Member(cluster, 'a')
     assert member.sync() == 0
-    terminal = cluster.terminal()
+    terminal = cluster.terminal('--standard-apis')
     terminal.expect('1 broker')
     terminal.keys(':', 'group list-members ' + GROUP, 'Enter')
     terminal.expect('Stable')

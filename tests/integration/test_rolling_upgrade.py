@@ -72,7 +72,7 @@ class Upgrade(test_rolling_restart.Rolling):
 
     def rows(self):
         """Leaves out the fields that change with time."""
-        usage = ('disk_bytes', 'set_aside_bytes', 'lower_bounds')  # These are measured, and unknown on older nodes.
+        usage = ('disk_bytes', 'set_aside_bytes', 'lower_bounds')  # These are measured.
         policies = [{key: value for key, value in policy.items() if key not in usage} for policy in self.listing('policy', 'list')]
         return (policies, sorted(topic['topic'] for topic in self.listing('topic', 'list-deleted')),
                 self.listing('user', 'list-blocked'))
