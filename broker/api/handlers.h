@@ -149,6 +149,8 @@ void api_purge_set_aside(struct request *request);
 void api_describe_statistics(struct request *request);
 /* Returns the age of the oldest record of an online leader that its backup lacks, or 0. */
 int64_t api_exposure_ms(const struct api_context *api, const struct replica *leader);
+/* Calls backup_target_prepare_deletion() with a checked offset. False without a backup. */
+bool api_upload_before_deletion(const struct replica *leader, int64_t *offset);
 void api_describe_backup(struct request *request);
 void api_restore_or_claim(struct request *request);
 void api_describe_restores(struct request *request);

@@ -374,7 +374,7 @@ static void append_validated(struct produce_part *part, struct replica *replica,
         part->append.error = result->error;
         part->append.message = result->message;
         report_record_errors(part, result);
-    } else if (replica_awaits_final_upload(replica)) {
+    } else if (replica_final_upload_offset(replica) >= 0) {
         part->append.error = KAFKA_NOT_LEADER_OR_FOLLOWER; /* The deletion may still be refused. */
         part->append.message = "the topic is being deleted";
     } else if (rewritten != NULL) {

@@ -26,50 +26,29 @@ static void set_backup_id(struct tier *tier)
     /* An unreadable row gives the zero id, which owns no stored object. */
     struct stored_fact creation = {0};
     (void)stored_row_read(row, &arena, &creation);
-    snprintf(backup_of(tier)->cluster_id, sizeof backup_of(tier)->cluster_id, "%s%s%.*s",
+    snprintf(tier->backup->cluster_id, sizeof tier->backup->cluster_id, "%s%s%.*s",
              tier->config.cluster_id, row != NULL ? "_" : "", row != NULL ? 8 : 0,
              UUID_TEXT(&creation.id));
 }
 
 static void note_releases(struct tier *tier)
 {
-    backup_of(tier)->has_older_broker = false;
+    tier->backup->has_older_broker = false;
     FOR_EACH_BROKER(broker, tier->config.image) {
-        backup_of(tier)->has_older_broker |=
+        tier->backup->has_older_broker |=
             release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_12;
     }
 }
 
-void backup_start(struct tier *tier, const struct backup_config *config)
+static void apply(struct tier *tier, bool has_swept)
 {
-    struct backup *backup =
-        MEM_NEW(struct backup, .tier = tier, .config = *config, .timer.fire = review_backup);
-    backup->default_target_ms = remote_data_default_target_ms(tier->config.image);
-    list_init(&backup->descriptions.waiting);
-    list_init(&backup->checks.waiting);
-    list_init(&backup->group_requests);
-    tier->hook_state = backup;
-}
-
-static void before_apply(struct tier *tier, const struct image_delta *delta)
-{
-    if (backup_of(tier)->cluster_id[0] == '\0') {
+    if (tier->backup->cluster_id[0] == '\0') {
         set_backup_id(tier);
     }
     note_releases(tier);
-    if (delta->topic_count > 0 || delta->released_topics) {
-        restores_index_sources(&backup_of(tier)->restore_sources, tier->config.image);
-    }
-    if (delta->configs_count > 0) {
-        backup_of(tier)->default_target_ms = remote_data_default_target_ms(tier->config.image);
-    }
-}
-
-static void after_apply(struct tier *tier, bool has_swept)
-{
     divergence_review(tier);
     if (has_swept) {
-        review_backup(&backup_of(tier)->timer);
+        review_backup(&tier->backup->timer);
     }
 }
 
@@ -81,23 +60,22 @@ static void dispatch(struct tier *tier)
 
 static void stop(struct tier *tier)
 {
-    env_timer_cancel(tier->env, &backup_of(tier)->timer);
-    rpc_cancel_entries(&backup_of(tier)->group_requests);
+    env_timer_cancel(tier->env, &tier->backup->timer);
+    rpc_cancel_entries(&tier->backup->group_requests);
 }
 
 static void free_state(struct tier *tier)
 {
     cluster_description_free(tier);
-    tier_reset_backoff(&backup_of(tier)->ownership.backoff);
-    mem_free(backup_of(tier)->ownership.foreign_owner);
-    mem_free(backup_of(tier)->restore_sources.items);
-    mem_free(backup_of(tier)->recent_batches.items);
-    MEM_FREE_AND_NULL(tier->hook_state);
+    tier_reset_backoff(&tier->backup->ownership.backoff);
+    mem_free(tier->backup->ownership.foreign_owner);
+    mem_free(tier->backup->recent_batches.items);
+    MEM_FREE_AND_NULL(tier->backup);
 }
 
 static void on_detached(struct tiered_partition *partition)
 {
-    struct description_state *description = backup_state(partition)->description;
+    struct description_state *description = partition->backup->description;
     if (description != NULL) {
         description->is_retired = true;
         description->is_to_be_deleted = partition->mode == TIER_MODE_ORPHAN;
@@ -106,8 +84,17 @@ static void on_detached(struct tiered_partition *partition)
 
 static void free_partition(struct tiered_partition *partition)
 {
-    description_free(partition);
-    mem_free(backup_state(partition)->uploading.items);
+    if (partition->backup != NULL) {
+        description_free(partition);
+        mem_free(partition->backup->uploading.items);
+        mem_free(partition->backup);
+    }
+}
+
+static void review_replica(struct tiered_partition *partition)
+{
+    description_update_role(partition);
+    backup_target_review(partition);
 }
 
 static void review_leader(struct tiered_partition *partition)
@@ -118,7 +105,11 @@ static void review_leader(struct tiered_partition *partition)
 
 static bool review_detached(struct tiered_partition *partition, bool has_hold_ended)
 {
-    struct description_state *description = backup_state(partition)->description;
+    if (partition->backup == NULL) {
+        return false;
+    }
+    description_update_role(partition);
+    struct description_state *description = partition->backup->description;
     if (description != NULL && has_hold_ended) {
         description->is_to_be_deleted = true; /* Its put may outlast other deletions. */
     }
@@ -157,25 +148,19 @@ static struct description_facts gather_facts(const struct tiered_partition *part
 
 static void add_status(const struct tier *tier, struct tier_status *status)
 {
-    status->description = tier_failure_of(&backup_of(tier)->cluster_backoff);
-    status->foreign_owner = backup_of(tier)->ownership.foreign_owner;
+    status->description = tier_failure_of(&tier->backup->cluster_backoff);
+    status->foreign_owner = tier->backup->ownership.foreign_owner;
     if (status->store.message == NULL) {
-        status->store = tier_failure_of(&backup_of(tier)->ownership.backoff);
+        status->store = tier_failure_of(&tier->backup->ownership.backoff);
     }
     if (status->store.message == NULL) {
         status->store = divergence_failure(tier);
     }
 }
 
-static struct tier_failure get_failure(const struct tiered_partition *partition)
-{
-    const struct description_state *description = backup_state(partition)->description;
-    return tier_failure_of(description != NULL ? &description->backoff : &(struct backoff){0});
-}
-
 static bool poll_status(struct tiered_partition *partition)
 {
-    struct partition_backup *state = backup_state(partition);
+    struct partition_backup *state = partition->backup;
     struct backup_status backup = backup_status(partition);
     struct backup_health health = backup_health(partition);
     int64_t reported[] = {backup.end_offset, backup.is_exposed,    health.state,
@@ -186,41 +171,43 @@ static bool poll_status(struct tiered_partition *partition)
     return has_changed;
 }
 
-const struct tier_hooks backup_tier_hooks = {.before_apply = before_apply,
-                                             .after_apply = after_apply,
-                                             .dispatch = dispatch,
-                                             .stop = stop,
-                                             .free_state = free_state,
-                                             .partition_state_bytes =
-                                                 sizeof(struct partition_backup),
-                                             .attached = backup_target_attach,
-                                             .detached = on_detached,
-                                             .free_partition = free_partition,
-                                             .begin_review = description_update_role,
-                                             .review_replica = backup_target_review,
-                                             .review_leader = review_leader,
-                                             .review_detached = review_detached,
-                                             .may_write = ownership_permits,
-                                             .target_ms = references_target_ms,
-                                             .facts = gather_facts,
-                                             .retention_limit = backup_target_retention_limit,
-                                             .lent_range = references_lent_range,
-                                             .explain_need = references_explain_need,
-                                             .uploading = description_read_upload,
-                                             .uploaded = description_note_upload,
-                                             .delete_description = description_delete,
-                                             .add_status = add_status,
-                                             .failure = get_failure,
-                                             .poll_status = poll_status};
+static const struct tier_hooks hooks = {.apply = apply,
+                                        .dispatch = dispatch,
+                                        .stop = stop,
+                                        .free_state = free_state,
+                                        .attached = backup_target_attach,
+                                        .detached = on_detached,
+                                        .free_partition = free_partition,
+                                        .review_replica = review_replica,
+                                        .review_leader = review_leader,
+                                        .review_detached = review_detached,
+                                        .may_write = ownership_permits,
+                                        .facts = gather_facts,
+                                        .retention_limit = backup_target_retention_limit,
+                                        .uploading = description_read_upload,
+                                        .uploaded = description_note_upload,
+                                        .delete_description = description_delete,
+                                        .add_status = add_status,
+                                        .poll_status = poll_status};
 
-const struct replica_store_hooks backup_replica_hooks = {
-    .retention_limit = backup_target_retention_limit,
-    .prepare_deletion = backup_target_prepare_deletion,
-    .finish_upload = backup_target_finish_upload,
-    .start_restore = partition_restore_start,
-    .start_recovery = store_recovery_start,
-    .finish_recovery = store_recovery_finish,
-    .stop = partition_restore_stop};
+struct tier *backup_new_tier(struct env *env, const struct tier_config *tier_config,
+                             const struct backup_config *config)
+{
+    struct tier *tier = tier_new(env, tier_config, &hooks);
+    if (tier != NULL) {
+        tier->backup =
+            MEM_NEW(struct backup, .tier = tier, .config = *config, .timer.fire = review_backup);
+        list_init(&tier->backup->descriptions.waiting);
+        list_init(&tier->backup->checks.waiting);
+        list_init(&tier->backup->group_requests);
+    }
+    return tier;
+}
+
+const struct restore_hooks backup_restore_hooks = {.start_restore = partition_restore_start,
+                                                   .start_recovery = store_recovery_start,
+                                                   .finish_recovery = store_recovery_finish,
+                                                   .stop = partition_restore_stop};
 
 struct backup_report backup_report(const struct replica *replica)
 {

@@ -2,16 +2,15 @@
  * Event-loop thread only. */
 #pragma once
 
-#include "broker/replica/store_hooks.h"
+#include "broker/replica/restore_hooks.h"
 #include "common/wire/backup.h"
 
 struct arena;
 struct broker_heartbeat_request;
 struct replica;
+struct replica_manager;
 
-/* The tier and the replicas reach this module only through these tables. */
-extern const struct tier_hooks backup_tier_hooks;
-extern const struct replica_store_hooks backup_replica_hooks;
+extern const struct restore_hooks backup_restore_hooks;
 
 struct backup_config {
     /* See quorum_epoch_checksum() and quorum_contradicts(). */
@@ -20,8 +19,9 @@ struct backup_config {
     void *ctx;
 };
 
-/* Must directly follow a tier_new() with backup_tier_hooks. The tier stops and frees the backup. */
-void backup_start(struct tier *tier, const struct backup_config *config);
+/* Calls tier_new(), and adds the backup unless the result is NULL. The tier stops and frees it. */
+struct tier *backup_new_tier(struct env *env, const struct tier_config *tier_config,
+                             const struct backup_config *config);
 
 /* Remembers the checksums of committed metadata batches, before they are applied to the image.
  * The calls are in log order, and may skip what a snapshot has replaced. `tier` may be NULL. */
@@ -30,6 +30,16 @@ void divergence_note_batches(struct tier *tier, const uint8_t *batches, size_t s
 void cluster_description_fill_heartbeat(const struct tier *tier,
                                         struct broker_heartbeat_request *request,
                                         struct arena *arena);
+
+/* Returns true if the deletion of a topic waits for the leaders to finish its backup. */
+bool final_upload_report_is_due(const struct image *image);
+/* Starts those uploads for the partitions that this broker leads, and adds the finished ones. */
+void final_upload_report_fill(const struct image *image, struct replica_manager *replicas,
+                              struct broker_heartbeat_request *request, struct arena *arena);
+/* Lets a leader's records below *offset reach the backup before DeleteRecords removes them.
+ * Returns true if they are being uploaded, so that the caller should wait and ask again. For a
+ * repartition topic of Kafka Streams, lowers *offset to the end of the backup instead. */
+bool backup_target_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
 
 struct backup_status {
     int64_t end_offset; /* A restore reaches this offset. -1 until this leader has confirmed one. */

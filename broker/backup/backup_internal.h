@@ -82,7 +82,7 @@ struct open_transactions {
 
 /* A leader's checks of the stored backup. Times are monotonic, unless they are those of a point. */
 struct description_check {
-    struct list node;   /* In backup_of(tier)->checks.waiting. */
+    struct list node;   /* In tier->backup->checks.waiting. */
     int64_t started_ms; /* Of the last check of either kind. */
     int64_t
         confirmed_ms; /* The same for the last one without a failure, or the start of the epoch. */
@@ -102,7 +102,7 @@ struct description_check {
 
 /* A leader's knowledge of its partition's description, for one leader epoch. */
 struct description_state {
-    struct list node; /* In backup_of(tier)->descriptions.waiting. */
+    struct list node; /* In tier->backup->descriptions.waiting. */
     struct tiered_partition *partition;
     int32_t leader_epoch;
     struct backup_cursor cursor;
@@ -141,10 +141,9 @@ struct description_state {
     int64_t partial_upload_bytes;
     int64_t upload_offset; /* In the next segment of a mirrored log to copy, or -1. */
     struct description_check check;
-    struct backoff backoff;
 };
 
-/* The hook_state of a struct tiered_partition. */
+/* A partition's backup. It outlasts the replica's role and its attachment. */
 struct partition_backup {
     struct description_state *description; /* NULL unless the replica leads, or just did. */
     int64_t roll_ms; /* When the log was last rolled for its backup target, or 0. */
@@ -154,15 +153,13 @@ struct partition_backup {
     int64_t reported[6];                /* The values of the status at the last review. */
 };
 
-/* The hook_state of a struct tier. */
+/* A broker's part in the cluster's backup. */
 struct backup {
     struct tier *tier;
     struct backup_config config;
     /* The cluster's id in descriptions and owner objects. The first image sets it. It has a
      * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
     char cluster_id[80];
-    _Atomic int64_t default_target_ms; /* The image's, for jobs. */
-    struct restore_sources restore_sources;
     bool has_older_broker; /* A broker of Apache Kafka is registered. */
     struct job_slots descriptions;
     struct job_slots checks;
@@ -182,21 +179,12 @@ struct backup {
     } recent_batches; /* Of the metadata log, by offset. */
 };
 
-static inline struct backup *backup_of(const struct tier *tier)
-{
-    return tier->hook_state;
-}
-
-static inline struct partition_backup *backup_state(const struct tiered_partition *partition)
-{
-    return partition->hook_state;
-}
-
 /* Returns the description if the replica leads in its epoch, and otherwise NULL. */
 static inline struct description_state *
 description_of_leader(const struct tiered_partition *partition)
 {
-    struct description_state *description = backup_state(partition)->description;
+    struct description_state *description =
+        partition->backup != NULL ? partition->backup->description : NULL;
     if (description == NULL || description->is_retired) {
         return NULL;
     }
@@ -205,18 +193,13 @@ description_of_leader(const struct tiered_partition *partition)
 }
 
 /* references.c */
-/* These return a topic's effective settings; see metadata/remote_data.h. The first may run on any
- * thread. */
-int64_t references_target_ms(const struct tier *tier, const struct image_configs *configs);
+/* Returns a topic's effective remote.backup.history.ms. `configs` may be NULL. */
 int64_t references_backup_history_ms(const struct tier *tier, const struct image_configs *configs);
 /* Requires a replica. */
 struct retention_limits references_retention_limits(const struct tiered_partition *partition);
 /* Requires a loaded description. */
 struct backup_history_policy
 references_backup_history_policy(const struct tiered_partition *partition);
-struct lent_range references_lent_range(const struct tiered_partition *partition);
-const char *references_explain_need(const struct tier *tier, const struct uuid *id,
-                                    int32_t partition_count);
 
 /* description.c */
 /* Creates or ends the description, as the replica's role requires. */
@@ -242,15 +225,13 @@ void backup_scrubber_review(struct tiered_partition *partition);
 void backup_scrubber_dispatch(struct tier *tier);
 
 /* backup_target.c */
-/* Begins to note when the records of a newly attached replica arrive. */
+/* Creates partition->backup if necessary, and begins to note when the replica's records arrive. */
 void backup_target_attach(struct tiered_partition *partition);
 /* Rolls the replica's log in time for its target, and notes when its records arrive. */
 void backup_target_review(struct tiered_partition *partition);
-/* See struct replica_store_hooks. */
+/* See tiered_partition_retention_limit(). */
 int64_t backup_target_retention_limit(const struct tiered_partition *partition,
                                       int64_t high_watermark);
-bool backup_target_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
-bool backup_target_finish_upload(struct tiered_partition *partition);
 
 /* cluster_description.c */
 /* Starts writing the cluster's description, if that is due and up to this broker. */
@@ -338,7 +319,7 @@ static inline int64_t ownership_permit_ms(const struct tier *tier)
 static inline struct backup_location description_locate(const struct tier *tier,
                                                         struct tiered_key key)
 {
-    return (struct backup_location){tier->storage.key_prefix, backup_of(tier)->cluster_id,
+    return (struct backup_location){tier->storage.key_prefix, tier->backup->cluster_id,
                                     key.topic_id, key.partition};
 }
 

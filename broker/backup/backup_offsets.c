@@ -136,7 +136,7 @@ static void fetch_next_groups(struct backup_offsets *offsets)
     for (int i = 0; i < FETCH_WINDOW && offsets->groups.cursor != NULL; i++) {
         struct saved_group *group = offsets->groups.cursor;
         struct rpc_entry *entry =
-            rpc_enqueue(tier->config.batcher, &type, &backup_of(tier)->group_requests);
+            rpc_enqueue(tier->config.batcher, &type, &tier->backup->group_requests);
         entry->coordinator = &internal_topics[COORDINATOR_GROUP];
         entry->key = (struct wire_str){arena_dup(&entry->arena, group->id, group->hh.keylen),
                                        (int32_t)group->hh.keylen};
@@ -171,7 +171,7 @@ static void list_groups_of(struct backup_offsets *offsets, int32_t broker_id)
                                                .done = on_groups_listed};
     struct tier *tier = offsets->tier;
     struct rpc_entry *entry =
-        rpc_enqueue(tier->config.batcher, &type, &backup_of(tier)->group_requests);
+        rpc_enqueue(tier->config.batcher, &type, &tier->backup->group_requests);
     entry->broker_id = broker_id;
     entry->ctx = offsets;
 }
@@ -228,13 +228,13 @@ static struct ranges_entry *get_ranges_entry(struct backup_offsets *offsets, int
                                                .build_request = build_ranges_request,
                                                .done = on_log_offsets};
     struct tier *tier = offsets->tier;
-    LIST_FOREACH_ENTRY(entry, &backup_of(tier)->group_requests, struct rpc_entry, owner_node) {
+    LIST_FOREACH_ENTRY(entry, &tier->backup->group_requests, struct rpc_entry, owner_node) {
         if (entry->broker_id == leader) {
             return CONTAINER_OF(entry, struct ranges_entry, entry);
         }
     }
     struct ranges_entry *e =
-        rpc_enqueue(tier->config.batcher, &type, &backup_of(tier)->group_requests);
+        rpc_enqueue(tier->config.batcher, &type, &tier->backup->group_requests);
     e->entry.broker_id = leader;
     e->entry.ctx = offsets;
     /* A broker gets the log end offset, which includes the output of producers with acks=1. */
@@ -247,7 +247,7 @@ static struct ranges_entry *get_ranges_entry(struct backup_offsets *offsets, int
 static void fetch_log_offsets(struct backup_offsets *offsets, enum offsets_step step)
 {
     const struct image *image = offsets->tier->config.image;
-    ASSERT(list_empty(&backup_of(offsets->tier)->group_requests));
+    ASSERT(list_empty(&offsets->tier->backup->group_requests));
     offsets->step = step;
     FOR_EACH(range, offsets->ranges, offsets->range_count) {
         const struct image_partition *state =
@@ -276,7 +276,7 @@ static void fetch_log_offsets(struct backup_offsets *offsets, enum offsets_step 
 static void continue_round(struct backup_offsets *offsets)
 {
     ASSERT(offsets->step != OFFSETS_IDLE);
-    while (list_empty(&backup_of(offsets->tier)->group_requests)) {
+    while (list_empty(&offsets->tier->backup->group_requests)) {
         if (offsets->step == OFFSETS_LOG_STARTS) {
             offsets->step = OFFSETS_GROUPS;
             offsets->groups.cursor = offsets->groups.by_id;

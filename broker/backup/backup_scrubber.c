@@ -105,7 +105,7 @@ void backup_scrubber_review(struct tiered_partition *partition)
     } else if (check_due_ms(description) > env_now_ms(partition->tier->env)) {
         tiered_partition_wake_at(partition, check_due_ms(description));
     } else if (list_empty(&check->node)) {
-        list_push(&backup_of(partition->tier)->checks.waiting, &check->node);
+        list_push(&partition->tier->backup->checks.waiting, &check->node);
     }
 }
 
@@ -183,7 +183,7 @@ static void scrub_task_finished(void *ctx)
     struct tier *tier = description->partition->tier;
     ASSERT(description->is_running && !description->is_in_doubt);
     description->is_running = false;
-    backup_of(tier)->checks.running_count--;
+    tier->backup->checks.running_count--;
     tiered_partition_wake(description->partition);
     check->confirmed_ms = task->error == ERR_NONE ? check->started_ms : check->confirmed_ms;
     check->is_suspect = task->is_probe && task->error != ERR_NONE;
@@ -241,13 +241,13 @@ static void start_scrub(struct description_state *description)
     check->started_ms = env_now_ms(tier->env);
     check->sequence = description->cursor.sequence;
     description->is_running = true;
-    backup_of(tier)->checks.running_count++;
+    tier->backup->checks.running_count++;
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
 }
 
 void backup_scrubber_dispatch(struct tier *tier)
 {
-    struct job_slots *slots = &backup_of(tier)->checks;
+    struct job_slots *slots = &tier->backup->checks;
     int32_t limit = (tier->verifications.limit + 1) / 2; /* They share the threads. */
     while (slots->running_count < limit && !list_empty(&slots->waiting) &&
            ownership_permits(tier)) {
@@ -288,7 +288,7 @@ struct backup_health backup_health(const struct tiered_partition *partition)
         .purge_before_ms = check->purge_before_ms,
         .unknown_objects = check->unknown_objects,
         .is_history_at_risk =
-            backup_of(partition->tier)->has_older_broker && description->content.has_target};
+            partition->tier->backup->has_older_broker && description->content.has_target};
     FOR_EACH_ITEM(archive, description->content.archives) {
         if (archive->precedes_loss &&
             (health.loss_point_ms == 0 || archive->time_ms < health.loss_point_ms)) {

@@ -19,7 +19,7 @@ enum { DELETION_GRACE_MS = 3600000 }; /* How far beyond its target a backup may 
  * assumes that the copied segments are described. */
 static int64_t exposed_offset(const struct tiered_partition *partition)
 {
-    const struct exposure *exposure = &backup_state(partition)->exposure;
+    const struct exposure *exposure = &partition->backup->exposure;
     bool is_known =
         exposure->described_epoch == partition->ops->state(partition->replica).leader_epoch;
     int64_t end =
@@ -43,7 +43,7 @@ static void drop_arrival(struct exposure *exposure, int64_t offset)
 
 static void note_arrival(struct tiered_partition *partition, struct arrival arrival)
 {
-    struct exposure *exposure = &backup_state(partition)->exposure;
+    struct exposure *exposure = &partition->backup->exposure;
     ASSERT(exposure->count > 0 && exposure->count <= ARRIVALS_MAX);
     if (description_of_leader(partition) == NULL &&
         arrival.offset < exposure->arrivals[exposure->count - 1].offset) {
@@ -61,7 +61,10 @@ static void note_arrival(struct tiered_partition *partition, struct arrival arri
 
 void backup_target_attach(struct tiered_partition *partition)
 {
-    struct exposure *exposure = &backup_state(partition)->exposure;
+    if (partition->backup == NULL) {
+        partition->backup = mem_zalloc(sizeof *partition->backup);
+    }
+    struct exposure *exposure = &partition->backup->exposure;
     int64_t now_ms = env_now_ms(partition->tier->env);
     if (exposure->count == 0) { /* Enabling tiering attaches a backed-up replica again. */
         exposure->arrivals[exposure->count++].ms =
@@ -79,9 +82,8 @@ void backup_target_review(struct tiered_partition *partition)
     if (target_ms <= 0) {
         return;
     }
-    if (backup_state(partition)->roll_ms == 0 ||
-        now_ms - backup_state(partition)->roll_ms >= target_ms / 2) {
-        backup_state(partition)->roll_ms = now_ms;
+    if (partition->backup->roll_ms == 0 || now_ms - partition->backup->roll_ms >= target_ms / 2) {
+        partition->backup->roll_ms = now_ms;
         log_roll(partition->log);
     }
     tiered_partition_wake_at(partition,
@@ -97,8 +99,7 @@ struct backup_status backup_status(const struct tiered_partition *partition)
                                    .exposed_since_ms = env_now_ms(env)};
     status.is_exposed = log_end(partition->log) > MAX(status.end_offset, log_start(partition->log));
     int64_t offset = exposed_offset(partition);
-    FOR_EACH(arrival, backup_state(partition)->exposure.arrivals,
-             backup_state(partition)->exposure.count) {
+    FOR_EACH(arrival, partition->backup->exposure.arrivals, partition->backup->exposure.count) {
         status.exposed_since_ms = arrival->offset <= offset ? arrival->ms : status.exposed_since_ms;
     }
     if (description != NULL && !is_written) { /* The assumption must not hide a lasting failure. */
@@ -122,9 +123,9 @@ static void force_roll(struct tiered_partition *partition, int64_t target_ms)
 {
     int64_t now_ms = env_now_ms(partition->tier->env);
     double rate = 1000.0 * FORCED_ROLLS_PER_TARGET / (double)MAX(target_ms, 1);
-    token_bucket_set_rate(&backup_state(partition)->forced_rolls, rate, FORCED_ROLLS_BURST, now_ms);
-    if (backup_state(partition)->forced_rolls.balance >= 1) {
-        token_bucket_take(&backup_state(partition)->forced_rolls, 1);
+    token_bucket_set_rate(&partition->backup->forced_rolls, rate, FORCED_ROLLS_BURST, now_ms);
+    if (partition->backup->forced_rolls.balance >= 1) {
+        token_bucket_take(&partition->backup->forced_rolls, 1);
         log_roll(partition->log);
     }
 }
@@ -155,21 +156,6 @@ bool backup_target_prepare_deletion(struct tiered_partition *partition, int64_t 
     }
     tiered_partition_wake(partition);
     return true;
-}
-
-bool backup_target_finish_upload(struct tiered_partition *partition)
-{
-    if (!partition->ops->state(partition->replica).is_leader) {
-        return false;
-    }
-    int64_t end_offset = backup_status(partition).end_offset;
-    if (end_offset >= 0 &&
-        MAX(end_offset, log_start(partition->log)) >= log_assigned_end(partition->log)) {
-        return true;
-    }
-    log_roll(partition->log);
-    tiered_partition_wake(partition);
-    return false;
 }
 
 /* Returns true if a take-over was requested, and has not been failing for as long as the target. */
@@ -223,7 +209,7 @@ static bool awaits_comparison(const struct tiered_partition *partition, int64_t 
         return false;
     }
     if (description == NULL || !description->is_loaded) {
-        return target_ms > 0 || backup_of(partition->tier)->ownership.watch.state > WATCH_CLEAR;
+        return target_ms > 0 || partition->tier->backup->ownership.watch.state > WATCH_CLEAR;
     }
     return description->may_have_loss ||
            (target_ms > 0 && !description->is_written && description->stored.count > 0);

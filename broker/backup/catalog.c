@@ -28,7 +28,7 @@ static void run_query(void *task, struct env_fs *fs)
     backup_describe(&call, &query->settings, query->now_ms, &query->request, query->response,
                     &query->arena);
     FOR_EACH_MUTABLE(cluster, query->response->clusters.items, query->response->clusters.count) {
-        cluster->is_own = wire_str_is(cluster->cluster_id, backup_of(query->tier)->cluster_id);
+        cluster->is_own = wire_str_is(cluster->cluster_id, query->tier->backup->cluster_id);
     }
 }
 

@@ -88,7 +88,7 @@ struct cluster_task {
 
 void cluster_description_free(struct tier *tier)
 {
-    struct cluster_description *cluster = backup_of(tier)->cluster;
+    struct cluster_description *cluster = tier->backup->cluster;
     if (cluster != NULL) {
         backup_offsets_free(&cluster->offsets);
         mem_free(cluster->checkpoints.items);
@@ -97,9 +97,9 @@ void cluster_description_free(struct tier *tier)
         divergence_end_doubt(&cluster->doubt);
         divergence_end_doubt(&cluster->topic_doubt);
         mem_free(cluster);
-        backup_of(tier)->cluster = NULL;
+        tier->backup->cluster = NULL;
     }
-    tier_reset_backoff(&backup_of(tier)->cluster_backoff);
+    tier_reset_backoff(&tier->backup->cluster_backoff);
 }
 
 static void add_config(struct cluster_task *task, struct backup_cluster_topic *topic,
@@ -519,16 +519,15 @@ static void cluster_finished(void *ctx)
     cluster->lost = task->lost;
     task->lost.items = NULL;
     if (text->text[0] == '\0' || tier->is_stopping) {
-        tier_reset_backoff(&backup_of(tier)->cluster_backoff);
+        tier_reset_backoff(&tier->backup->cluster_backoff);
         return;
     }
     note_later_version(cluster, task->error);
     cluster->started_ms = -1;
     err_wrap(text, "cannot update the description of the cluster");
-    env_log(tier->env,
-            backup_of(tier)->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
+    env_log(tier->env, tier->backup->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
             "tiered storage: %s", text->text);
-    tier_back_off(tier, &backup_of(tier)->cluster_backoff, text->text);
+    tier_back_off(tier, &tier->backup->cluster_backoff, text->text);
 }
 
 static void cluster_release(void *ctx)
@@ -556,7 +555,7 @@ static int64_t longest_history_ms(const struct tier *tier)
         const struct image_configs *configs =
             image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, topic->name);
         history_ms = MAX(history_ms, references_backup_history_ms(tier, configs));
-        target_ms = MAX(target_ms, references_target_ms(tier, configs));
+        target_ms = MAX(target_ms, remote_data_target_ms(configs, tier->default_target_ms));
     }
     return env_deadline_ms(history_ms, target_ms);
 }
@@ -567,7 +566,7 @@ static int64_t longest_history_ms(const struct tier *tier)
 static bool may_begin_round(const struct cluster_description *cluster)
 {
     return ownership_permits(cluster->tier) ||
-           (!cluster->is_written && backup_of(cluster->tier)->ownership.watch.state == WATCH_QUIET);
+           (!cluster->is_written && cluster->tier->backup->ownership.watch.state == WATCH_QUIET);
 }
 
 /* Returns NULL, and ends the round, if this broker may not go on. */
@@ -695,12 +694,11 @@ void cluster_description_fill_heartbeat(const struct tier *tier,
                                         struct broker_heartbeat_request *request,
                                         struct arena *arena)
 {
-    if (tier == NULL || backup_of(tier)->cluster == NULL ||
-        backup_of(tier)->cluster->lost.count == 0) {
+    if (tier == NULL || tier->backup->cluster == NULL || tier->backup->cluster->lost.count == 0) {
         return;
     }
-    ITEMS_RESERVE(arena, request->unknown_backups, backup_of(tier)->cluster->lost.count);
-    FOR_EACH_ITEM(topic, backup_of(tier)->cluster->lost) {
+    ITEMS_RESERVE(arena, request->unknown_backups, tier->backup->cluster->lost.count);
+    FOR_EACH_ITEM(topic, tier->backup->cluster->lost) {
         request->unknown_backups.items[request->unknown_backups.count++] =
             (struct broker_heartbeat_request_unknown_backup){
                 topic->id, wire_str(arena_strdup(arena, topic->name)), topic->partition_count};
@@ -714,10 +712,10 @@ void cluster_description_review(struct tier *tier)
     const struct image_partition *first =
         topic != NULL ? image_partition_of(image, &topic->id, 0) : NULL;
     bool leads = first != NULL && first->leader == tier->config.settings->node_id;
-    struct cluster_description *cluster = backup_of(tier)->cluster;
+    struct cluster_description *cluster = tier->backup->cluster;
     int64_t now_ms = env_now_ms(tier->env);
     if (cluster == NULL && leads) {
-        cluster = backup_of(tier)->cluster = mem_zalloc(sizeof *cluster);
+        cluster = tier->backup->cluster = mem_zalloc(sizeof *cluster);
         *cluster = (struct cluster_description){
             .leader_epoch = first->leader_epoch,
             .started_ms = -1,
@@ -733,7 +731,7 @@ void cluster_description_review(struct tier *tier)
     }
     if (is_replaced(cluster)) {
         cluster_description_free(tier);
-    } else if (may_begin_round(cluster) && now_ms >= backup_of(tier)->cluster_backoff.due_ms &&
+    } else if (may_begin_round(cluster) && now_ms >= tier->backup->cluster_backoff.due_ms &&
                (cluster->started_ms < 0 ||
                 now_ms - cluster->started_ms >= backup_interval_ms(tier))) {
         cluster->is_running = true;

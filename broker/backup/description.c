@@ -40,15 +40,15 @@ struct description_task {
 
 void description_free(struct tiered_partition *partition)
 {
-    struct description_state *description = backup_state(partition)->description;
+    struct description_state *description = partition->backup->description;
     if (description != NULL) {
-        backup_state(partition)->description = NULL;
+        partition->backup->description = NULL;
         list_remove(&description->node);
         list_remove(&description->check.node);
         divergence_end_doubt(&description->doubt);
         tier_reset_backoff(&description->check.backoff);
         mem_free(description->check.problem);
-        tier_reset_backoff(&description->backoff);
+        tier_reset_backoff(&partition->description_backoff);
         mem_free(description->stored.items);
         mem_free(description->needed.items);
         arena_free(&description->content_arena);
@@ -91,13 +91,13 @@ void description_read_upload(const struct tiered_partition *partition, const str
 {
     struct open_transactions open = {0};
     parse_snapshot(snapshot, end_offset, &open);
-    move_transactions(&backup_state(partition)->uploading, &open);
+    move_transactions(&partition->backup->uploading, &open);
 }
 
 void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
                              int64_t clean_offset, const struct log_export *files)
 {
-    struct open_transactions *open = &backup_state(partition)->uploading;
+    struct open_transactions *open = &partition->backup->uploading;
     struct description_state *description = description_of_leader(partition);
     if (description == NULL) {
         return;
@@ -208,7 +208,7 @@ static bool may_describe(const struct tiered_partition *partition)
 /* After a revert, the comparison with the backup needs batches that compaction could remove. */
 static void delay_compaction(struct tiered_partition *partition, bool is_needed)
 {
-    bool delays = is_needed || backup_of(partition->tier)->ownership.watch.state == WATCH_QUIET;
+    bool delays = is_needed || partition->tier->backup->ownership.watch.state == WATCH_QUIET;
     log_delay_compaction(partition->log, delays ? COMPACTION_DELAY_MAX_MS : 0);
 }
 
@@ -271,7 +271,7 @@ static enum description_step prepare_step(struct description_state *description,
         return STEP_NONE;
     }
     int64_t now_ms = env_now_ms(partition->tier->env);
-    int64_t due_ms = description->backoff.due_ms;
+    int64_t due_ms = partition->description_backoff.due_ms;
     enum description_step step = STEP_LOAD;
     if (description->is_written && description->stored.start_offset >= log_start(partition->log)) {
         description->current_ms = now_ms;
@@ -280,7 +280,7 @@ static enum description_step prepare_step(struct description_state *description,
                    partition->damage.ranges[0].state == LOG_DAMAGE_NO_COPY;
     if (has_gap && is_last_trace(description)) {
         tier_back_off(
-            partition->tier, &description->backoff,
+            partition->tier, &partition->description_backoff,
             "the backup is not updated, because it has segments that the remote log metadata has "
             "lost. Restore the topic under another name, or delete those records");
         return STEP_NONE;
@@ -301,22 +301,21 @@ static enum description_step prepare_step(struct description_state *description,
 
 void description_review(struct tiered_partition *partition)
 {
-    struct description_state *description = backup_state(partition)->description;
+    struct description_state *description = partition->backup->description;
     struct chain chain = {0};
-    if (partition->log != NULL &&
-        backup_of(partition->tier)->ownership.watch.state == WATCH_QUIET) {
+    if (partition->log != NULL && partition->tier->backup->ownership.watch.state == WATCH_QUIET) {
         delay_compaction(partition, true);
     }
     if (description != NULL && prepare_step(description, &chain) != STEP_NONE &&
         !description->is_running && list_empty(&description->node)) {
-        list_push(&backup_of(partition->tier)->descriptions.waiting, &description->node);
+        list_push(&partition->tier->backup->descriptions.waiting, &description->node);
     }
     mem_free(chain.items);
 }
 
 void description_update_role(struct tiered_partition *partition)
 {
-    struct description_state *description = backup_state(partition)->description;
+    struct description_state *description = partition->backup->description;
     int32_t stale_epoch =
         description != NULL && description->has_stale_memory ? description->leader_epoch : -1;
     if (description != NULL && description_of_leader(partition) == NULL) {
@@ -328,13 +327,13 @@ void description_update_role(struct tiered_partition *partition)
         }
         description_free(partition);
     }
-    if (partition->log == NULL || backup_state(partition)->description != NULL) {
+    if (partition->log == NULL || partition->backup->description != NULL) {
         return;
     }
     struct tiered_replica_state state = partition->ops->state(partition->replica);
     delay_compaction(partition, false);
     if (state.is_leader) {
-        description = backup_state(partition)->description = mem_zalloc(sizeof *description);
+        description = partition->backup->description = mem_zalloc(sizeof *description);
         description->partition = partition;
         description->leader_epoch = state.leader_epoch;
         description->cursor = backup_new_cursor(partition->tier);
@@ -345,29 +344,28 @@ void description_update_role(struct tiered_partition *partition)
         description->check =
             (struct description_check){.confirmed_ms = description->current_ms, .complete_ms = -1};
         list_init(&description->check.node);
-        backup_state(partition)->roll_ms =
-            0; /* The previous leader's last records may be due already. */
+        partition->backup->roll_ms = 0; /* The previous leader's last records may be due already. */
     }
 }
 
 static void end_step(struct description_state *description, enum err error, struct err_text *text)
 {
     struct tiered_partition *partition = description->partition;
-    ASSERT(description->is_running && backup_of(partition->tier)->descriptions.running_count > 0);
+    ASSERT(description->is_running && partition->tier->backup->descriptions.running_count > 0);
     description->is_running = false;
-    backup_of(partition->tier)->descriptions.running_count--;
+    partition->tier->backup->descriptions.running_count--;
     tiered_partition_wake(partition);
     if (error != ERR_NONE) {
         err_wrap(text, "cannot update the description of the backup");
-        tiered_partition_fail(partition, &description->backoff, text);
+        tiered_partition_fail(partition, &partition->description_backoff, text);
     } else {
-        tier_reset_backoff(&description->backoff);
+        tier_reset_backoff(&partition->description_backoff);
     }
 }
 
 static void on_producers_replayed(struct remote_replay *replay)
 {
-    struct description_state *description = backup_state(replay->partition)->description;
+    struct description_state *description = replay->partition->backup->description;
     if (replay->files.error == ERR_NONE) {
         description->at_end.count = 0;
         parse_snapshot(&replay->files.producer_snapshot, replay->offset, &description->at_end);
@@ -535,9 +533,8 @@ static void set_content(struct description_state *description, struct descriptio
     description->is_unlisted = task->was_denied;
     if (!task->was_denied) {
         set_needed(description, task->needed);
-        backup_state(description->partition)->exposure.described_end =
-            description->stored.end_offset;
-        backup_state(description->partition)->exposure.described_epoch = description->leader_epoch;
+        description->partition->backup->exposure.described_end = description->stored.end_offset;
+        description->partition->backup->exposure.described_epoch = description->leader_epoch;
     }
 }
 
@@ -699,8 +696,9 @@ static void finish_write(struct description_state *description, struct descripti
         description->is_retired = true; /* The next review starts as a new leader does. */
     } else if (description->is_unlisted && task->error == ERR_ACCESS) {
         description->is_loaded = false; /* The store denies everything, so it may have points. */
-    } else if (description->backoff.message != NULL &&
-               now_ms - description->backoff.since_ms >= TIER_PROTECTION_MAX_MS) {
+    } else if (description->partition->description_backoff.message != NULL &&
+               now_ms - description->partition->description_backoff.since_ms >=
+                   TIER_PROTECTION_MAX_MS) {
         set_needed(description, task->needed);
     }
 }
@@ -818,7 +816,7 @@ static void start_step(struct description_state *description)
     ASSERT(!description->is_running);
     ASSERT(step == STEP_NONE || description->is_retired == (step == STEP_DELETE));
     description->is_running = step != STEP_NONE;
-    backup_of(tier)->descriptions.running_count += description->is_running;
+    tier->backup->descriptions.running_count += description->is_running;
     if (step == STEP_REPLAY) {
         remote_replay_start(&(struct remote_replay){.partition = description->partition,
                                                     .offset = chain.end_offset,
@@ -849,7 +847,7 @@ static void start_step(struct description_state *description)
 
 void description_dispatch(struct tier *tier)
 {
-    struct job_slots *slots = &backup_of(tier)->descriptions;
+    struct job_slots *slots = &tier->backup->descriptions;
     int32_t limit = tier->check.backoff.message != NULL ? 1 : tier->verifications.limit;
     while (slots->running_count < limit && !list_empty(&slots->waiting) &&
            ownership_permits(tier)) {

@@ -32,7 +32,7 @@ void divergence_note_batches(struct tier *tier, const uint8_t *batches, size_t s
     if (tier == NULL) {
         return;
     }
-    __auto_type recent = &backup_of(tier)->recent_batches;
+    __auto_type recent = &tier->backup->recent_batches;
     struct batch batch;
     /* The caller reports a malformed batch when it applies the records. */
     for (size_t at = 0;
@@ -51,8 +51,8 @@ void divergence_note_batches(struct tier *tier, const uint8_t *batches, size_t s
 /* Returns 0 if the batch with that record is unknown. */
 static int64_t find_batch_checksum(const struct tier *tier, int64_t offset)
 {
-    const struct batch_checksum *items = backup_of(tier)->recent_batches.items;
-    size_t count = backup_of(tier)->recent_batches.count;
+    const struct batch_checksum *items = tier->backup->recent_batches.items;
+    size_t count = tier->backup->recent_batches.count;
     size_t at = BISECT(i, count, items[i].base_offset + items[i].last_offset_delta < offset);
     return at < count && items[at].base_offset <= offset ? items[at].checksum : 0;
 }
@@ -61,7 +61,7 @@ struct metadata_stamp divergence_own_stamp(const struct tier *tier)
 {
     int64_t offset = image_offset(tier->config.image);
     int32_t epoch = image_epoch(tier->config.image);
-    int64_t checksum = backup_of(tier)->config.epoch_checksum(backup_of(tier)->config.ctx, epoch);
+    int64_t checksum = tier->backup->config.epoch_checksum(tier->backup->config.ctx, epoch);
     return (struct metadata_stamp){
         offset, epoch, checksum < 0 ? -1 : find_batch_checksum(tier, offset) << 32 | checksum};
 }
@@ -72,9 +72,8 @@ static bool is_contradicted(const struct tier *tier, struct metadata_stamp stamp
     int64_t theirs = is_known ? stamp.epoch_checksum >> 32 : 0;
     int64_t ours = find_batch_checksum(tier, stamp.offset);
     return (theirs != 0 && ours != 0 && theirs != ours) ||
-           backup_of(tier)->config.is_contradicted(
-               backup_of(tier)->config.ctx, stamp.offset, stamp.epoch,
-               is_known ? stamp.epoch_checksum & UINT32_MAX : -1);
+           tier->backup->config.is_contradicted(tier->backup->config.ctx, stamp.offset, stamp.epoch,
+                                                is_known ? stamp.epoch_checksum & UINT32_MAX : -1);
 }
 
 void divergence_end_doubt(struct stamp_doubt *doubt)
@@ -118,7 +117,7 @@ enum stamp_verdict divergence_judge(struct tier *tier, struct metadata_stamp sta
 bool divergence_is_same_cluster(const struct tier *tier, const struct backup_cluster *stored)
 {
     const struct image *image = tier->config.image;
-    bool has_unique_id = !str_equal(backup_of(tier)->cluster_id, tier->config.cluster_id);
+    bool has_unique_id = !str_equal(tier->backup->cluster_id, tier->config.cluster_id);
     return has_unique_id || image_topic_by_id(image, &stored->metadata_topic_id) != NULL ||
            ARRAY_ANY(topic, stored->topics.items, stored->topics.count,
                      image_topic_by_id(image, &topic->topic_id) != NULL);
@@ -126,7 +125,7 @@ bool divergence_is_same_cluster(const struct tier *tier, const struct backup_clu
 
 static void enter(struct tier *tier, enum watch_state state)
 {
-    struct writer_watch *watch = &backup_of(tier)->ownership.watch;
+    struct writer_watch *watch = &tier->backup->ownership.watch;
     if (state == watch->state) {
         return;
     }
@@ -152,7 +151,7 @@ static void enter(struct tier *tier, enum watch_state state)
 
 void divergence_review(struct tier *tier)
 {
-    struct writer_watch *watch = &backup_of(tier)->ownership.watch;
+    struct writer_watch *watch = &tier->backup->ownership.watch;
     if (watch->state == WATCH_UNREAD || watch->state == WATCH_CLEAR) {
         return;
     }
@@ -167,7 +166,7 @@ void divergence_review(struct tier *tier)
 void divergence_note_description(struct tier *tier, const struct backup_cluster *stored,
                                  int64_t read_ms)
 {
-    struct writer_watch *watch = &backup_of(tier)->ownership.watch;
+    struct writer_watch *watch = &tier->backup->ownership.watch;
     ASSERT(watch->state != WATCH_CLEAR);
     if (stored == NULL || !divergence_is_same_cluster(tier, stored)) {
         enter(tier, WATCH_CLEAR);
@@ -196,14 +195,14 @@ void divergence_note_description(struct tier *tier, const struct backup_cluster 
 void divergence_note_error(struct tier *tier, enum err error)
 {
     if ((error == ERR_IN_USE || error == ERR_STALE) &&
-        backup_of(tier)->ownership.watch.state == WATCH_CLEAR) {
+        tier->backup->ownership.watch.state == WATCH_CLEAR) {
         enter(tier, WATCH_UNREAD);
     }
 }
 
 struct tier_failure divergence_failure(const struct tier *tier)
 {
-    const struct writer_watch *watch = &backup_of(tier)->ownership.watch;
+    const struct writer_watch *watch = &tier->backup->ownership.watch;
     if (watch->state < WATCH_QUIET) {
         return (struct tier_failure){.since_ms = -1};
     }

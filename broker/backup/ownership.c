@@ -28,10 +28,10 @@ struct ownership_task {
 
 bool ownership_permits(const struct tier *tier)
 {
-    ASSERT(backup_of(tier)->ownership.foreign_owner == NULL ||
-           backup_of(tier)->ownership.permitted_until_ms == 0);
-    return env_now_ms(tier->env) < backup_of(tier)->ownership.permitted_until_ms &&
-           backup_of(tier)->ownership.watch.state <= WATCH_CLEAR;
+    ASSERT(tier->backup->ownership.foreign_owner == NULL ||
+           tier->backup->ownership.permitted_until_ms == 0);
+    return env_now_ms(tier->env) < tier->backup->ownership.permitted_until_ms &&
+           tier->backup->ownership.watch.state <= WATCH_CLEAR;
 }
 
 static void ownership_run(void *ctx, struct env_fs *fs)
@@ -56,12 +56,12 @@ static void note_description(struct ownership_task *task)
 {
     struct tier *tier = task->tier;
     enum err error = task->description_error;
-    if (!task->reads_description || backup_of(tier)->ownership.watch.state == WATCH_CLEAR) {
+    if (!task->reads_description || tier->backup->ownership.watch.state == WATCH_CLEAR) {
         return;
     }
     if (error == ERR_NONE || error == ERR_NOT_FOUND || error == ERR_CORRUPT) {
         divergence_note_description(tier, error == ERR_NONE ? &task->description : NULL,
-                                    backup_of(tier)->ownership.read_ms);
+                                    tier->backup->ownership.read_ms);
     } else if (error != ERR_ACCESS && error != ERR_INVALID) {
         task->error = ERR_FAIL(&task->text, error, "%s", task->description_text.text);
     }
@@ -72,14 +72,14 @@ static void note_description(struct ownership_task *task)
 static bool may_be_concealed(const struct tier *tier, enum err error)
 {
     return object_store_is_narrow_denial(tier->store, error) &&
-           tier->check.finished_ms > backup_of(tier)->ownership.denied_since_ms;
+           tier->check.finished_ms > tier->backup->ownership.denied_since_ms;
 }
 
 static void ownership_finished(void *ctx)
 {
     struct ownership_task *task = ctx;
     struct tier *tier = task->tier;
-    struct ownership *ownership = &backup_of(tier)->ownership;
+    struct ownership *ownership = &tier->backup->ownership;
     bool was_stopped = ownership->foreign_owner != NULL;
     ASSERT(ownership->is_running);
     ownership->is_running = false;
@@ -87,7 +87,7 @@ static void ownership_finished(void *ctx)
         return;
     }
     if (task->error == ERR_NONE) {
-        bool is_own = wire_str_is(task->owner.cluster_id, backup_of(tier)->cluster_id);
+        bool is_own = wire_str_is(task->owner.cluster_id, tier->backup->cluster_id);
         mem_free(ownership->foreign_owner);
         ownership->foreign_owner =
             is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
@@ -134,7 +134,7 @@ static void ownership_release(void *ctx)
 void ownership_review(struct tier *tier)
 {
     static const struct env_task_ops ops = {ownership_run, ownership_finished, ownership_release};
-    struct ownership *ownership = &backup_of(tier)->ownership;
+    struct ownership *ownership = &tier->backup->ownership;
     int64_t now_ms = env_now_ms(tier->env);
     bool needs_retry =
         (ownership->backoff.message != NULL || now_ms >= ownership->permitted_until_ms) &&

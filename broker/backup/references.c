@@ -1,12 +1,7 @@
 /* Gathers from the committed metadata what still needs a topic's objects: the settings of its
- * backup history, an operator's purge, and the restored topics that borrow them. */
+ * backup history, an operator's purge, and the restores that read them. */
 #include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
-
-int64_t references_target_ms(const struct tier *tier, const struct image_configs *configs)
-{
-    return remote_data_target_ms(configs, backup_of(tier)->default_target_ms);
-}
 
 int64_t references_backup_history_ms(const struct tier *tier, const struct image_configs *configs)
 {
@@ -29,7 +24,7 @@ static void keep_file_history(const struct tiered_partition *partition,
     policy->file_history_ms =
         info.text != NULL
             ? strtoll(info.text, NULL, 10)
-            : MIN(backup_state(partition)->description->content.file_history_ms, INT64_MAX / 4);
+            : MIN(partition->backup->description->content.file_history_ms, INT64_MAX / 4);
     if (info.effective_text == NULL &&
         image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC,
                            tiered_partition_topic(partition), name) == NULL) {
@@ -68,45 +63,13 @@ references_backup_history_policy(const struct tiered_partition *partition)
         .replaced_ms = env_retention_start_ms(tier->env),
         .purge_offset = purge.metadata_offset <= image_offset(image) ? purge.metadata_offset : 0,
         .purge_before_ms = purge.before_ms,
-        .is_being_restored = restores_is_source(&backup_of(tier)->restore_sources, id) &&
-                             restores_is_reading(image, id)};
+        .is_being_restored =
+            restores_is_source(&tier->restore_sources, id) && restores_is_reading(image, id)};
     for (int32_t i = 0;
          policy.purge_offset > 0 && i < MIN(purge.earlier.count, BACKUP_EARLIER_PURGES_MAX); i++) {
         policy.earlier_purges[i] = purge.earlier.items[i];
     }
     keep_file_history(partition, &policy);
-    backup_history_delay_reduction(&backup_state(partition)->description->content, &policy);
+    backup_history_delay_reduction(&partition->backup->description->content, &policy);
     return policy;
-}
-
-static void widen_lent_range(void *ctx, const struct borrower *borrower)
-{
-    struct lent_range *range = ctx;
-    range->start_offset = MIN(range->start_offset, borrower->start_offset);
-    range->end_offset = MAX(range->end_offset, borrower->end_offset);
-}
-
-struct lent_range references_lent_range(const struct tiered_partition *partition)
-{
-    struct lent_range range = {.start_offset = INT64_MAX};
-    restores_each_borrower(&backup_of(partition->tier)->restore_sources,
-                           partition->tier->config.image, &partition->key.topic_id,
-                           partition->key.partition, widen_lent_range, &range);
-    return range;
-}
-
-static void note_borrower(void *ctx, const struct borrower *borrower UNUSED)
-{
-    *(bool *)ctx = true;
-}
-
-const char *references_explain_need(const struct tier *tier, const struct uuid *id,
-                                    int32_t partition_count)
-{
-    bool is_lent = restores_is_reading(tier->config.image, id);
-    for (int32_t i = 0; i < partition_count && !is_lent; i++) {
-        restores_each_borrower(&backup_of(tier)->restore_sources, tier->config.image, id, i,
-                               note_borrower, &is_lent);
-    }
-    return is_lent ? "a restored topic needs them; run `barnabas backup take-over` for it" : NULL;
 }

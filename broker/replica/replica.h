@@ -18,7 +18,7 @@
 #pragma once
 
 #include "broker/log/log.h"
-#include "broker/replica/store_hooks.h"
+#include "broker/replica/restore_hooks.h"
 #include "broker/rpc/rpc.h"
 
 struct broker_heartbeat_response;
@@ -103,7 +103,7 @@ struct replicas_config {
      * NULL, the broker neither fetches from leaders nor changes ISRs. */
     struct rpc *rpc;
     struct tier *tier; /* NULL without tiered storage. It must outlive the replica manager. */
-    const struct replica_store_hooks *store_hooks; /* Static. Required if there is a tier. */
+    const struct restore_hooks *restore_hooks; /* Static. Required if there is a tier. */
     struct replication_settings replication;
     int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
     int64_t producer_check_ms;  /* Likewise for the expiry of idle producers. */
@@ -327,13 +327,9 @@ bool replica_append_is_local_done(const struct replica_append *append);
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset);
 /* Does the same, except for the deletion itself. */
 enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset);
-/* Calls the hook prepare_deletion with a checked offset. False without a replica_remote(). */
-bool replica_upload_before_deletion(struct replica *replica, int64_t *offset);
-/* Returns true while the topic's deletion waits for an upload. Producers must then not append. */
-bool replica_awaits_final_upload(const struct replica *replica);
-/* Calls the hook finish_upload. Returns false without a replica_remote(), and until the replica has
- * seen this result of remote_data_final_upload_offset(). */
-bool replica_finish_upload(struct replica *replica, int64_t request_offset);
+/* Returns remote_data_final_upload_offset() in the replica's image. Unless it is -1, the topic's
+ * deletion waits for an upload, and producers must not append. */
+int64_t replica_final_upload_offset(const struct replica *replica);
 /* Returns the smallest log start offset among the live replicas, or -1 if one has not fetched yet.
  * Leader only. A replica_watch fires when the value may have changed. */
 int64_t replica_low_watermark(const struct replica *replica);

@@ -21,7 +21,6 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/replica/statistics.h"
-#include "broker/server/final_upload_report.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
@@ -31,6 +30,7 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/broker_registration.h"
 
+enum { FINAL_UPLOAD_REPORT_MS = 100 };
 enum {
     REGISTER_RETRY_MS = 50,
     REGISTER_DOUBLE_MAX = 4,
@@ -294,6 +294,11 @@ static void confirm_registration(struct broker *broker)
     }
 }
 
+static bool reports_final_uploads(const struct broker *broker)
+{
+    return broker->has_all_replicas && final_upload_report_is_due(broker->image);
+}
+
 static void on_heartbeat(void *ctx, const void *body)
 {
     struct broker *broker = ctx;
@@ -332,7 +337,7 @@ static void on_heartbeat(void *ctx, const void *body)
     int64_t delay_ms = log_position_report_prepare(broker, response);
     delay_ms = disk_usage_report_prepare(broker, response, delay_ms);
     delay_ms = purge_report_delay_ms(broker, delay_ms);
-    delay_ms = final_upload_report_delay_ms(broker, delay_ms);
+    delay_ms = reports_final_uploads(broker) ? MIN(delay_ms, FINAL_UPLOAD_REPORT_MS) : delay_ms;
     if (fenced && self->metadata_stalled) {
         replicas_resign_all(broker->replicas);
     } else if (!fenced) {
@@ -460,7 +465,9 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     log_position_report_fill(broker, request);
     disk_usage_report_fill(broker, request);
     purge_report_fill(broker, request);
-    final_upload_report_fill(broker, request);
+    if (reports_final_uploads(broker)) {
+        final_upload_report_fill(broker->image, broker->replicas, request, &self->request.arena);
+    }
     cluster_description_fill_heartbeat(broker->tier, request, &self->request.arena);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
@@ -500,7 +507,7 @@ void broker_lifecycle_image_changed(struct broker *broker)
     /* A broker in controlled shutdown cannot stop until all others have reported the metadata
      * offset of its last change (KIP-841). A topic's deletion also waits for heartbeats. */
     if (self->phase == REGISTRATION_LIVE &&
-        (count_peers(broker).shutting_down > 0 || final_upload_report_is_due(broker))) {
+        (count_peers(broker).shutting_down > 0 || reports_final_uploads(broker))) {
         broker_lifecycle_send_heartbeat(broker);
     }
     /* If this is the last unfenced broker, end controlled shutdown now. The quorum may have lost

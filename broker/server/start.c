@@ -694,11 +694,8 @@ static void create_tier(struct broker *broker)
                                  .was_quorum_recovered = was_quorum_recovered,
                                  .abandon_jobs = abandon_jobs,
                                  .ctx = broker};
-    broker->tier = tier_new(broker->env, &config, &backup_tier_hooks);
-    if (broker->tier != NULL) {
-        backup_start(broker->tier,
-                     &(struct backup_config){epoch_checksum, is_contradicted, broker});
-    }
+    struct backup_config backup = {epoch_checksum, is_contradicted, broker};
+    broker->tier = backup_new_tier(broker->env, &config, &backup);
     broker->api.tier = broker->tier;
 }
 
@@ -729,7 +726,7 @@ static void open_quorum(struct broker *broker)
                                        .ctx = broker,
                                        .rpc = broker->rpc,
                                        .tier = broker->tier,
-                                       .store_hooks = &backup_replica_hooks,
+                                       .restore_hooks = &backup_restore_hooks,
                                        .replication = module_config_replication(broker)};
     replicas.awaited_idle_logs = settings_int(broker->settings->values, "metadata.slice.max.items");
     replicas.retention_check_ms =

@@ -195,7 +195,7 @@ static void on_states_written(struct segment_deletion *deletion)
     }
     ASSERT(deletion->step == DELETION_STARTING && deletion->pending_writes == 0);
     /* A restore may have begun since the segments were chosen. */
-    struct lent_range lent = deletion->partition->tier->hooks->lent_range(deletion->partition);
+    struct lent_range lent = tiered_partition_lent_range(deletion->partition);
     FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
         item->keeps_objects |= borrowing_is_lent(lent, item->segment);
     }

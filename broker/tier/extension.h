@@ -1,13 +1,18 @@
-/* What the module that implements hooks.h may use of the tier: its state, its jobs and its reads of
- * remote segments. Only the tier starts uploads and deletions (tier_internal.h). Event-loop thread
- * only, unless a comment says otherwise. */
+/* The interface between the tier and broker/backup, which the tier does not depend on.
+ *
+ * The tier moves segments. The backup keeps a description of each partition in the store, which
+ * names some of those segments. The tier mirrors a topic with remote.backup.target.ms even if it is
+ * not tiered, and deletes no object that a description or a restored topic needs.
+ *
+ * The tier calls struct tier_hooks. The backup may use the rest of this file, but only the tier
+ * starts uploads and deletions. Event-loop thread only, unless a comment says otherwise. */
 #pragma once
 
 #include "broker/env/worker_task.h"
 #include "broker/log/trim/tiering.h"
+#include "broker/metadata/restores.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
-#include "broker/tier/hooks.h"
 #include "broker/tier/plan/plan.h"
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
@@ -40,6 +45,46 @@ struct job_slots {
 struct tiered_key {
     struct uuid topic_id;
     int32_t partition;
+};
+
+/* Every hook is required. */
+struct tier_hooks {
+    /* Ends tier_apply(). `has_swept` is true for the first image, and if objects may be released.
+     */
+    void (*apply)(struct tier *tier, bool has_swept);
+    void (*dispatch)(struct tier *tier); /* Starts the jobs that a slice of reviews has queued. */
+    void (*stop)(struct tier *tier); /* Cancels timers and requests. The tier awaits the jobs. */
+    void (*free_state)(struct tier *tier); /* Runs after all tasks and partitions were freed. */
+
+    void (*attached)(struct tiered_partition *partition);
+    void (*detached)(struct tiered_partition *partition);
+    void (*free_partition)(struct tiered_partition *partition);
+
+    /* The steps of a review, in order. The leader's follows retention, and precedes the plan. */
+    void (*review_replica)(struct tiered_partition *partition);
+    void (*review_leader)(struct tiered_partition *partition);
+    /* Replaces those two without a replica. Returns true if the partition must not be freed yet. */
+    bool (*review_detached)(struct tiered_partition *partition, bool has_hold_ended);
+
+    bool (*may_write)(const struct tier *tier); /* Guards every upload and deletion. */
+    /* These two require a replica. See tiered_partition_retention_limit(). */
+    struct description_facts (*facts)(const struct tiered_partition *partition);
+    int64_t (*retention_limit)(const struct tiered_partition *partition, int64_t high_watermark);
+
+    /* Runs in the job of an upload, with the producer snapshot at the segment's exclusive end. */
+    void (*uploading)(const struct tiered_partition *partition, const struct bytes *snapshot,
+                      int64_t end_offset);
+    /* Follows if the objects are stored. `clean_offset` is the log's highest at their export. */
+    void (*uploaded)(struct tiered_partition *partition, const struct uuid *segment_id,
+                     int64_t clean_offset, const struct log_export *files);
+    /* Runs in a job before an orphan's segments are deleted. They stay if it fails. */
+    enum err (*delete_description)(const struct tier *tier, struct env_fs *fs,
+                                   struct tiered_key key, struct err_text *text);
+
+    /* Sets `description` and `foreign_owner`, and `store` unless that has a failure already. */
+    void (*add_status)(const struct tier *tier, struct tier_status *status);
+    /* Returns true if the status of a replica's backup has changed since the last call. */
+    bool (*poll_status)(struct tiered_partition *partition);
 };
 
 /* A follower's wait to discard its whole log. */
@@ -90,7 +135,7 @@ struct tiered_partition {
     struct segment_upload *upload; /* NULL unless an upload is running or waiting for a slot. */
     struct segment_deletion *deletion;
     struct verification *verification;
-    void *hook_state; /* See tier_hooks.partition_state_bytes. */
+    struct partition_backup *backup; /* Opaque to the tier. NULL until a replica is attached. */
     /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
      */
     int64_t verified_end;
@@ -101,6 +146,7 @@ struct tiered_partition {
     struct start_recovery start;
     struct backoff upload_backoff;
     struct backoff delete_backoff;
+    struct backoff description_backoff; /* The backup sets and resets it. */
     /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
     int64_t backlog_since_ms;
     int64_t backlog_end;
@@ -162,7 +208,9 @@ struct tier {
     struct remote_storage_config storage;
     struct object_store *store;
     const struct tier_hooks *hooks;
-    void *hook_state;                    /* Belongs to the implementation of the hooks. */
+    struct backup *backup;             /* Opaque to the tier. */
+    _Atomic int64_t default_target_ms; /* The image's remote.backup.target.ms, for jobs. */
+    struct restore_sources restore_sources;
     struct folder_search *folder_search; /* Set while a purge searches the store. */
     struct remote_metadata *metadata;
     struct list tasks; /* All unfinished jobs, as struct env_task. */

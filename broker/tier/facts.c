@@ -114,12 +114,28 @@ struct tier_view tiered_partition_view(const struct tiered_partition *partition)
     return view;
 }
 
+static void widen_lent_range(void *ctx, const struct borrower *borrower)
+{
+    struct lent_range *range = ctx;
+    range->start_offset = MIN(range->start_offset, borrower->start_offset);
+    range->end_offset = MAX(range->end_offset, borrower->end_offset);
+}
+
+struct lent_range tiered_partition_lent_range(const struct tiered_partition *partition)
+{
+    struct lent_range range = {.start_offset = INT64_MAX};
+    restores_each_borrower(&partition->tier->restore_sources, partition->tier->config.image,
+                           &partition->key.topic_id, partition->key.partition, widen_lent_range,
+                           &range);
+    return range;
+}
+
 struct tier_plan tiered_partition_plan(const struct tiered_partition *partition, bool may_delete)
 {
     struct tier_view view = tiered_partition_view(partition);
     view.may_delete = may_delete;
     if (may_delete) {
-        view.lent = partition->tier->hooks->lent_range(partition);
+        view.lent = tiered_partition_lent_range(partition);
     }
     return tier_plan(&view);
 }

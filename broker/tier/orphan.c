@@ -26,7 +26,7 @@ bool tier_config_equals(const struct tier *tier, const char *name, const char *t
 bool tier_stores_topic(const struct tier *tier, const struct image_configs *configs)
 {
     const char *name = "remote.storage.enable";
-    return tier->hooks->target_ms(tier, configs) > 0 ||
+    return remote_data_target_ms(configs, tier->default_target_ms) > 0 ||
            !tier_config_equals(tier, name, image_configs_value(configs, name), false);
 }
 

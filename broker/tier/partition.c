@@ -25,7 +25,6 @@ struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic
         tiered = mem_zalloc(sizeof *tiered);
         tiered->key = (struct tiered_key){*topic_id, partition};
         tiered->tier = tier;
-        tiered->hook_state = mem_zalloc(tier->hooks->partition_state_bytes);
         tiered->remote = remote_log_open(tier->metadata, topic, topic_id, partition);
         tiered->timer.fire = on_timer;
         list_init(&tiered->review_node);

@@ -19,7 +19,6 @@ void tiered_partition_free(struct tiered_partition *partition)
     deletion_free(partition);
     verification_free(partition);
     tier->hooks->free_partition(partition);
-    mem_free(partition->hook_state);
     HASH_DEL(tier->by_key, partition);
     list_remove(&partition->review_node);
     env_timer_cancel(tier->env, &partition->timer);
@@ -137,11 +136,17 @@ void tiered_partition_skip_deleted(struct tiered_partition *partition)
     }
 }
 
+int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
+                                         int64_t high_watermark)
+{
+    return partition != NULL ? partition->tier->hooks->retention_limit(partition, high_watermark)
+                             : high_watermark;
+}
+
 static void apply_retention(struct tiered_partition *partition)
 {
     struct tier_view view = tiered_partition_view(partition);
-    view.log.high_watermark =
-        partition->tier->hooks->retention_limit(partition, view.log.high_watermark);
+    view.log.high_watermark = tiered_partition_retention_limit(partition, view.log.high_watermark);
     int64_t start =
         retention_plan_start(&view, log_expired_end(partition->log, view.log.high_watermark));
     if (start == view.log.start) {
@@ -272,7 +277,6 @@ static void review_without_replica(struct tiered_partition *partition)
 
 void tiered_partition_review(struct tiered_partition *partition)
 {
-    partition->tier->hooks->begin_review(partition);
     if (tier_mode_has_replica(partition->mode)) {
         review_replica(partition);
         report_changes(partition);

@@ -11,9 +11,8 @@ static struct tier_failure failure_of(const struct tiered_partition *partition)
     if (partition->upload_backoff.message != NULL) {
         return tier_failure_of(&partition->upload_backoff);
     }
-    struct tier_failure description = partition->tier->hooks->failure(partition);
-    if (description.message != NULL) {
-        return description;
+    if (partition->description_backoff.message != NULL) {
+        return tier_failure_of(&partition->description_backoff);
     }
     if (partition->backlog_since_ms != -1 &&
         env_now_ms(partition->tier->env) - partition->backlog_since_ms >= BACKLOG_WARNING_MS) {

@@ -8,6 +8,7 @@
 #include "broker/tier/tier.h"
 
 #include "broker/config/memory_plan.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/tier/tier_internal.h"
 
 enum {
@@ -152,6 +153,7 @@ static void on_remote_log_changed(void *ctx, const struct remote_log *log)
 static void apply_dynamic_settings(struct tier *tier)
 {
     const struct settings *values = settings_of(tier);
+    tier->default_target_ms = remote_data_default_target_ms(tier->config.image);
     tier->copier.slots.limit =
         (int32_t)memory_plan_value(tier->config.settings, PLANNED_COPIER_THREADS);
     tier->deletions.limit =
@@ -216,13 +218,15 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
     if (tier == NULL || tier->is_stopping) {
         return;
     }
-    tier->hooks->before_apply(tier, delta);
     int64_t offset = image_offset(tier->config.image);
     tier->was_image_replaced =
         offset - tier->image_offset > IMAGE_STEP_MAX || offset < tier->image_offset;
     tier->image_offset = offset;
     if (delta->topic_count > 0 || delta->broker_count > 0) {
         remote_metadata_image_changed(tier->metadata);
+    }
+    if (delta->topic_count > 0 || delta->released_topics) {
+        restores_index_sources(&tier->restore_sources, tier->config.image);
     }
     if (delta->configs_count > 0) {
         apply_dynamic_settings(tier);
@@ -234,7 +238,7 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
     if (sweeps) {
         start_sweep(&tier->sweep_timer);
     }
-    tier->hooks->after_apply(tier, sweeps);
+    tier->hooks->apply(tier, sweeps);
 }
 
 static bool is_idle(struct tier *tier)
@@ -314,6 +318,7 @@ void tier_free(struct tier *tier)
     tier_reset_backoff(&tier->check.backoff);
     tier_reset_backoff(&tier->copier.backoff);
     tier->hooks->free_state(tier);
+    mem_free(tier->restore_sources.items);
     mem_free(tier);
 }
 

@@ -42,7 +42,7 @@ struct tier_config {
 
 /* Returns NULL unless this node is a broker with remote.log.storage.system.enable. The next three
  * functions accept NULL. A job checks the object store, and logs what is wrong with it. `hooks`
- * (hooks.h) must be static. The first of them runs after this call. */
+ * (extension.h) must be static. The first of them runs after this call. */
 struct tier *tier_new(struct env *env, const struct tier_config *config,
                       const struct tier_hooks *hooks);
 /* Applies a change of the image or of dynamic settings, before the replicas see it. The first delta
@@ -108,6 +108,10 @@ void tiered_partition_detach(struct tiered_partition *partition);
 /* Reports that the replica's role or settings have changed. Other changes are noticed every
  * remote.log.manager.task.interval.ms. */
 void tiered_partition_wake(struct tiered_partition *partition);
+/* Returns the offset up to which retention may delete records. It is below the high watermark while
+ * records are on their way to a restore point. `partition` may be NULL. */
+int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
+                                         int64_t high_watermark);
 /* Reports that a recovering leader copies this follower's log, and needs the indexes of the remote
  * segment before it. The leader cannot rebuild them without a log, so the follower does. */
 void tiered_partition_serve_leader(struct tiered_partition *partition);

@@ -13,6 +13,7 @@ void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mod
 bool tiered_partition_is_discarding(const struct tiered_partition *partition);
 
 /* facts.c */
+struct lent_range tiered_partition_lent_range(const struct tiered_partition *partition);
 /* Calls tier_plan() with the current view. `may_delete` requires tiered_partition_may_delete() or
  * tier_owns_orphan(). */
 struct tier_plan tiered_partition_plan(const struct tiered_partition *partition, bool may_delete);

@@ -120,6 +120,11 @@ static void on_deleted(void *ctx)
     end_search(task->search, task->error != ERR_NONE ? task->text.text : NULL);
 }
 
+static void note_borrower(void *ctx, const struct borrower *borrower UNUSED)
+{
+    *(bool *)ctx = true;
+}
+
 /* Returns why the listed objects may still be needed, with the remedy, or NULL. */
 static const char *explain_need(const struct folder_search *search)
 {
@@ -130,7 +135,13 @@ static const char *explain_need(const struct folder_search *search)
     if (!tier->hooks->may_write(tier)) {
         return "this broker may not delete objects; see `barnabas cluster check`";
     }
-    return tier->hooks->explain_need(tier, &search->pass->topic_id, search->partition_count);
+    const struct uuid *id = &search->pass->topic_id;
+    bool is_lent = restores_is_reading(tier->config.image, id);
+    for (int32_t i = 0; i < search->partition_count && !is_lent; i++) {
+        restores_each_borrower(&tier->restore_sources, tier->config.image, id, i, note_borrower,
+                               &is_lent);
+    }
+    return is_lent ? "a restored topic needs them; run `barnabas backup take-over` for it" : NULL;
 }
 
 static void delete_unless_needed(struct folder_search *search)

@@ -94,7 +94,7 @@ static void an_emptied_store_is_reported_and_filled_again(void **state UNUSED)
 
 static void a_lost_or_damaged_description_is_written_again(void **state UNUSED)
 {
-    int32_t points = backup_state(backup())->description->content.points.count;
+    int32_t points = backup()->backup->description->content.points.count;
     const char *key = find_key(description_folder(), "");
     sim_store_peek(t->sim, key)->data[20] ^= 1;
     await_state(BACKUP_STATE_DAMAGED, COMPLETE_MS);
@@ -104,7 +104,7 @@ static void a_lost_or_damaged_description_is_written_again(void **state UNUSED)
     remove_objects(description_folder());
     await_state(BACKUP_STATE_DAMAGED, TARGET_MS + 5 * STEP_MS);
     await_state(BACKUP_STATE_PASSED, TARGET_MS);
-    assert_true(points > 0 && backup_state(backup())->description->content.points.count == points);
+    assert_true(points > 0 && backup()->backup->description->content.points.count == points);
 }
 
 /* Returns the time before which the points would have to be purged. */
@@ -130,7 +130,7 @@ static int64_t lose_and_put_back(const char *key, bool truncates)
 
 static void damage_to_the_history_lasts_until_the_object_returns(void **state UNUSED)
 {
-    const struct backup_partition *content = &backup_state(backup())->description->content;
+    const struct backup_partition *content = &backup()->backup->description->content;
     brokers_set_topic_config(t, "t", "retention.bytes", "1");
     brokers_run(t, 40000);
     assert_true(content->log_start_offset > 0 && content->archives.count == 0);

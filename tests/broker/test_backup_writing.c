@@ -299,8 +299,8 @@ static void described_segments_are_kept_for_a_limited_time(void **state)
     brokers_run(t, 5000);
     assert_int_equal(tiered_object_count(t), 3 * OBJECTS);
     assert_non_null(backup_report(leader()).failure.message);
-    backup_state(leader()->remote)->description->current_ms -= 600000;
-    backup_state(leader()->remote)->description->backoff.since_ms -= 600000;
+    leader()->remote->backup->description->current_ms -= 600000;
+    leader()->remote->description_backoff.since_ms -= 600000;
     tiered_await_objects(t, 2 * OBJECTS);
     tiered_set_outage(t, false);
     brokers_run(t, 3000);
@@ -542,7 +542,7 @@ static void a_foreign_claim_stops_writes_and_deletions(void **state)
     brokers_run(t, 5000);
     assert_non_null(strstr(tier_status(first_tier()).store.message, "backup claim"));
     sim_store_watch(t->sim, NULL, NULL);
-    claim_prefix(backup_of(first_tier())->cluster_id, 2);
+    claim_prefix(first_tier()->backup->cluster_id, 2);
     tiered_await_objects(t, 2 * OBJECTS);
     assert_null(tier_status(first_tier()).store.message);
 }
@@ -805,7 +805,7 @@ static void a_file_without_the_history_does_not_shorten_it(void **state UNUSED)
     enum { TWO_WEEKS_MS = 1209600000 };
     t = tiered_brokers_new(1, ONE_BROKER, (const char *[]){"remote.backup.target.min.ms=1", NULL});
     create_untiered_topic("delete");
-    backup_state(leader()->remote)->description->content.file_history_ms =
+    leader()->remote->backup->description->content.file_history_ms =
         TWO_WEEKS_MS; /* An earlier leader's. */
     brokers_produce(t, "t", 1);
     brokers_run(t, TARGET_MS);
@@ -943,7 +943,7 @@ static const char *rebuild_cluster(void)
     create_untiered_topic("delete");
     put("key", "value");
     brokers_run(t, 3000);
-    const char *old_id = arena_strdup(&arena, backup_of(first_tier())->cluster_id);
+    const char *old_id = arena_strdup(&arena, first_tier()->backup->cluster_id);
     struct three_brokers *old = t;
     const char *same_id = arena_printf(&arena, "cluster.id=%s", first_tier()->config.cluster_id);
     t = tiered_brokers_new(2, ONE_BROKER,
@@ -959,7 +959,7 @@ static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **stat
     (void)state;
     const char *old_id = rebuild_cluster();
     /* Clusters that older software has created have no suffix to tell them apart. */
-    snprintf(backup_of(first_tier())->cluster_id, sizeof backup_of(first_tier())->cluster_id, "%s",
+    snprintf(first_tier()->backup->cluster_id, sizeof first_tier()->backup->cluster_id, "%s",
              old_id);
     first_tier()->config.cluster_id = old_id;
     tiered_create_topic(t, "new");
@@ -1081,11 +1081,11 @@ static void a_rebuilt_cluster_is_another_owner(void **state)
     (void)state;
     const char *old_id = rebuild_cluster();
     tiered_create_topic(t, "new");
-    claim_prefix(backup_of(first_tier())->cluster_id, 1);
+    claim_prefix(first_tier()->backup->cluster_id, 1);
     assert_null(tier_status(first_tier()).description.message);
     assert_non_null(tiered_find_object(t, arena_printf(&arena, "%s/cluster/", old_id), ""));
     assert_non_null(tiered_find_object(
-        t, arena_printf(&arena, "%s/cluster/", backup_of(first_tier())->cluster_id), ""));
+        t, arena_printf(&arena, "%s/cluster/", first_tier()->backup->cluster_id), ""));
     claim_prefix(old_id, 2);
     assert_false(ownership_permits(first_tier()));
 }

@@ -58,7 +58,7 @@ static int start_source(void **state)
 {
     (void)state;
     start_cluster(1, ONE_BROKER);
-    const char *id = backup_of(brokers_get(f.cluster, 1)->broker->tier)->cluster_id;
+    const char *id = brokers_get(f.cluster, 1)->broker->tier->backup->cluster_id;
     request = (struct restore_topic_request){.key_prefix = wire_str("old/"),
                                              .cluster_id = wire_str(arena_strdup(&f.arena, id)),
                                              .topic_id = tiered_create_topic(f.cluster, "t"),
@@ -312,7 +312,7 @@ static void a_restored_topic_is_restorable_and_can_be_taken_over(void **state)
     struct uuid id = restore()->topic_id;
     brokers_run(f.cluster, 5000);
     request.key_prefix = WIRE_STR_NULL;
-    request.cluster_id = wire_str(backup_of(brokers_get(f.cluster, 1)->broker->tier)->cluster_id);
+    request.cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->backup->cluster_id);
     request.topic_id = id;
     send_restore(KAFKA_TOPIC_ALREADY_EXISTS);
     request.name = wire_str("u");
@@ -1129,7 +1129,7 @@ static void a_deletion_uploads_first_but_survives_an_outage(void **state)
 static const partition_status *restore_own_topic(void)
 {
     request.key_prefix = WIRE_STR_NULL;
-    request.cluster_id = wire_str(backup_of(brokers_get(f.cluster, 1)->broker->tier)->cluster_id);
+    request.cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->backup->cluster_id);
     request.name = wire_str("copy");
     request.replication_factor = 1;
     return restore()->partitions.items;
@@ -1534,7 +1534,7 @@ static void a_check_finds_that_an_earlier_point_lacks_a_borrowed_segment(void **
     restore_with_history();
     truncate_topic("t", SEGMENT);
     const struct description_state *description =
-        backup_state(brokers_replica(f.cluster, 1, "t")->remote)->description;
+        brokers_replica(f.cluster, 1, "t")->remote->backup->description;
     assert_null(description->check.problem);
     const char *key = old_log_key(0);
     sim_store_remove(f.cluster->sim, key);
@@ -1600,10 +1600,10 @@ static void a_restored_compacted_log_is_described_whole(void **state)
     brokers_run(f.cluster, 5000);
     const struct tiered_partition *backup = brokers_replica(f.cluster, 1, "t")->remote;
     assert_in_range(backup->summary.end_offset, 1, END - 1);
-    assert_int_equal(backup_state(backup)->description->stored.end_offset, 0);
+    assert_int_equal(backup->backup->description->stored.end_offset, 0);
     tiered_set_outage(f.cluster, false);
     brokers_run(f.cluster, 60000);
-    assert_true(backup_state(backup)->description->stored.end_offset >= END);
+    assert_true(backup->backup->description->stored.end_offset >= END);
 }
 
 #define RESTORE_TEST(test) cmocka_unit_test_setup_teardown(test, start_source, free_cluster)

@@ -157,10 +157,9 @@ static const struct backup_partition *described(const char *topic)
 {
     struct tier *tier = tier_of(brokers_leader(t, topic));
     const struct description_state *description =
-        backup_state(tier_find_partition(tier, &image_topic_by_name(image(), topic)->id, 0))
-            ->description;
+        tier_find_partition(tier, &image_topic_by_name(image(), topic)->id, 0)->backup->description;
     assert_true(description->is_written);
-    assert_null(description->backoff.message);
+    assert_null(description->partition->description_backoff.message);
     assert_null(description->check.problem);
     return &description->content;
 }
@@ -403,7 +402,7 @@ static void compaction_waits_for_the_comparison(void **state UNUSED)
     restart(1);
     assert_int_equal(described("t")->end_offset, 1);
     revert();
-    assert_int_equal(backup_of(tier_of(1))->ownership.watch.state, WATCH_QUIET);
+    assert_int_equal(tier_of(1)->backup->ownership.watch.state, WATCH_QUIET);
     tiered_set_outage(t, true); /* The watch lasts longer. */
     produce_key("a");
     struct log *log = brokers_replica(t, 1, "t")->log;

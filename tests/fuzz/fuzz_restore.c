@@ -50,7 +50,7 @@ void fuzz_run(const uint8_t *data, size_t size)
         struct purge_backup_request *purge = body;
         if (key == WIRE_RESTORE_TOPIC && uuid_is_zero(&restore->topic_id)) {
             restore->topic_id = source;
-            restore->cluster_id = wire_str(backup_of(node->broker->tier)->cluster_id);
+            restore->cluster_id = wire_str(node->broker->tier->backup->cluster_id);
         } else if (key == WIRE_UPDATE_RESTORE && uuid_is_zero(&update->topic_id)) {
             update->topic_id = restored;
         } else if (key == WIRE_RESTORE_OFFSETS && uuid_is_zero(&offsets->topic_id)) {

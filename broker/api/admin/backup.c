@@ -21,6 +21,13 @@ int64_t api_exposure_ms(const struct api_context *api, const struct replica *lea
     return status.is_exposed ? env_now_ms(api->env) - status.exposed_since_ms : 0;
 }
 
+bool api_upload_before_deletion(const struct replica *leader, int64_t *offset)
+{
+    ASSERT(replica_check(leader, -1, true) == KAFKA_NONE && *offset >= 0);
+    struct tiered_partition *partition = replica_remote(leader);
+    return partition != NULL && backup_target_prepare_deletion(partition, offset);
+}
+
 static void on_backup_described(void *ctx, const struct describe_backup_response *response,
                                 struct arena arena)
 {

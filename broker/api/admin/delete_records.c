@@ -151,7 +151,7 @@ static void start_deletion(struct delete_part *part, struct replica *replica)
     struct env *env = operation->request->api->env;
     enum kafka_error error = replica != NULL ? replica_check_deletion(replica, &part->offset)
                                              : KAFKA_NOT_LEADER_OR_FOLLOWER;
-    if (error == KAFKA_NONE && replica_upload_before_deletion(replica, &part->offset) &&
+    if (error == KAFKA_NONE && api_upload_before_deletion(replica, &part->offset) &&
         env_now_ms(env) < operation->upload_deadline_ms) {
         part->state = PART_AWAITS_UPLOAD;
         operation->waiting++;

@@ -46,9 +46,9 @@ bool restore_take_slot(struct partition_restore *restore, enum restore_slot slot
 {
     struct tier *tier = restore->tier;
     bool is_download = slot == RESTORE_SLOT_DOWNLOAD;
-    int32_t *count = is_download                    ? &backup_of(tier)->restore_counts.downloads
-                     : slot == RESTORE_SLOT_ATTEMPT ? &backup_of(tier)->restore_counts.attempts
-                                                    : &backup_of(tier)->restore_counts.comparisons;
+    int32_t *count = is_download                    ? &tier->backup->restore_counts.downloads
+                     : slot == RESTORE_SLOT_ATTEMPT ? &tier->backup->restore_counts.attempts
+                                                    : &tier->backup->restore_counts.comparisons;
     ASSERT(restore->attempt.slot_count == NULL);
     if (*count >= (is_download ? memory_plan_value(tier->config.settings, PLANNED_RESTORE_DOWNLOADS)
                                : RESTORE_ATTEMPTS_MAX)) {

@@ -305,7 +305,7 @@ void restore_request_cancel(struct restore_request *request)
     request->has_ended = true;
     controller_request_cancel(&request->call, request->tier->env);
     if (request->job_count == 0) {
-        backup_of(request->tier)->restore_counts.requests--;
+        request->tier->backup->restore_counts.requests--;
         arena_free(&request->arena);
         mem_free(request);
     }
@@ -401,7 +401,7 @@ static void write_claim(void *task, struct env_fs *fs)
     } else if (job->error != ERR_NONE) {
         return;
     }
-    struct backup_owner own = {wire_str(backup_of(r->tier)->cluster_id), old.generation + 1,
+    struct backup_owner own = {wire_str(r->tier->backup->cluster_id), old.generation + 1,
                                r->topic.started_ms};
     r->claim.previous_cluster_id = old.cluster_id;
     r->claim.generation = own.generation;
@@ -428,10 +428,10 @@ struct restore_request *restore_request_start(struct tier *tier,
     static const struct env_task_ops read = {read_source_topic, on_source_read,
                                              release_request_job};
     static const struct env_task_ops claim = {write_claim, on_claim_written, release_request_job};
-    if (tier->is_stopping || backup_of(tier)->restore_counts.requests >= RESTORE_REQUESTS_MAX) {
+    if (tier->is_stopping || tier->backup->restore_counts.requests >= RESTORE_REQUESTS_MAX) {
         return NULL;
     }
-    backup_of(tier)->restore_counts.requests++;
+    tier->backup->restore_counts.requests++;
     struct restore_request *r =
         MEM_NEW(struct restore_request, .tier = tier, .done = done, .ctx = ctx);
     if (body != NULL) {

@@ -2,7 +2,7 @@
  * runs inside the call that causes it. Cancel or stop everything before tier_free(). */
 #pragma once
 
-#include "broker/replica/store_hooks.h"
+#include "broker/replica/restore_hooks.h"
 #include "common/wire/messages/restore_topic.h"
 
 /* `change` is the text for the audit log, or NULL. Both are valid until the callback returns. */
@@ -16,7 +16,7 @@ struct restore_request *restore_request_start(struct tier *tier,
 /* Ensures that `done` never runs. The request may still take effect. */
 void restore_request_cancel(struct restore_request *request);
 
-/* These implement the last four functions of struct replica_store_hooks. */
+/* These implement struct restore_hooks. */
 struct partition_restore *
 partition_restore_start(struct tier *tier, const struct restore_target *target, bool *must_load);
 struct partition_restore *store_recovery_start(struct tier *tier, const char *topic,

@@ -56,7 +56,7 @@ static int64_t configured_timeout_ms(const struct tier *tier)
 static void note_progress(struct partition_restore *r)
 {
     r->recovery->log_end = log_assigned_end(r->target.log);
-    r->recovery->progress_ms = backup_of(r->tier)->recovery_progress_ms = env_now_ms(r->tier->env);
+    r->recovery->progress_ms = r->tier->backup->recovery_progress_ms = env_now_ms(r->tier->env);
 }
 
 static void end_recovery(struct partition_restore *r)
@@ -343,8 +343,7 @@ static void check_stamp(struct partition_restore *r)
 
 static void begin_comparing(struct partition_restore *r)
 {
-    if (backup_of(r->tier)->cluster_id[0] != '\0' &&
-        restore_take_slot(r, RESTORE_SLOT_COMPARISON)) {
+    if (r->tier->backup->cluster_id[0] != '\0' && restore_take_slot(r, RESTORE_SLOT_COMPARISON)) {
         restore_run_job(r, read_description, check_stamp);
     }
 }
@@ -358,8 +357,7 @@ static void check_timeout(struct partition_restore *r)
         recovery->is_stored_prefix |= recovery->phase == PHASE_LOADING;
         note_progress(r);
     } else if (r->step == r->retry_step && r->backoff.message == NULL) {
-        recovery->progress_ms =
-            MAX(recovery->progress_ms, backup_of(r->tier)->recovery_progress_ms);
+        recovery->progress_ms = MAX(recovery->progress_ms, r->tier->backup->recovery_progress_ms);
     }
     if (env_now_ms(r->tier->env) - recovery->progress_ms < recovery->timeout_ms) {
         return;

@@ -1,6 +1,6 @@
 /* Happy path: a deletion is deferred, and its topic gets a row in STORED_FINAL_UPLOADS. Each leader
  * that sees the row refuses Produce requests, uploads its whole log, and reports that in its
- * heartbeats (server/final_upload_report.c). The deletion continues once all leaders have reported.
+ * heartbeats (final_upload_report.c). The deletion continues once all leaders have reported.
  *
  * Failure modes:
  * - The store or a leader is down. The deletion continues at its deadline, and records how many

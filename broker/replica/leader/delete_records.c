@@ -25,13 +25,6 @@ enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset
     return KAFKA_NONE;
 }
 
-bool replica_upload_before_deletion(struct replica *replica, int64_t *offset)
-{
-    ASSERT(replica->role == REPLICA_LEADER && *offset >= 0);
-    return replica->remote != NULL &&
-           replica->manager->config.store_hooks->prepare_deletion(replica->remote, offset);
-}
-
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset)
 {
     RETURN_IF_ERROR(replica_check_deletion(replica, offset));

@@ -111,10 +111,7 @@ static void apply_retention(struct replica *replica)
     if (start == log_assigned_end(replica->log)) {
         log_roll(replica->log); /* The active segment has only deleted records. */
     }
-    int64_t limit = replica->high_watermark;
-    if (replica->remote != NULL) {
-        limit = replica->manager->config.store_hooks->retention_limit(replica->remote, limit);
-    }
+    int64_t limit = tiered_partition_retention_limit(replica->remote, replica->high_watermark);
     log_apply_retention(replica->log, may_delete ? limit : start);
     if (log_start(replica->log) == start) {
         return;

@@ -1,4 +1,4 @@
-/* Connects the leaders of restored topics, and uncleanly elected ones, to store_hooks.h. */
+/* Connects the leaders of restored topics, and uncleanly elected ones, to restore_hooks.h. */
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/restores.h"
 #include "broker/replica/leader/follower_tracking.h"
@@ -56,11 +56,11 @@ static bool recover_from_store(struct replica *replica, const struct restore_tar
     bool must_load = false;
     if (replica->store_recovery == STORE_RECOVERY_NONE && needs_store_recovery(replica)) {
         ASSERT(replica->restore == NULL);
-        replica->restore = replica->manager->config.store_hooks->start_recovery(
+        replica->restore = replica->manager->config.restore_hooks->start_recovery(
             replica->manager->config.tier, replica->topic, target);
         must_load = replica->restore != NULL;
     } else if (replica->store_recovery == STORE_RECOVERY_STARTED) {
-        RELEASE_AND_NULL(replica->manager->config.store_hooks->finish_recovery, replica->restore);
+        RELEASE_AND_NULL(replica->manager->config.restore_hooks->finish_recovery, replica->restore);
     }
     replica->store_recovery = must_load ? STORE_RECOVERY_STARTED : STORE_RECOVERY_FINISHED;
     return must_load;
@@ -85,7 +85,7 @@ bool replica_start_restore(struct replica *replica)
     bool must_load = false;
     if (manager->config.tier != NULL && replica->restore == NULL) {
         replica->restore =
-            manager->config.store_hooks->start_restore(manager->config.tier, &target, &must_load);
+            manager->config.restore_hooks->start_restore(manager->config.tier, &target, &must_load);
     } else if (manager->config.tier == NULL &&
                restores_is_pending(manager->image, &target.topic_id)) {
         must_load = true;
@@ -103,7 +103,7 @@ bool replica_start_restore(struct replica *replica)
 void replica_stop_restore(struct replica *replica)
 {
     if (replica->restore != NULL) {
-        RELEASE_AND_NULL(replica->manager->config.store_hooks->stop, replica->restore);
+        RELEASE_AND_NULL(replica->manager->config.restore_hooks->stop, replica->restore);
     }
     replica->store_recovery = STORE_RECOVERY_NONE;
 }

@@ -7,17 +7,9 @@ const char replica_tiering_disabled_message[] =
     "neither "
     "reads remote records nor applies retention; add the tiered storage settings and restart it";
 
-bool replica_awaits_final_upload(const struct replica *replica)
+int64_t replica_final_upload_offset(const struct replica *replica)
 {
-    return remote_data_final_upload_offset(replica->manager->image, &replica->key.topic_id) >= 0;
-}
-
-bool replica_finish_upload(struct replica *replica, int64_t request_offset)
-{
-    return replica->remote != NULL &&
-           remote_data_final_upload_offset(replica->manager->image, &replica->key.topic_id) ==
-               request_offset &&
-           replica->manager->config.store_hooks->finish_upload(replica->remote);
+    return remote_data_final_upload_offset(replica->manager->image, &replica->key.topic_id);
 }
 
 static struct tiered_replica_state get_state(void *ctx)

@@ -19,7 +19,7 @@ enum tier_mode {
     TIER_MODE_ORPHAN,   /* It has seen the topic deleted for good, or its tiering turned off. */
     /* With a replica. */
     TIER_MODE_ATTACHED,    /* No review has chosen the mode yet. */
-    TIER_MODE_MIRROR_ONLY, /* The log is not tiered, but has an upload target. */
+    TIER_MODE_MIRROR_ONLY, /* The log is not tiered, but is copied for its restore points. */
     /* The log is tiered, but may have copies from before a compaction, made to mirror it. */
     TIER_MODE_BECOMING_TIERED,
     /* The same, for a replica that has not seen tiering begin. It can only tell that copies of

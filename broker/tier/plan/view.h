@@ -98,8 +98,8 @@ struct local_facts {
 
 /* What the leader knows of the stored description. See these fields in description_state. */
 struct description_facts {
-    bool has_target; /* The topic has an upload target (tier/hooks.h). */
-    bool is_tracked; /* The replica leads, and has that struct for its epoch. Or the rest is 0. */
+    bool has_target; /* The topic has a remote_data_target_ms(). */
+    bool is_tracked; /* The leader has that struct. If false, the fields below are zero. */
     bool is_written;
     bool is_in_doubt;
     struct chain stored;

@@ -469,7 +469,7 @@ void backup_history_poll(struct simulation *run)
     FOR_EACH(server, run->servers, run->broker_count) {
         if (history->cluster_id[0] == '\0' && server->ready && server->broker->tier != NULL) {
             snprintf(history->cluster_id, sizeof history->cluster_id, "%s",
-                     backup_of(server->broker->tier)->cluster_id);
+                     server->broker->tier->backup->cluster_id);
         }
     }
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {

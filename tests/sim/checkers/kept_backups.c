@@ -271,7 +271,7 @@ void kept_backups_step(struct simulation *run)
     }
     FOR_EACH(server, run->servers, run->broker_count) {
         const struct tier *tier = server->ready ? server->broker->tier : NULL;
-        if (tier != NULL && backup_of(tier)->ownership.watch.state >=
+        if (tier != NULL && tier->backup->ownership.watch.state >=
                                 (self->lost != NULL ? WATCH_SECOND_WRITER : WATCH_QUIET)) {
             report_violation(&run->status, "false alarm: server %d reports that %s", server->id,
                              divergence_failure(tier).message);

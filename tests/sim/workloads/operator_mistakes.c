@@ -227,7 +227,7 @@ static void restore_earlier_point(struct mistaken_operator *self)
     struct call *call = begin(self, WIRE_RESTORE_TOPIC, 0);
     struct restore_topic_request *body = call->body;
     body->cluster_id =
-        wire_str(arena_strdup(&call->arena, backup_of(server->broker->tier)->cluster_id));
+        wire_str(arena_strdup(&call->arena, server->broker->tier->backup->cluster_id));
     body->topic_id = *id;
     body->name = wire_str(BORROWING_TOPIC);
     body->at_ms = at_ms;

@@ -1,6 +1,5 @@
-/* The calls from a leader to the module that keeps restore points in the object store. They delay
- * the deletion of records that no point has yet, and load a log from a point. Event-loop thread
- * only. No callback of a restore_target runs inside the call that causes it. */
+/* The calls with which a leader loads its log from a restore point. Event-loop thread only. No
+ * callback of a restore_target runs inside the call that causes it. */
 #pragma once
 
 #include "broker/tier/tier.h"
@@ -22,18 +21,7 @@ struct restore_target {
     struct log_dir *const *dir; /* The directory of the log, which a move can change. */
 };
 
-struct replica_store_hooks {
-    /* Returns the offset up to which retention may delete records. It is below the high watermark
-     * while records are on their way to a restore point. */
-    int64_t (*retention_limit)(const struct tiered_partition *partition, int64_t high_watermark);
-    /* Lets the records below *offset reach a restore point before DeleteRecords removes them.
-     * Returns true if they are being uploaded, so that the caller should wait and ask again. For a
-     * repartition topic of Kafka Streams, lowers *offset to the end of the newest point instead. */
-    bool (*prepare_deletion)(struct tiered_partition *partition, int64_t *offset);
-    /* Returns true if the replica leads, and its newest restore point has the whole log. Otherwise
-     * a leader uploads the rest, and the caller should ask again. Producers must be stopped. */
-    bool (*finish_upload)(struct tiered_partition *partition);
-
+struct restore_hooks {
     /* Does a leader's part of a restore, and later of a take-over, for one leader epoch. Returns
      * NULL if there is none. With *must_load, the replica must not lead before log_changed reports
      * a complete log. */
