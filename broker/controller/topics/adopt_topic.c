@@ -179,7 +179,8 @@ static void add_rows(const struct adoption *self, int32_t first_epoch)
     const struct image *image = self->controller->image;
     stored_table_put_number(self->records, STORED_UNDELETED, UUID_TEXT(&request->topic_id),
                             first_epoch);
-    restore_points_forget_deletion(image, &request->topic_id, self->records); /* It was lost. */
+    /* The topic may have been recorded as lost, which counts as a deletion. */
+    restore_points_forget_deletion(image, &request->topic_id, self->records);
     for (int32_t i = 0; i < request->transactions.count; i++) {
         const struct adopt_topic_request_transaction *open = &request->transactions.items[i];
         struct stored_adopted_transaction row = {open->partition, open->producer_id,

@@ -3,7 +3,7 @@
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/log_internal.h"
 
-/* log_delay_compaction() may hold back a compaction for an hour, during uploads. */
+/* A compaction may wait an hour for the upload of the log (log_delay_compaction()). */
 enum { STALL_MS = 2 * 3600 * 1000, STALL_MIN_BYTES = 1 << 20, SURVEY_INTERVAL_MS = 15000 };
 
 static const char *explain_stall(const struct log *log, const struct cleanable_range *range)

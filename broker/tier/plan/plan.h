@@ -63,7 +63,8 @@ const struct remote_segment *chain_segment(const struct remote_log *remote,
 /* Returns the mode in which the replica continues, which depends on whether its copies fit
  * together. */
 enum tier_mode chain_choose_mode(const struct tier_view *view);
-/* Builds the chain that the leader should describe. Requires TIER_ROLE_LEADER and is_tracked. */
+/* Builds the chain that the leader should describe. Requires TIER_ROLE_LEADER and
+ * view->description.is_tracked. */
 struct chain_plan chain_plan(const struct tier_view *view);
 /* Returns true if a description in the store may name the finished segment. */
 bool chain_protects(const struct tier_view *view, const struct remote_segment *segment);
