@@ -2,8 +2,6 @@
  * different connections run in parallel. */
 #include "broker/api/batch_validation_job.h"
 
-#include "common/wire/request_response.h"
-
 /* Limits on the work of one validation job: the number of record batches, and their total CPU cost
  * as estimated by validate_batch(). The cost limit also bounds the memory used by recompressed
  * batches. */

@@ -9,7 +9,6 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/add_partitions_to_txn.h"
 #include "common/wire/messages/init_producer_id.h"
-#include "common/wire/request_response.h"
 
 static void on_done(struct coordinator_call *call)
 {

@@ -24,7 +24,6 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/produce.h"
 #include "broker/api/throttling.h"
-#include "common/wire/request_response.h"
 
 enum {
     RECHECK_MIN_MS = 10,

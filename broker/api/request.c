@@ -8,7 +8,6 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/envelope.h"
 #include "common/wire/reflection.h"
-#include "common/wire/request_response.h"
 
 /* A larger response would occupy the connection that a broker's forwarded requests share. */
 enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };

@@ -5,7 +5,6 @@
 #include "common/sasl/mechanism.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_user_scram_credentials.h"
-#include "common/wire/request_response.h"
 
 void api_authenticate(struct request *request)
 {

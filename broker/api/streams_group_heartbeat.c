@@ -11,7 +11,6 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/streams_group_heartbeat.h"
 #include "common/wire/reflection.h"
-#include "common/wire/request_response.h"
 
 enum { PROBLEMS_SHOWN_MAX = 3, ERROR_SHOWN_MAX_BYTES = 2048 };
 

@@ -30,7 +30,6 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "broker/metrics/failure_table.h"
 #include "common/wire/string_codec.h"
-#include "common/wire/request_response.h"
 
 enum {
     /* This many requests of an acks=0 producer, which has no limit of its own, can share a sync. */

@@ -40,8 +40,7 @@ enum controller_traffic {
     TRAFFIC_NODE,
     TRAFFIC_CLIENTS,   /* Also the node's topic creations and restores, which queue with them. */
     TRAFFIC_ELECTIONS, /* They wait for handovers, unless they are forced. */
-    TRAFFIC_DELETIONS  /* They may wait for the object store; see controller/topics/final_uploads.c.
-                        */
+    TRAFFIC_DELETIONS  /* They may wait for the store; see controller/topics/final_uploads.c. */
 };
 
 struct controller_connection {

@@ -8,7 +8,6 @@
 #include "common/sasl/mechanism.h"
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/incremental_alter_configs.h"
-#include "common/wire/request_response.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1, OPERATION_APPEND = 2 };
 

@@ -4,7 +4,6 @@
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
-#include "common/wire/request_response.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */

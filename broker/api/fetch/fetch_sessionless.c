@@ -9,7 +9,6 @@
  * Failure modes: the set is freed with the response if a partition failed or if there is no memory,
  * and the next request builds a new one. */
 #include "broker/api/fetch/fetch.h"
-#include "broker/api/handlers.h"
 
 /* A set is compared with a request, and is freed, within one turn. */
 enum { KEPT_MAX_BYTES = 4 << 20 };

@@ -2,7 +2,6 @@
 #include "broker/api/access.h"
 #include "broker/api/api.h"
 #include "broker/api/statistics/sections.h"
-#include "common/wire/request_response.h"
 #include "common/wire/statistics.h"
 
 static bool may_describe_group(void *ctx, struct wire_str id)

@@ -7,7 +7,6 @@
 #include "broker/coordinator/group/held_offsets.h"
 
 #include "broker/coordinator/group/group_internal.h"
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/metadata/held_topics.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"

@@ -3,7 +3,6 @@
  *
  * A partition is confirmed only once the record that adds it is committed. Otherwise the next
  * coordinator might not send it a marker. */
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metadata/internal_topics.h"

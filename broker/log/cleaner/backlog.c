@@ -1,6 +1,5 @@
 #include "broker/log/cleaner/backlog.h"
 
-#include "broker/log/repair/damage_list.h"
 #include "broker/log/log_internal.h"
 
 /* A compaction may wait an hour for the upload of the log (log_delay_compaction()). */

@@ -1,5 +1,4 @@
 /* `cluster init`: writes the cluster's directory and its context, and prints what to do next. */
-#include "common/base/guides.h"
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
 #include "console/app/commands/cluster_rotation.h"

@@ -1,6 +1,5 @@
 #include "console/model/health/group_causes.h"
 
-#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/groups/group_obstacle.h"
 #include "console/model/health/group_progress.h"

@@ -49,15 +49,6 @@ static void add_clients(struct name_set *set, const struct model *m)
     }
 }
 
-char *short_names_client(const struct model *m, const struct model_client *client, int cells,
-                         char out[TEXT_MAX])
-{
-    struct name_set set = {0};
-    char label[TEXT_MAX];
-    add_clients(&set, m);
-    return shorten(&set, client_label(client->client_id, label), cells, out);
-}
-
 /* `word` may also be a partition, or a name of any other kind. */
 static void shorten_word(const struct model *m, const char *word, int cells, char out[TEXT_MAX])
 {

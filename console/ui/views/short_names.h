@@ -7,8 +7,6 @@
 
 char *short_names_topic(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
 char *short_names_group(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
-char *short_names_client(const struct model *m, const struct model_client *client, int cells,
-                         char out[TEXT_MAX]);
 /* Shortens the longest word of a title, which is the name of its subject. `m` may be NULL. */
 char *short_names_title(const struct model *m, const char *title, int cells, char out[TEXT_MAX]);
 /* The same for a sentence, which loses its end if it is still too long. */

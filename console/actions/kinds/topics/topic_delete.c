@@ -4,7 +4,6 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/bulk_delete.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
