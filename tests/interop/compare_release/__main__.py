@@ -77,8 +77,8 @@ def release_number(version):
 
 def main():
     parser = argparse.ArgumentParser('compare_release', description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--no-build', action='store_true')
-    parser.add_argument('version', metavar='VERSION')
+    parser.add_argument('--no-build', action='store_true', help='use the programs as they are, without building them first')
+    parser.add_argument('version', metavar='VERSION', help='a release of Apache Kafka, such as 4.4.0')
     args = parser.parse_args()
     is_older = release_number(args.version) < release_number(downloads.kafka_version())
     if not args.no_build:
