@@ -65,8 +65,8 @@ class Connect(unittest.TestCase):
         self.assertIn('connector search', self.run_command('group describe own').splitlines()[0])
         self.connect.commit('archive', 'orders', 10, 3)
         self.connect.commit('archive', 'orders', 2, 42)
-        for line, key, value in (('list', 'status.worker', self.connect.worker), ('describe search', 'group', 'own'), ('plugins', 'class', SINK),
-                                 ('offsets archive', 'partition', 'orders-2'), ('offsets numbers', 'offset', '{"row":10}')):
+        for line, key, value in (('list', 'status.worker', self.connect.worker), ('describe search', 'group', 'own'), ('list-plugins', 'class', SINK),
+                                 ('list-offsets archive', 'partition', 'orders-2'), ('list-offsets numbers', 'offset', '{"row":10}')):
             self.assertEqual(next(csv.DictReader(self.run_command('connector %s --format csv' % line).splitlines()))[key], value)
             self.assertIn(value, self.run_command('connector ' + line))
         self.connect.add('reversed', SOURCE, topic='orders', **{'partition.keys': 'table,database'})
