@@ -55,9 +55,7 @@ struct api_context {
     struct groups *groups;
     struct transactions *transactions;
     struct share_coordinator *share_coordinator;
-    struct persister *persister;
     struct shares *shares;
-    struct rpc_batcher *batcher;
     struct topic_creator *topic_creator;
     struct log_dir **dirs;
     int dir_count;

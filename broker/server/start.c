@@ -647,7 +647,6 @@ static void create_clients(struct broker *broker)
     broker->batcher = rpc_batcher_new(broker->env, broker->node_id, broker->image, broker->rpc,
                                       broker->topic_creator);
     broker->api.topic_creator = broker->topic_creator;
-    broker->api.batcher = broker->batcher;
 }
 
 static void create_share_coordinator(struct broker *broker)
@@ -657,7 +656,6 @@ static void create_share_coordinator(struct broker *broker)
     broker->persister = persister_new(broker->env, broker->image, broker->batcher);
     broker->coordinators[COORDINATOR_SHARE] = share_coordinator_runtime(broker->share_coordinator);
     broker->api.share_coordinator = broker->share_coordinator;
-    broker->api.persister = broker->persister;
 }
 
 static bool was_quorum_recovered(void *ctx)

@@ -9,7 +9,6 @@
 
 #include "common/base/prelude.h"
 
-struct net_conn;
 struct net_layer;
 
 enum net_step { NET_STEP_OPEN, NET_STEP_READ, NET_STEP_WRITE, NET_STEP_FAILED };

@@ -18,10 +18,6 @@ struct wire_value wire_value_of(const struct wire_message *message, int16_t vers
 /* Like wire_value_of, for a message that the caller only reads. */
 struct wire_value wire_value_view(const struct wire_message *message, int16_t version,
                                   const void *at);
-/* The same for a struct within a message, such as WIRE_VIEW(fetch_request_topic, 4, topic). */
-#define WIRE_VIEW(name, version_, item)                                                            \
-    ((struct wire_value){                                                                          \
-        .at = (void *)(uintptr_t)(item), .version = (version_), .type = &wire_struct_##name})
 /* Returns a struct's field. The result has a NULL `at` if there is no such field. */
 struct wire_value wire_value_field(struct wire_value parent, const char *name);
 /* Returns a string, or the first string field of a struct, which by Kafka's convention is its name.

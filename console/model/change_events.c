@@ -30,11 +30,10 @@ struct comparison {
     enum model_health unlisted_severity[CHANGE_KINDS];
 };
 
-static void add_event(struct comparison *c, enum model_health severity, const char *object,
-                      const char *fmt, ...) __attribute__((format(printf, 4, 5)));
-
-static void add_event(struct comparison *c, enum model_health severity, const char *object,
-                      const char *fmt, ...)
+__attribute__((format(printf, 4, 5))) static void add_event(struct comparison *c,
+                                                            enum model_health severity,
+                                                            const char *object, const char *fmt,
+                                                            ...)
 {
     struct model *m = c->after;
     char what[256];

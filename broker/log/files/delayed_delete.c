@@ -78,8 +78,7 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
      * durable. */
     AUTO_FREE char *dir = mem_strdup(path);
     *strrchr(dir, '/') = '\0';
-    e = env_fs_sync_dir(fs, dir, text);
-    return e;
+    return env_fs_sync_dir(fs, dir, text);
 }
 
 static void remove_run(struct task *task, struct env_fs *fs)
@@ -144,7 +143,7 @@ static void remove_finished(struct task *task)
         record_removal(removal);
     }
     if (task->error == ERR_NONE && t->keeps_directory && !task->dir->failed) {
-        dir_remove_later(task->dir, removal->files.path, 0, CHECKPOINT_WAIT_MS);
+        dir_remove_later(task->dir, removal->files.path, CHECKPOINT_WAIT_MS);
     }
 }
 
@@ -196,9 +195,9 @@ static struct deleted_files *schedule_removal(struct log_dir *dir, const char *p
     return &removal->files;
 }
 
-void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int64_t delay_ms)
+void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms)
 {
-    schedule_removal(dir, path, false, bytes, delay_ms);
+    schedule_removal(dir, path, false, 0, delay_ms);
 }
 
 void delayed_delete_schedule(const struct log *log, const char *path, bool is_segment,

@@ -4,7 +4,7 @@
 #include "broker/log/state/log_dir.h"
 
 /* Removes a directory and its files after a delay. A failure is only logged. */
-void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int64_t delay_ms);
+void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms);
 /* Removes a partition directory. Segments go first, newest to oldest, and partition.metadata last,
  * so that a crash leaves a valid prefix of the log. Set `in_use` if the directory still has its
  * normal name rather than a -delete name; this adds an fsync before partition.metadata is removed.

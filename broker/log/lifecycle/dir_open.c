@@ -630,7 +630,7 @@ static void list_or_remove(struct log_dir *dir, const char *path)
     if (journal_is_set_aside(strrchr(path, '/') + 1)) {
         survey_request(dir, set_aside_add(dir, path, SET_ASIDE_JOURNAL, "", -1));
     } else if (held_logs_list(dir, path) == NULL) {
-        dir_remove_later(dir, path, 0, 0);
+        dir_remove_later(dir, path, 0);
     }
 }
 

@@ -3,7 +3,6 @@
 
 #include "common/base/prelude.h"
 
-struct log;
 struct log_dir;
 
 struct log_load_progress {

@@ -111,7 +111,7 @@ static void abandon(struct log_move *move, enum err error, const struct err_text
         dir_purge_offset_checkpoints(destination);
     }
     if (move->phase == MOVE_CREATING) {
-        dir_remove_later(destination, move->files.staging, 0, 0);
+        dir_remove_later(destination, move->files.staging, 0);
     }
     /* If the source has failed, the copy may be all that is left of the records. */
     if (move->log->dir->failed && !move->cancelled) {

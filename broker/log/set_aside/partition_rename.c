@@ -57,7 +57,7 @@ static void restore_entry(struct log_dir *dir, const struct rename_task *t)
     t->entry->high_watermark = t->old.high_watermark;
     t->entry->first_dirty_offset = 0;
     dir_purge_offset_checkpoints(dir);
-    dir_remove_later(dir, t->to, 0, 0);
+    dir_remove_later(dir, t->to, 0);
 }
 
 static void rename_finished(struct task *task)

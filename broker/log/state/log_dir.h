@@ -115,8 +115,8 @@ struct dir_appends {
 struct disk_space {
     int64_t free_bytes; /* last measured free space, minus the bytes appended since */
     int64_t total_bytes;
-    int64_t deleted_bytes; /* the `bytes` of dir_remove_later() that free_bytes does not show yet */
-    int64_t removed_bytes; /* the part of them that the next measurement will show */
+    int64_t deleted_bytes;     /* the scheduled removals that free_bytes does not show yet */
+    int64_t removed_bytes;     /* the part of them that the next measurement will show */
     int64_t unremovable_bytes; /* the `bytes` of log_dir.failed_deletions */
     int64_t sampled_ms;
     bool full;

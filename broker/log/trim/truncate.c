@@ -57,11 +57,6 @@ struct truncate_task {
     bool txns;             /* the directory contains .txnindex files */
 };
 
-static int64_t min_i64(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static void truncate_release(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
@@ -113,7 +108,7 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
 {
     struct truncate_task *t = ctx;
     checker->damage.header_only &= checker->damage.next_offset <= t->offset;
-    checker->damage.next_offset = min_i64(checker->damage.next_offset, t->offset);
+    checker->damage.next_offset = MIN(checker->damage.next_offset, t->offset);
     damage_findings_add(&t->reader.findings, t->summary.base_offset, &checker->damage, cause);
     return true;
 }
@@ -445,8 +440,8 @@ static void adopt_file_end(struct log *log, const struct segment *segment)
         /* The truncation offset was inside a batch or an offset gap, so the log ends earlier. */
         log_edit_truncation(log)->offset = has_deferred ? log->truncation->offset : end;
         log->assigned = end;
-        log->written = min_i64(log->written, end);
-        log->durable = min_i64(log->durable, end);
+        log->written = MIN(log->written, end);
+        log->durable = MIN(log->durable, end);
         epoch_checkpoint_truncate(log, end);
         log_notify_owner(log, LOG_EVENT_WRITTEN);
     }
@@ -615,8 +610,7 @@ static void truncate_submit(struct log *log)
                                           log->durable);
     }
     /* If no segment remains, the log ends at its start offset. */
-    task->summary.base_offset =
-        task->keep ? keep : min_i64(log->truncation->offset, log->local_start);
+    task->summary.base_offset = task->keep ? keep : MIN(log->truncation->offset, log->local_start);
     log_activate(log)->writer.busy = true;
     log_edit_truncation(log)->running = true;
     log->entry->clean = false;
@@ -715,15 +709,15 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     }
     arbiter_report_change(log, fully ? 0 : last_base_below(log, offset));
     log_edit_truncation(log)->file_end_offset =
-        min_i64(log_ends_at_truncation(log) ? log->truncation->file_end_offset : offset,
-                min_end_after_truncation(log, offset));
+        MIN(log_ends_at_truncation(log) ? log->truncation->file_end_offset : offset,
+            min_end_after_truncation(log, offset));
     log->generation++;
     log_edit_truncation(log)->stable_offset = 0;
     damage_list_remove(log, fully ? 0 : offset, INT64_MAX);
     if (log->damage != NULL && offset < log->damage->stable_offset) {
         log->damage->stable_offset = 0;
     }
-    log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
+    log->epoch_file.end_offset = MIN(log->epoch_file.end_offset, fully ? 0 : offset);
     removal_on_truncate(log, offset);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
         /* Move the cleaner's first dirty offset back to the truncation offset. If the whole log is
@@ -785,15 +779,15 @@ void log_truncate(struct log *log, int64_t offset)
     }
     offset = batch_start(log, offset);
     if (offset < log->local_start) {
-        log_truncate_fully(log, min_i64(offset, log->start));
+        log_truncate_fully(log, MIN(offset, log->start));
         return;
     }
     log_report(log, LOGGER_INFO, "truncating %s from offset %lld to %lld", log->name,
                (long long)log->assigned, (long long)offset);
     log->assigned = offset;
-    log->written = min_i64(log->written, offset);
-    log->durable = min_i64(log->durable, offset);
-    log->high_watermark = min_i64(log->high_watermark, offset);
+    log->written = MIN(log->written, offset);
+    log->durable = MIN(log->durable, offset);
+    log->high_watermark = MIN(log->high_watermark, offset);
     position_cache_truncate(&log->positions, offset);
     epoch_checkpoint_truncate(log, offset);
     if (!producers_truncate(log_edit_producers(log), offset)) {
@@ -817,7 +811,7 @@ void truncation_restart(struct log *log, int64_t start_offset, int64_t offset, s
     ASSERT(log->state == LOG_OPEN || log->state == LOG_CLOSING);
     ASSERT(start_offset >= 0 && start_offset <= offset && !log->failed);
     log->start = start_offset;
-    log->durable_start = min_i64(log->durable_start, start_offset);
+    log->durable_start = MIN(log->durable_start, start_offset);
     log->local_start = offset;
     log->assigned = offset;
     log->written = offset;

@@ -5,7 +5,6 @@
 
 struct env_fs;
 struct log;
-struct log_dir;
 struct sync_item;
 struct sync_part;
 

@@ -3,7 +3,6 @@
 
 #include "common/base/prelude.h"
 
-struct fetcher;
 struct following;
 struct replica;
 struct replica_manager;

@@ -389,11 +389,6 @@ static void on_topics(void *ctx, const struct client_result *result)
     }
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void list_topics(struct topic_names *names)
 {
     const struct options *o = names->options;
@@ -409,7 +404,7 @@ static void list_topics(struct topic_names *names)
                      client_request_of(WIRE_METADATA, &all, o->timeout_ms, on_topics, names));
     }
     session_close(&session);
-    ARRAY_SORT(names->items, names->count, compare_names);
+    ARRAY_SORT(names->items, names->count, str_compare_elements);
     size_t kept = 0;
     for (size_t i = 0; i < names->count; i++) {
         if (kept == 0 || !str_equal(names->items[kept - 1], names->items[i])) {
