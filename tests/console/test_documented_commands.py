@@ -11,6 +11,6 @@ def test_the_workarounds_name_existing_commands_and_options():
     assert commands
     for noun, verb, arguments in sorted(commands):
         done = subprocess.run([BARNABAS, noun, verb, '--help'], capture_output=True, text=True)
-        assert done.stdout.startswith(f'Usage: barnabas {noun} {verb} '), f'{noun} {verb} is not a command: {done.stderr}'
+        assert done.stdout.split()[:4] == ['Usage:', 'barnabas', noun, verb], f'{noun} {verb} is not a command: {done.stderr}'
         for option in re.findall(r'--[a-z-]+', arguments):
             assert re.search(option + r'\s', done.stdout), f'{noun} {verb} has no option {option}'
