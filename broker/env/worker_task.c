@@ -7,13 +7,20 @@ static void run_task(struct env_job *job, struct env_fs *fs)
     task->ops->run(task, fs);
 }
 
+static void free_task(struct env_task *task)
+{
+    if (task->ops->release != NULL) {
+        task->ops->release(task);
+    }
+    mem_free(task);
+}
+
 static void finish_task(struct env_job *job)
 {
     struct env_task *task = CONTAINER_OF(job, struct env_task, job);
     list_remove(&task->node);
     task->ops->finished(task);
-    task->ops->release(task);
-    mem_free(task);
+    free_task(task);
 }
 
 void *env_task_new(size_t size, struct list *tasks, const struct env_task_ops *ops)
@@ -28,7 +35,6 @@ void *env_task_new(size_t size, struct list *tasks, const struct env_task_ops *o
 void env_tasks_free(struct list *tasks)
 {
     LIST_DRAIN(task, tasks, struct env_task, node) {
-        task->ops->release(task);
-        mem_free(task);
+        free_task(task);
     }
 }

@@ -19,7 +19,7 @@ struct env_task_ops {
     /* Runs on the event loop after `run` has completed. The task is no longer in the list of
      * unfinished tasks. */
     void (*finished)(void *task);
-    /* Frees what the task holds, whether or not it ran. */
+    /* Frees what the task holds, whether or not it ran. NULL if it holds nothing. */
     void (*release)(void *task);
 };
 

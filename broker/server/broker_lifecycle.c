@@ -18,7 +18,6 @@
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
  * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
-#include "broker/config/cordoned_dirs.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/hung_disks.h"

@@ -8,11 +8,6 @@
  * One compressed batch could otherwise turn into millions of ranges. */
 enum { EXCESS_LOCKS_MAX = 1 << 16 };
 
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static int64_t size_of(const struct in_flight_range *range)
 {
     return range->end_offset - range->first_offset;
@@ -69,7 +64,7 @@ static struct in_flight_range piece_at(const struct in_flight *records, size_t *
     }
     struct in_flight_range piece = ranges->items[*cursor];
     piece.first_offset = offset;
-    piece.end_offset = smaller(piece.end_offset, end_offset);
+    piece.end_offset = MIN(piece.end_offset, end_offset);
     return piece;
 }
 
@@ -105,7 +100,7 @@ static struct in_flight_range new_unit(int64_t first_offset, int64_t end_offset)
 {
     return (struct in_flight_range){first_offset, end_offset, .unit_offset = first_offset,
                                     .unit_size =
-                                        (int32_t)smaller(end_offset - first_offset, INT32_MAX)};
+                                        (int32_t)MIN(end_offset - first_offset, INT32_MAX)};
 }
 
 void in_flight_load(struct in_flight *records, int64_t start_offset,
@@ -157,13 +152,13 @@ struct in_flight_summary in_flight_summarize(const struct in_flight *records,
         if (is_stored_as(range, SHARE_AVAILABLE)) {
             summary.next_offset = range->first_offset;
         } else if (range->state == SHARE_ACQUIRED) {
-            summary.lock_expiry_ms = smaller(summary.lock_expiry_ms, range->lock_until_ms);
+            summary.lock_expiry_ms = MIN(summary.lock_expiry_ms, range->lock_until_ms);
         }
         complete += is_complete(range) ? size_of(range) : 0;
         summary.has_queued |= range->write == IN_FLIGHT_QUEUED;
         summary.has_archiving |= is_stored_as(range, SHARE_ARCHIVING);
     }
-    summary.complete_count = (int32_t)smaller(complete, INT32_MAX);
+    summary.complete_count = (int32_t)MIN(complete, INT32_MAX);
     return summary;
 }
 
@@ -221,10 +216,10 @@ static int64_t allowance(struct acquisition *a, const struct in_flight_range *pi
     int64_t allowed = narrow(a, piece);
     int64_t wanted = a->limits->max_records - a->count;
     if (piece->unit_offset < 0) {
-        wanted = smaller(wanted, a->free_locks);
+        wanted = MIN(wanted, a->free_locks);
     }
     if (a->limits->is_record_limit) {
-        return smaller(allowed, wanted);
+        return MIN(allowed, wanted);
     }
     bool has_begun =
         piece->delivery_count > 0 ? piece->unit_offset == a->unit_offset : has_begun_batch;
@@ -254,9 +249,9 @@ static bool acquire_batch(struct acquisition *a, const struct in_flight_batch *b
             continue;
         }
         bool is_new = piece.unit_offset < 0;
-        int64_t size =
-            smaller(size_of(&piece), is_new ? a->free_locks + EXCESS_LOCKS_MAX : INT64_MAX);
-        int64_t count = smaller(size, allowance(a, &piece, has_begun));
+        int64_t size = MIN(size_of(&piece), is_new ? a->free_locks + EXCESS_LOCKS_MAX : INT64_MAX);
+        int64_t allowed = allowance(a, &piece, has_begun);
+        int64_t count = MIN(size, allowed);
         bool fits = has_begun || a->bytes + batch->size <= a->limits->max_bytes ||
                     (a->bytes == 0 && a->limits->min_one_batch);
         if (count <= 0 || !fits) {
@@ -273,7 +268,7 @@ static bool acquire_batch(struct acquisition *a, const struct in_flight_batch *b
         acquired.state = SHARE_ACQUIRED;
         acquired.owner = a->actor->owner;
         acquired.lock_until_ms = a->actor->lock_until_ms;
-        acquired.delivery_count = (int16_t)smaller(acquired.delivery_count + 1, INT16_MAX);
+        acquired.delivery_count = (int16_t)MIN(acquired.delivery_count + 1, INT16_MAX);
         append(&a->changes, acquired);
         a->count += count;
         a->unit_offset = acquired.unit_offset;
@@ -501,7 +496,7 @@ int64_t in_flight_archive(struct in_flight *records, const struct in_flight_rang
     int64_t count = 0;
     for (size_t i = 0; i < listed->count && listed->items[i].first_offset < end_offset; i++) {
         struct in_flight_range range = listed->items[i];
-        range.end_offset = smaller(range.end_offset, end_offset);
+        range.end_offset = MIN(range.end_offset, end_offset);
         range.state = SHARE_ARCHIVED;
         range.write = IN_FLIGHT_QUEUED;
         append(&changes, range);

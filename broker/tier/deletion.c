@@ -181,13 +181,9 @@ static void delete_finished(void *ctx)
     write_states(task->deletion, REMOTE_DELETE_FINISHED);
 }
 
-static void delete_release(UNUSED void *ctx)
-{
-}
-
 static void on_states_written(struct segment_deletion *deletion)
 {
-    static const struct env_task_ops ops = {delete_run, delete_finished, delete_release};
+    static const struct env_task_ops ops = {delete_run, delete_finished, NULL};
     struct tier *tier = deletion->partition->tier;
     if (deletion->step == DELETION_FINISHING) {
         report_result(deletion);

@@ -73,13 +73,9 @@ static void check_finished(void *ctx)
     upload_dispatch(tier);
 }
 
-static void check_release(void *ctx UNUSED)
-{
-}
-
 static void start_check(struct env_timer *timer)
 {
-    static const struct env_task_ops ops = {check_run, check_finished, check_release};
+    static const struct env_task_ops ops = {check_run, check_finished, NULL};
     struct tier *tier = CONTAINER_OF(timer, struct tier, check.timer);
     struct check_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->tier = tier;

@@ -53,10 +53,6 @@ static void end_search(struct folder_search *search, const char *remains)
     tier_purge_free(search->tier);
 }
 
-static void release_task(UNUSED void *ctx)
-{
-}
-
 static void submit_task(struct folder_search *search, const struct env_task_ops *ops)
 {
     struct tier *tier = search->tier;
@@ -146,7 +142,7 @@ static const char *explain_need(const struct folder_search *search)
 
 static void delete_unless_needed(struct folder_search *search)
 {
-    static const struct env_task_ops ops = {delete_objects, on_deleted, release_task};
+    static const struct env_task_ops ops = {delete_objects, on_deleted, NULL};
     struct tier *tier = search->tier;
     const char *remedy = explain_need(search);
     if (may_have_segments(tier, search->pass)) {
@@ -224,7 +220,7 @@ static void on_listed(void *ctx)
 void tier_purge_topic(struct tier *tier, struct purge_pass *pass,
                       const struct stored_topic_purge *purge)
 {
-    static const struct env_task_ops ops = {list_objects, on_listed, release_task};
+    static const struct env_task_ops ops = {list_objects, on_listed, NULL};
     ASSERT(tier->folder_search == NULL);
     if (may_have_segments(tier, pass)) {
         return;

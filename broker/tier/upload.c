@@ -118,10 +118,6 @@ bool upload_is_running(const struct tiered_partition *partition, const struct uu
     return partition->upload != NULL && uuid_equal(&partition->upload->segment.id, segment_id);
 }
 
-static void release_task(void *ctx UNUSED)
-{
-}
-
 static struct upload_task *new_task(struct segment_upload *upload, const struct env_task_ops *ops)
 {
     struct tier *tier = upload->partition->tier;
@@ -154,7 +150,7 @@ static void discard_finished(void *ctx)
 /* Deletes the objects of a segment that can never become COPY_FINISHED, and ends the upload. */
 static void discard_objects(struct segment_upload *upload)
 {
-    static const struct env_task_ops ops = {discard_run, discard_finished, release_task};
+    static const struct env_task_ops ops = {discard_run, discard_finished, NULL};
     tier_submit(upload->partition->tier, ENV_WORKER_REMOTE_COPY, &new_task(upload, &ops)->task);
 }
 
@@ -237,7 +233,7 @@ static struct slice slice_of_index(const struct bytes *index)
 
 static void on_start_written(struct remote_request *request, enum err error, const char *why)
 {
-    static const struct env_task_ops ops = {upload_run, upload_finished, release_task};
+    static const struct env_task_ops ops = {upload_run, upload_finished, NULL};
     struct segment_upload *upload = CONTAINER_OF(request, struct segment_upload, request);
     struct tier *tier = upload->partition->tier;
     if (error != ERR_NONE) {

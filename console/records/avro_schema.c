@@ -46,11 +46,6 @@ static const struct {
     {"duration", AVRO_FIXED, AVRO_DURATION, 0, 12},
 };
 
-static const char *string_member(const json_t *object, const char *name)
-{
-    return json_string_value(json_object_get(object, name));
-}
-
 /* Returns `fallback` if the member is absent, and -1 unless it is a non-negative 32-bit integer. */
 static int32_t count_member(const json_t *object, const char *name, int32_t fallback)
 {
@@ -62,7 +57,7 @@ static int32_t count_member(const json_t *object, const char *name, int32_t fall
 
 static void set_logical_type(struct avro_type *type, const json_t *json)
 {
-    const char *name = string_member(json, "logicalType");
+    const char *name = JSON_TEXT(json, "logicalType");
     for (size_t i = 0; name != NULL && i < sizeof logical_types / sizeof *logical_types; i++) {
         if (logical_types[i].kind == type->kind && strcmp(logical_types[i].name, name) == 0 &&
             (logical_types[i].fixed_bytes == 0 || logical_types[i].fixed_bytes == type->count)) {
@@ -119,7 +114,7 @@ static bool parse_members(struct parser *p, struct avro_type *type, const json_t
         const json_t *member = json_array_get(list, (size_t)i);
         if (type->kind != AVRO_UNION) {
             const char *name =
-                type->kind == AVRO_ENUM ? json_string_value(member) : string_member(member, "name");
+                type->kind == AVRO_ENUM ? json_string_value(member) : JSON_TEXT(member, "name");
             if (name == NULL) {
                 return ERR_FAIL(p->error, false, "member %d has no name", (int)i + 1);
             }
@@ -140,8 +135,8 @@ static bool parse_named(struct parser *p, struct avro_type *type, const json_t *
                         const char *space)
 {
     enum { MAX_NAME_BYTES = 1024 }; /* Each name in a namespace holds a copy of that namespace. */
-    const char *name = string_member(json, "name");
-    const char *own_space = string_member(json, "namespace");
+    const char *name = JSON_TEXT(json, "name");
+    const char *own_space = JSON_TEXT(json, "namespace");
     json_auto_t *full =
         name == NULL ? NULL : full_name_of(name, own_space != NULL ? own_space : space);
     if (full == NULL || json_string_length(full) > MAX_NAME_BYTES) {

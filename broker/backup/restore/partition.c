@@ -8,7 +8,6 @@
  * until the metadata shows it. */
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
-#include "broker/log/write/txn_marker.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/backup/restore/restore_internal.h"

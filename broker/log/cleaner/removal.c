@@ -20,16 +20,6 @@
 
 enum { FILE_VERSION = 0, FILE_BYTES = 54, LONG_FILE_BYTES = 62, FILE_LIMIT_BYTES = 4096 };
 
-static int64_t min_i64(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t max_i64(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static const struct removal_state *state_of(const struct log *log)
 {
     static const struct removal_state never_compacted;
@@ -185,7 +175,7 @@ void removal_init(struct log *log, const struct removal_record *record)
     (void)set_record(log, record);
     if (record->removed_offset < 0) {
         /* The offset may have come from another replica, so only the high watermark bounds it. */
-        assumed = max_i64(assumed, log->high_watermark);
+        assumed = MAX(assumed, log->high_watermark);
         log_report(log, LOGGER_WARN,
                    "%s/" REMOVAL_FILE " is corrupt and will be rewritten; a replica that is behind "
                    "offset %lld will copy the partition again",
@@ -193,7 +183,7 @@ void removal_init(struct log *log, const struct removal_record *record)
     }
     if (record->removed_offset < 0 || assumed > record->mapped_offset) {
         edit_state(log)->record =
-            (struct removal_record){.removed_offset = max_i64(assumed, record->removed_offset),
+            (struct removal_record){.removed_offset = MAX(assumed, record->removed_offset),
                                     .mapped_offset = assumed,
                                     .cleaned_offset = compacted_offset(log)};
         edit_state(log)->changed = record->removed_offset < 0;
@@ -205,8 +195,8 @@ void removal_init(struct log *log, const struct removal_record *record)
 
 int64_t log_clean_offset(const struct log *log)
 {
-    return max_i64(max_i64(compacted_offset(log), log->removal.copied_clean_offset),
-                   max_i64(log->local_start, 1));
+    return MAX(MAX(compacted_offset(log), log->removal.copied_clean_offset),
+               MAX(log->local_start, 1));
 }
 
 int64_t log_removed_offset(const struct log *log)
@@ -217,27 +207,27 @@ int64_t log_removed_offset(const struct log *log)
 int64_t log_highest_clean_offset(const struct log *log)
 {
     const struct removal_record *record = &state_of(log)->record;
-    return max_i64(log_clean_offset(log), max_i64(record->cleaned_offset, record->removed_offset));
+    return MAX(log_clean_offset(log), MAX(record->cleaned_offset, record->removed_offset));
 }
 
 int64_t log_mapped_offset(const struct log *log)
 {
-    int64_t offset = max_i64(state_of(log)->record.mapped_offset, log_highest_clean_offset(log));
-    return offset > 1 ? min_i64(offset, log->assigned) : 0;
+    int64_t offset = MAX(state_of(log)->record.mapped_offset, log_highest_clean_offset(log));
+    return offset > 1 ? MIN(offset, log->assigned) : 0;
 }
 
 void log_adopt_mapped_offset(struct log *log, int64_t offset, int64_t clean_offset)
 {
     struct removal_record record = state_of(log)->record;
     if (clean_offset > offset + 1) {
-        record.mapped_offset = max_i64(record.mapped_offset, min_i64(clean_offset, log->assigned));
+        record.mapped_offset = MAX(record.mapped_offset, MIN(clean_offset, log->assigned));
         update_record(log, &record);
     }
 }
 
 int64_t log_keyless_end(const struct log *log)
 {
-    return max_i64(state_of(log)->keyless_end, log->removal.copied_clean_offset);
+    return MAX(state_of(log)->keyless_end, log->removal.copied_clean_offset);
 }
 
 void log_delay_compaction(struct log *log, int64_t delay_ms)
@@ -293,7 +283,7 @@ struct expired_set removal_hidden_set(const struct log *log)
 {
     struct expired_set hidden = state_of(log)->record.retained;
     hidden.end_offset =
-        consumers_need_retained(log) ? 0 : min_i64(hidden.end_offset, compacted_offset(log));
+        consumers_need_retained(log) ? 0 : MIN(hidden.end_offset, compacted_offset(log));
     return hidden;
 }
 
@@ -301,8 +291,8 @@ int64_t log_removal_wait_ms(const struct log *log)
 {
     const struct removal_record *record = &state_of(log)->record;
     bool waits = log->config->compacted &&
-                 max_i64(log->removal.replicas.all, log->local_start) < record->retained.end_offset;
-    return waits ? max_i64(env_expiry_ms(log->env) - record->waiting.time_ms, 0) : -1;
+                 MAX(log->removal.replicas.all, log->local_start) < record->retained.end_offset;
+    return waits ? MAX(env_expiry_ms(log->env) - record->waiting.time_ms, 0) : -1;
 }
 
 struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset)
@@ -310,14 +300,14 @@ struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset
     const struct removal_record *record = &state_of(log)->record;
     int64_t timeout_ms = log->dir->cleaner.config.replica_timeout_ms;
     int64_t now_ms = env_expiry_ms(log->env);
-    int64_t mapped = max_i64(record->mapped_offset, dirty_offset);
+    int64_t mapped = MAX(record->mapped_offset, dirty_offset);
     int64_t clean = consumers_need_retained(log) ? 0 : log->removal.replicas.all;
     struct removal_rule rule = {.timed_out = clean < record->waiting.end_offset &&
                                              now_ms - record->waiting.time_ms >= timeout_ms};
     clean = timeout_ms == 0 ? INT64_MAX : rule.timed_out ? record->waiting.end_offset : clean;
     rule.ends_wait = clean >= record->waiting.end_offset;
-    rule.removed_offset = min_i64(clean, mapped);
-    rule.tombstones = (struct expired_set){min_i64(clean, dirty_offset), now_ms};
+    rule.removed_offset = MIN(clean, mapped);
+    rule.tombstones = (struct expired_set){MIN(clean, dirty_offset), now_ms};
     if (clean >= mapped) {
         rule.markers = rule.tombstones;
     } else if (rule.ends_wait) {
@@ -332,15 +322,15 @@ void removal_on_step(struct log *log, const struct compaction *c)
     if (c->phase == COMPACTION_MAP) {
         return;
     }
-    record.mapped_offset = max_i64(record.mapped_offset, c->map_end);
+    record.mapped_offset = MAX(record.mapped_offset, c->map_end);
     if (c->phase == COMPACTION_DONE) {
-        record.cleaned_offset = max_i64(record.cleaned_offset, c->map_end);
+        record.cleaned_offset = MAX(record.cleaned_offset, c->map_end);
     }
     if (c->has_dropped_keyless) {
         edit_state(log)->keyless_end = record.mapped_offset;
     }
     if (c->removed_batches > 0) {
-        record.removed_offset = max_i64(record.removed_offset, c->rule.removed_offset);
+        record.removed_offset = MAX(record.removed_offset, c->rule.removed_offset);
     }
     if (c->phase == COMPACTION_DONE && c->retained_end == 0) {
         record.retained = record.waiting = (struct expired_set){0};
@@ -356,12 +346,12 @@ void removal_on_step(struct log *log, const struct compaction *c)
 void removal_on_truncate(struct log *log, int64_t offset)
 {
     struct removal_record record = state_of(log)->record;
-    log->removal.copied_clean_offset = min_i64(log->removal.copied_clean_offset, offset);
-    record.removed_offset = min_i64(record.removed_offset, offset);
-    record.retained.end_offset = min_i64(record.retained.end_offset, offset);
-    record.waiting.end_offset = min_i64(record.waiting.end_offset, offset);
-    record.mapped_offset = min_i64(record.mapped_offset, offset);
-    record.cleaned_offset = min_i64(record.cleaned_offset, offset);
+    log->removal.copied_clean_offset = MIN(log->removal.copied_clean_offset, offset);
+    record.removed_offset = MIN(record.removed_offset, offset);
+    record.retained.end_offset = MIN(record.retained.end_offset, offset);
+    record.waiting.end_offset = MIN(record.waiting.end_offset, offset);
+    record.mapped_offset = MIN(record.mapped_offset, offset);
+    record.cleaned_offset = MIN(record.cleaned_offset, offset);
     if (state_of(log)->keyless_end > offset) {
         edit_state(log)->keyless_end = offset;
     }
@@ -371,9 +361,8 @@ void removal_on_truncate(struct log *log, int64_t offset)
 bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset)
 {
     int64_t *copied = &log->removal.copied_clean_offset;
-    *copied = log->assigned == log->local_start
-                  ? clean_offset
-                  : min_i64(*copied, max_i64(clean_offset, log->assigned));
+    *copied = log->assigned == log->local_start ? clean_offset
+                                                : MIN(*copied, MAX(clean_offset, log->assigned));
     return log_adopt_removal(log, log->assigned, removed_offset);
 }
 
@@ -383,7 +372,7 @@ bool log_adopt_removal(struct log *log, int64_t offset, int64_t removed_offset)
         return true;
     }
     struct removal_record record = state_of(log)->record;
-    record.removed_offset = max_i64(record.removed_offset, removed_offset);
+    record.removed_offset = MAX(record.removed_offset, removed_offset);
     update_record(log, &record);
     return removal_is_saved(log);
 }

@@ -433,16 +433,6 @@ struct remote_segment *remote_segment_clone(const struct remote_segment *segment
     return clone;
 }
 
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int compare_epoch(const void *key, const void *entry)
 {
     return COMPARE(*(const int32_t *)key, ((const struct epoch_entry *)entry)->epoch);
@@ -461,14 +451,13 @@ int64_t remote_segment_valid_end(const struct remote_segment *segment,
                                                  sizeof *local->entries, compare_epoch);
         if (same != NULL) {
             bool is_last = same + 1 == local->entries + local->count;
-            int64_t end = lower(lower(next_start, lineage.end_offset),
-                                is_last ? INT64_MAX : same[1].start_offset);
-            if (end >
-                higher(higher(remote->start_offset, same->start_offset), segment->start_offset)) {
+            int64_t end = MIN(MIN(next_start, lineage.end_offset),
+                              is_last ? INT64_MAX : same[1].start_offset);
+            if (end > MAX(MAX(remote->start_offset, same->start_offset), segment->start_offset)) {
                 return end;
             }
         }
-        next_start = lower(next_start, remote->start_offset);
+        next_start = MIN(next_start, remote->start_offset);
     }
     return segment->start_offset;
 }
@@ -553,7 +542,7 @@ int64_t remote_log_deleted_end(const struct remote_log *log, struct remote_linea
     int64_t end = last != NULL ? last->segment.end_offset + 1 : 0;
     const struct epochs *epochs = lineage.epochs;
     int64_t epochs_start = epochs->count > 0 ? epochs->entries[0].start_offset : lineage.end_offset;
-    return remote_log_is_complete(log) ? higher(end, epochs_start) : end;
+    return remote_log_is_complete(log) ? MAX(end, epochs_start) : end;
 }
 
 static int64_t covered_end(const struct remote_log *log, const struct search *search,
@@ -580,7 +569,7 @@ int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_li
         const struct remote_segment *segment = log->segments[i - 1];
         int64_t valid_end = remote_segment_valid_end(segment, lineage);
         if (segment->state == REMOTE_COPY_FINISHED && valid_end > segment->start_offset) {
-            highest = higher(highest, valid_end - 1);
+            highest = MAX(highest, valid_end - 1);
         }
     }
     return highest;
@@ -590,12 +579,12 @@ bool remote_segment_is_redundant(const struct remote_log *log, const struct remo
                                  struct remote_lineage lineage, int64_t log_start_offset,
                                  int64_t local_log_start_offset)
 {
-    int64_t from = higher(segment->start_offset, log_start_offset);
+    int64_t from = MAX(segment->start_offset, log_start_offset);
     const struct epochs *local = lineage.epochs;
     /* The lineage says nothing about offsets before its first epoch. */
     int64_t known_from = local->count > 0 ? local->entries[0].start_offset : INT64_MAX;
-    int64_t needed_end = higher(remote_segment_valid_end(segment, lineage),
-                                lower(known_from, segment->end_offset + 1));
-    int64_t limit = lower(needed_end, local_log_start_offset);
+    int64_t valid_end = remote_segment_valid_end(segment, lineage);
+    int64_t needed_end = MAX(valid_end, MIN(known_from, segment->end_offset + 1));
+    int64_t limit = MIN(needed_end, local_log_start_offset);
     return covered_end(log, &(struct search){lineage, true, segment}, from, limit) >= limit;
 }

@@ -127,9 +127,9 @@ int64_t fairness_share_bytes(const struct remote_reader *reader, const struct ca
 {
     int64_t bytes = reader->limits.cache_bytes;
     for (user = user->parent; user != NULL; user = user->parent) {
-        bytes /= larger_of(user->active_children, 1);
+        bytes /= MAX(user->active_children, 1);
     }
-    return larger_of(bytes, 1);
+    return MAX(bytes, 1);
 }
 
 void fairness_update(struct stream *stream)

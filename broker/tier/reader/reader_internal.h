@@ -191,16 +191,6 @@ static inline struct reader_client *stream_client(const struct stream *stream)
     return CONTAINER_OF(stream->user.parent, struct reader_client, user);
 }
 
-static inline int64_t smaller_of(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static inline int64_t larger_of(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* remote_reader.c */
 
 /* Calls `ready` if a call for the segment's partition has returned ERR_BUSY. */

@@ -140,7 +140,7 @@ static int64_t expired_end(const struct remote_range *range)
     const struct remote_log *log = range->log;
     int64_t deleted_end = range->waits_at_gap ? 0 : remote_log_deleted_end(log, range->lineage);
     int at = FIND_INDEX(i, log->segment_count, log->segments[i]->state == REMOTE_COPY_FINISHED);
-    return at >= 0 ? smaller_of(log->segments[at]->start_offset, deleted_end) : deleted_end;
+    return at >= 0 ? MIN(log->segments[at]->start_offset, deleted_end) : deleted_end;
 }
 
 /* A client has at most one stream in a segment. */
@@ -291,7 +291,7 @@ static void read_next_segments(const struct stream *stream,
             next = stream_new(segment, requester, range, offset, -1);
         }
         if (next != NULL) {
-            next->passed_bytes = larger_of(next->passed_bytes, stream->passed_bytes);
+            next->passed_bytes = MAX(next->passed_bytes, stream->passed_bytes);
             next->earlier_bytes = ahead_bytes;
             fairness_set_active(next, true);
             fairness_update(next);
@@ -352,7 +352,7 @@ static enum err read_segment(struct cached_segment *segment,
     enum err error = find_block(segment, requester, range, read, &own, &block, text);
     RETURN_IF_ERROR(error);
     ASSERT(block != NULL);
-    if (select_batches(block, smaller_of(read->limit_offset, valid_end), read) >= valid_end) {
+    if (select_batches(block, MIN(read->limit_offset, valid_end), read) >= valid_end) {
         return ERR_NOT_FOUND;
     }
     if (read->batches.size == 0) {
@@ -386,7 +386,7 @@ enum err remote_read(struct remote_reader *reader, const struct remote_requester
     enum err error = check_available(reader, range, text);
     read->batches = (struct slice){0};
     read->aborted = NULL;
-    while (error == ERR_NONE && read->offset < smaller_of(range->end_offset, read->limit_offset)) {
+    while (error == ERR_NONE && read->offset < MIN(range->end_offset, read->limit_offset)) {
         int64_t valid_end = 0;
         const struct remote_segment *metadata =
             remote_log_find(range->log, range->lineage, read->offset, &valid_end);
@@ -417,8 +417,8 @@ static const struct remote_segment *find_by_time(const struct remote_range *rang
                                                  struct remote_search *search, int64_t *valid_end)
 {
     const struct remote_log *log = range->log;
-    search->from_offset =
-        larger_of(search->from_offset, smaller_of(expired_end(range), range->end_offset));
+    int64_t expired_offset = expired_end(range);
+    search->from_offset = MAX(search->from_offset, MIN(expired_offset, range->end_offset));
     for (size_t i = 0; i < log->segment_count && search->from_offset < range->end_offset; i++) {
         const struct remote_segment *segment = log->segments[i];
         if (segment->start_offset > search->from_offset) {
@@ -433,7 +433,7 @@ static const struct remote_segment *find_by_time(const struct remote_range *rang
                        ? segment
                        : remote_log_find(log, range->lineage, search->from_offset, valid_end);
         }
-        search->from_offset = larger_of(search->from_offset, *valid_end);
+        search->from_offset = MAX(search->from_offset, *valid_end);
     }
     return NULL;
 }

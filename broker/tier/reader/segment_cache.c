@@ -122,7 +122,7 @@ bool segment_cache_may_load_aborted(const struct stream *stream)
 {
     const struct remote_reader *reader = stream->segment->reader;
     if (stream->segment->aborted.count > 0 ||
-        reader->aborted_bytes <= larger_of(reader->limits.index_cache_bytes, ABORTED_MIN_BYTES)) {
+        reader->aborted_bytes <= MAX(reader->limits.index_cache_bytes, ABORTED_MIN_BYTES)) {
         return true;
     }
     const struct cache_user *client = stream->user.parent;
@@ -179,7 +179,7 @@ struct remote_location segment_cache_location(const struct cached_segment *segme
         .partition = segment->key.partition.partition,
         .segment_id = metadata->id,
         .start_offset = metadata->start_offset,
-        .custom_metadata = {NULL, custom->data, (size_t)larger_of(custom->size, 0)}};
+        .custom_metadata = {NULL, custom->data, (size_t)MAX(custom->size, 0)}};
 }
 
 /* Lets the streams continue, or fails those that have this need. */
@@ -324,7 +324,7 @@ static enum err select_aborted(struct aborted_download *job, const struct bytes 
     int64_t previous_offset = -1;
     enum err error = ERR_NONE;
     for (size_t at = 0; error == ERR_NONE && at < index->size; at += TXN_ENTRY_BYTES) {
-        size_t size = (size_t)smaller_of(TXN_ENTRY_BYTES, (int64_t)(index->size - at));
+        size_t size = (size_t)MIN(TXN_ENTRY_BYTES, (int64_t)(index->size - at));
         decoded.count = 0;
         error = txns_decode(index->data + at, size, INT64_MAX, &decoded, NULL);
         const struct txn *txn = decoded.items;
@@ -338,7 +338,7 @@ static enum err select_aborted(struct aborted_download *job, const struct bytes 
         }
         previous_offset = txn->last_offset;
         if (txn->last_offset >= job->from_offset && txn->last_offset < job->end_offset) {
-            job->stable_offset = smaller_of(txn->stable_offset, txn->last_offset + 1);
+            job->stable_offset = MIN(txn->stable_offset, txn->last_offset + 1);
             if (txn->first_offset <= job->download.segment->metadata->end_offset) {
                 txns_add(&job->aborted, txn);
             }
@@ -389,7 +389,7 @@ static void on_aborted(void *task)
         for (size_t i = 0; i < job->aborted.count; i++) {
             txns_add(&segment->aborted, &job->aborted.items[i]);
         }
-        segment->stable_offset = larger_of(segment->stable_offset, job->stable_offset);
+        segment->stable_offset = MAX(segment->stable_offset, job->stable_offset);
         segment->aborted_end_offset = job->end_offset;
         MEM_FREE_AND_NULL(segment->aborted_source);
     }

@@ -97,7 +97,7 @@ void stream_drop_from(struct block *block)
     stream->download_position = block->position;
     if (block->state == BLOCK_UNREAD) {
         stream->cursor = block->start;
-        stream->cursor.offset = larger_of(block->start.offset, stream->offset);
+        stream->cursor.offset = MAX(block->start.offset, stream->offset);
     }
     if (block->state >= BLOCK_CHECKING ||
         block->position == stream->cursor.position + (int32_t)stream->tail.size) {
@@ -345,21 +345,21 @@ static void release_download(void *task)
 
 int64_t stream_read_ahead_bytes(const struct stream *stream)
 {
-    int64_t wanted = smaller_of(2 * stream->passed_bytes, READ_AHEAD_BLOCKS * BLOCK_LARGE_BYTES);
-    return smaller_of(wanted, fairness_share_bytes(stream->segment->reader, &stream->user));
+    int64_t wanted = MIN(2 * stream->passed_bytes, READ_AHEAD_BLOCKS * BLOCK_LARGE_BYTES);
+    return MIN(wanted, fairness_share_bytes(stream->segment->reader, &stream->user));
 }
 
 static int64_t wanted_block_bytes(const struct stream *stream)
 {
     const struct remote_reader *reader = stream->segment->reader;
-    int64_t bytes = larger_of(stream->first_block_bytes, stream->passed_bytes);
-    bytes = smaller_of(bytes, BLOCK_PREFERRED_BYTES);
+    int64_t bytes = MAX(stream->first_block_bytes, stream->passed_bytes);
+    bytes = MIN(bytes, BLOCK_PREFERRED_BYTES);
     if (stream_read_ahead_bytes(stream) >= BLOCK_LARGE_BYTES &&
         fairness_share_bytes(reader, &stream->user) >= READ_AHEAD_BLOCKS * BLOCK_LARGE_BYTES) {
         bytes = BLOCK_LARGE_BYTES;
     }
-    bytes = smaller_of(bytes, fairness_share_bytes(reader, stream->user.parent) / BLOCKS_PER_SHARE);
-    return larger_of(smaller_of(bytes, reader->limits.bytes_per_second / 4), BLOCK_MIN_BYTES);
+    bytes = MIN(bytes, fairness_share_bytes(reader, stream->user.parent) / BLOCKS_PER_SHARE);
+    return MAX(MIN(bytes, reader->limits.bytes_per_second / 4), BLOCK_MIN_BYTES);
 }
 
 struct block_plan {
@@ -383,15 +383,14 @@ static struct block_plan plan_block(const struct stream *stream)
     } else if (stream->user.charged_blocks == 0 && batch_bytes > 0) {
         /* The block must complete the next batch. If the following ones have the same size, it ends
          * with a whole batch, and a tail that gets evicted costs little. */
-        end =
-            cursor->position + larger_of(bytes / batch_bytes, 1) * batch_bytes + BATCH_HEADER_BYTES;
+        end = cursor->position + MAX(bytes / batch_bytes, 1) * batch_bytes + BATCH_HEADER_BYTES;
     }
     int64_t unit = remote_manifest_alignment(stream->segment->manifest);
-    end = smaller_of((end + unit - 1) / unit * unit, stream->segment->metadata->size_bytes);
+    end = MIN((end + unit - 1) / unit * unit, stream->segment->metadata->size_bytes);
     int64_t size = end - start;
     if (size > memory_bytes || size < BLOCK_PREFERRED_BYTES) {
         int64_t tail_bytes = start > cursor->position ? batch_bytes + batch_bytes / 8 : 0;
-        memory_bytes = size + smaller_of(tail_bytes, size / 2);
+        memory_bytes = size + MIN(tail_bytes, size / 2);
     }
     return (struct block_plan){(int32_t)size, memory_bytes};
 }
@@ -474,7 +473,7 @@ void stream_locate(struct stream *stream)
     }
     if (searches) {
         cursor->offset =
-            larger_of(cursor->offset, index_time_floor(index, base_offset, stream->timestamp_ms));
+            MAX(cursor->offset, index_time_floor(index, base_offset, stream->timestamp_ms));
     }
     /* The scan starts before the wanted batch, so that a neighbour confirms its base offset. */
     for (size_t i = 0; i < index->offset_count &&
@@ -500,7 +499,7 @@ struct stream *stream_new(struct cached_segment *segment, const struct remote_re
     struct stream *stream =
         MEM_NEW(struct stream, .segment = segment,
                 .scheduler_client = scheduler_client_ref(requester->client),
-                .max_batch_bytes = larger_of(SCAN_BATCH_MAX_BYTES, range->max_message_bytes),
+                .max_batch_bytes = MAX(SCAN_BATCH_MAX_BYTES, range->max_message_bytes),
                 .timestamp_ms = timestamp_ms, .match.offset = -1, .offset = offset,
                 .cursor = scan_cursor_at_start(segment->metadata, offset));
     list_init(&stream->blocks);

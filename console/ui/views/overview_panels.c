@@ -2,7 +2,6 @@
  * the snapshot, and its id.number is the value that fills its meter. */
 
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/totals.h"
