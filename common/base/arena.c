@@ -72,6 +72,16 @@ void *arena_array(struct arena *a, size_t count, size_t size_bytes)
     return arena_alloc(a, total_bytes);
 }
 
+void *arena_grow(struct arena *a, void *items, size_t count, size_t item_bytes)
+{
+    ASSERT(count <= SIZE_MAX / 2); /* This also catches a negative count. */
+    if ((count & (count - 1)) != 0) {
+        return items;
+    }
+    void *grown = arena_array(a, count > 0 ? 2 * count : 1, item_bytes);
+    return count > 0 ? memcpy(grown, items, count * item_bytes) : grown;
+}
+
 void *arena_dup(struct arena *a, const void *data, size_t size_bytes)
 {
     void *p = arena_alloc(a, size_bytes);

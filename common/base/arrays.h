@@ -25,6 +25,8 @@
 /* Gives the array `size` zeroed elements, and evaluates to the first. */
 #define ITEMS_NEW(arena, array, size)                                                              \
     ((array).count = (int32_t)(size), ITEMS_RESERVE(arena, array, size))
+/* Appends a zeroed element, under the condition of arena_grow(), and evaluates to its address. */
+#define PUSH_ITEM(arena, array) ARENA_PUSH(arena, (array).items, (array).count)
 
 /* Like ITEMS_RESERVE and ITEMS_NEW, but without the spare element, which would count against a
  * memory limit. `size` must not be negative. */

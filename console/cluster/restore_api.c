@@ -42,19 +42,7 @@ void restore_api_explain_failure(int16_t api_key, const struct client_result *re
     err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
 }
 
-/* Makes room for one more element. The capacity is the next power of two. */
-static void *grow_items(struct arena *arena, void *items, int count, size_t size)
-{
-    if ((count & (count - 1)) != 0) {
-        return items;
-    }
-    void *more = arena_array(arena, 2 * (size_t)count + 1, size);
-    return count == 0 ? more : memcpy(more, items, (size_t)count * size);
-}
-
-#define CATALOG_ADD(c, array, ...)                                                                 \
-    ((array).items = grow_items((c)->arena, (array).items, (array).count, sizeof *(array).items),  \
-     (array).items[(array).count++] = (__VA_ARGS__))
+#define CATALOG_ADD(c, array, ...) (*PUSH_ITEM((c)->arena, array) = (__VA_ARGS__))
 
 static void collect_security(struct catalog *c, const struct describe_backup_response *page)
 {

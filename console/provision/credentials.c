@@ -119,19 +119,11 @@ struct certificate_record *credentials_record(struct credentials *c, int32_t nod
     struct certificate_record *found =
         ARRAY_FIND(record, c->records, c->record_count,
                    record->node_id == node_id && strcmp(record->id, id) == 0);
-    if (found != NULL) {
-        return found;
+    if (found == NULL) {
+        found = ARENA_PUSH(arena, c->records, c->record_count);
+        *found = (struct certificate_record){.node_id = node_id, .id = id};
     }
-    if (c->record_count == c->record_capacity) {
-        const struct certificate_record *full = c->records;
-        c->record_capacity = 2 * c->record_count + 1;
-        c->records = arena_array(arena, c->record_capacity, sizeof *full);
-        for (size_t i = 0; i < c->record_count; i++) {
-            c->records[i] = full[i];
-        }
-    }
-    c->records[c->record_count] = (struct certificate_record){.node_id = node_id, .id = id};
-    return &c->records[c->record_count++];
+    return found;
 }
 
 void credentials_withdraw(struct credentials *c, int32_t node_id)
@@ -183,10 +175,9 @@ void credentials_encode(const struct credentials *c, json_t *document)
 
 static bool decode_records(const json_t *records, struct arena *arena, struct credentials *out)
 {
-    out->record_count = out->record_capacity = json_array_size(records);
-    out->records = arena_array(arena, out->record_count + 1, sizeof *out->records);
-    for (size_t i = 0; i < out->record_count; i++) {
-        struct certificate_record *record = &out->records[i];
+    out->record_count = 0;
+    for (size_t i = 0; i < json_array_size(records); i++) {
+        struct certificate_record *record = ARENA_PUSH(arena, out->records, out->record_count);
         const char *name = "";
         int error = json_unpack(json_array_get(records, i), "{si ss ss}", "node", &record->node_id,
                                 "id", &record->id, "state", &name);

@@ -49,7 +49,6 @@ struct credentials {
     int32_t version;                    /* the crl_number at the start of the last stage */
     struct certificate_record *records; /* A copy of this struct shares them. */
     size_t record_count;
-    size_t record_capacity;
 };
 
 struct credentials credentials_create(struct arena *arena);

@@ -238,33 +238,14 @@ struct listing {
     struct api_call *call;
     listed_topic *topics;
     size_t count;
-    size_t capacity;
-    size_t partition_capacity; /* the capacity of the last topic's partition array */
     struct name_set seen;
     int32_t topic_index; /* The position in the request. */
 };
 
-static void *grow_array(struct arena *arena, void *items, size_t count, size_t *capacity,
-                        size_t item_bytes)
-{
-    if (count < *capacity) {
-        return items;
-    }
-    *capacity = *capacity == 0 ? 4 : 2 * *capacity;
-    void *larger = arena_array(arena, *capacity, item_bytes);
-    if (count > 0) {
-        memcpy(larger, items, count * item_bytes);
-    }
-    return larger;
-}
-
 static void list_topic(struct listing *listing, const char *name)
 {
-    listing->topics = grow_array(listing->call->arena, listing->topics, listing->count,
-                                 &listing->capacity, sizeof *listing->topics);
-    listed_topic *topic = &listing->topics[listing->count++];
+    listed_topic *topic = ARENA_PUSH(listing->call->arena, listing->topics, listing->count);
     topic->name = wire_str(arena_strdup(listing->call->arena, name));
-    listing->partition_capacity = 0;
 }
 
 #define COPY_IDS(field, from)                                                                      \
@@ -281,10 +262,7 @@ static void list_partition(struct listing *listing, const struct image_topic *to
         list_topic(listing, topic->name);
     }
     listed_topic *in = &listing->topics[listing->count - 1];
-    in->partitions.items =
-        grow_array(listing->call->arena, in->partitions.items, (size_t)in->partitions.count,
-                   &listing->partition_capacity, sizeof *in->partitions.items);
-    listed_partition *out = &in->partitions.items[in->partitions.count++];
+    listed_partition *out = PUSH_ITEM(listing->call->arena, in->partitions);
     out->partition_index = partition->partition;
     COPY_IDS(out->replicas, partition->replicas);
     COPY_IDS(out->adding_replicas, partition->adding);

@@ -161,17 +161,6 @@ struct wire_str coordinator_call_str(struct coordinator_call *call, const char *
     return text != NULL ? wire_str(arena_strdup(call->arena, text)) : WIRE_STR_NULL;
 }
 
-/* The capacity is the count, rounded up to a power of two. */
-void *coordinator_grow_items(struct arena *arena, void *items, int32_t count, size_t item_bytes)
-{
-    ASSERT(count >= 0);
-    if ((count & (count - 1)) != 0) {
-        return items;
-    }
-    void *grown = arena_array(arena, count > 0 ? 2 * (size_t)count : 1, item_bytes);
-    return count > 0 ? memcpy(grown, items, (size_t)count * item_bytes) : grown;
-}
-
 char *coordinator_strdup(struct wire_str text)
 {
     return str_from_bytes(text.data, text.size > 0 ? (size_t)text.size : 0);

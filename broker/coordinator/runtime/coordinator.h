@@ -352,10 +352,3 @@ static inline int wire_str_order(struct wire_str a, struct wire_str b)
 #define ALLOC_ITEMS(arena, array, n)                                                               \
     ((array).count = (n) > 0 ? (int32_t)(n) : 0,                                                   \
      (array).items = arena_array(arena, (size_t)(array).count, sizeof *(array).items))
-/* Appends a zeroed item to such an array, and returns it. The array must have grown only in this
- * way since it was empty. Earlier items may move. */
-#define PUSH_ITEM(arena, array)                                                                    \
-    ((array).items =                                                                               \
-         coordinator_grow_items(arena, (array).items, (array).count, sizeof *(array).items),       \
-     &(array).items[(array).count++])
-void *coordinator_grow_items(struct arena *arena, void *items, int32_t count, size_t item_bytes);

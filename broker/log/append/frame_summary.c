@@ -2,7 +2,6 @@
 
 struct frame_summary {
     size_t count;
-    size_t capacity;
     struct verified_range *ranges;
 };
 
@@ -13,15 +12,7 @@ void frame_summary_add(struct decoded_frame *frame, const struct verified_range 
     }
     struct frame_summary *summary = frame->summary;
     ASSERT(summary->count == 0 || summary->ranges[summary->count - 1].offset < range->offset);
-    if (summary->count == summary->capacity) {
-        summary->capacity = 2 * summary->capacity + 1;
-        struct verified_range *grown = arena_array(&frame->arena, summary->capacity, sizeof *range);
-        for (size_t i = 0; i < summary->count; i++) {
-            grown[i] = summary->ranges[i];
-        }
-        summary->ranges = grown;
-    }
-    summary->ranges[summary->count++] = *range;
+    *ARENA_PUSH(&frame->arena, summary->ranges, summary->count) = *range;
 }
 
 static int compare_offset(const void *key, const void *item)

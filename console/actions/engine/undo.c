@@ -9,20 +9,12 @@ void action_leave_out(struct action_plan *plan, const char *name, int32_t partit
                       const char *format, ...)
 {
     char reason[TEXT_MAX];
-    size_t count = (size_t)plan->omission_count++;
     va_list values;
     va_start(values, format);
     vsnprintf(reason, sizeof reason, format, values);
     va_end(values);
-    if ((count & (count - 1)) == 0) { /* The capacity is the next power of two. */
-        struct action_omission *more = arena_array(&plan->arena, 2 * count + 1, sizeof *more);
-        for (size_t i = 0; i < count; i++) {
-            more[i] = plan->omissions[i];
-        }
-        plan->omissions = more;
-    }
-    plan->omissions[count] = (struct action_omission){arena_strdup(&plan->arena, name), partition,
-                                                      arena_strdup(&plan->arena, reason)};
+    *ARENA_PUSH(&plan->arena, plan->omissions, plan->omission_count) = (struct action_omission){
+        arena_strdup(&plan->arena, name), partition, arena_strdup(&plan->arena, reason)};
 }
 
 static bool restores(struct action_plan *plan, const struct action_row *original, const char *old,

@@ -127,13 +127,7 @@ int64_t value_unmarked(struct field_value value)
 
 struct field_entry *value_append(struct arena *arena, struct field_value *list)
 {
-    struct field_entry *entries = list->entries;
-    size_t count = (size_t)list->number++;
-    if ((count & (count - 1)) == 0) { /* The array grows at each power of two. */
-        entries = arena_array(arena, 2 * count + 1, sizeof *entries);
-        list->entries =
-            count == 0 ? entries : memcpy(entries, list->entries, count * sizeof *entries);
-    }
-    entries[count].number = MODEL_NONE;
-    return &entries[count];
+    struct field_entry *entry = ARENA_PUSH(arena, list->entries, list->number);
+    entry->number = MODEL_NONE;
+    return entry;
 }

@@ -21,6 +21,23 @@
 #include "common/base/uuid.h"
 #include "tests/support/test_main.h"
 
+static void arena_push_keeps_elements_and_doubles_the_array(UNUSED void **state)
+{
+    LOCAL_ARENA(a);
+    int *items = NULL;
+    int count = 0;
+    for (int i = 0; i < 1000; i++) {
+        int *item = ARENA_PUSH(&a, items, count);
+        assert_int_equal(*item, 0);
+        *item = i + 1;
+    }
+    assert_int_equal(count, 1000);
+    for (int i = 0; i < count; i++) {
+        assert_int_equal(items[i], i + 1);
+    }
+    assert_int_equal(a.used_bytes, 2047 * sizeof(int)); /* 1 + 2 + 4 + ... + 1024 */
+}
+
 static void arena_gives_zeroed_aligned_memory(void **state)
 {
     (void)state;
@@ -279,6 +296,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_utf8_is_plain_checks_every_byte),
+        cmocka_unit_test(arena_push_keeps_elements_and_doubles_the_array),
         cmocka_unit_test(arena_gives_zeroed_aligned_memory),
         cmocka_unit_test(slices_keep_their_buf),
         cmocka_unit_test(bytes_grow),
