@@ -2,9 +2,9 @@
  * are those of Kafka 4.4.0, and their order on a connection. ApiVersions advertises exactly these
  * APIs, but the private ones at the end only to the console. Their versions are in
  * common/wire/api_versions.txt, because they also bind the console. */
-#include "broker/api/handlers.h"
 #include "broker/api/admin/adoptable_strays.h"
 #include "broker/api/admin/history.h"
+#include "broker/api/handlers.h"
 #include "common/wire/message_keys.h"
 
 /* The checks with an operation take optional fields of struct access_check as further arguments. */

@@ -16,6 +16,7 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
+#include "broker/api/throttling.h"
 #include "broker/config/broker_config.h"
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/log/append/frame_summary.h"
@@ -23,7 +24,6 @@
 #include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/produce.h"
-#include "broker/api/throttling.h"
 
 enum {
     RECHECK_MIN_MS = 10,

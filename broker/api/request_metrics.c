@@ -1,9 +1,9 @@
 #include "broker/api/request_metrics.h"
 
+#include "broker/api/access.h"
 #include "broker/api/fetch/fetch.h"
 #include "broker/metrics/counters.h"
 #include "common/wire/kafka_error.h"
-#include "broker/api/access.h"
 #include "common/wire/reflection.h"
 
 static int type_of(int16_t key)

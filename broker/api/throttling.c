@@ -1,11 +1,11 @@
 #include "broker/api/throttling.h"
 
 #include "broker/api/fetch/fetch.h"
+#include "broker/api/request_metrics.h"
 #include "broker/metrics/quota_usage.h"
 #include "broker/security/client_quotas.h"
 #include "common/wire/decoded_frame.h"
 #include "common/wire/reflection.h"
-#include "broker/api/request_metrics.h"
 #include "common/wire/request_response.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, a response states a

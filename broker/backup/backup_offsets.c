@@ -6,11 +6,11 @@
  * leader does not answer is unknown for the round, which matters only to a restore of its topic. */
 #include "broker/backup/backup_offsets.h"
 
+#include "broker/backup/backup_internal.h"
+#include "broker/backup/format/backup_checkpoints.h"
 #include "broker/metadata/remote_data.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"
-#include "broker/backup/backup_internal.h"
-#include "broker/backup/format/backup_checkpoints.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/messages/list_offsets.h"

@@ -7,9 +7,9 @@
  * Failure modes: clients choose the timestamps of records, and clocks jump, so every replica
  * samples its log end offset on the monotonic clock. Only timestamps can show how old a record
  * already was when the broker started, or when a lagging follower fetched it. */
+#include "broker/backup/backup_internal.h"
 #include "broker/log/log.h"
 #include "broker/metadata/restores.h"
-#include "broker/backup/backup_internal.h"
 
 enum { REVIEWS_PER_TARGET = 16, REVIEW_PAUSE_MIN_MS = 50 };
 enum { FORCED_ROLLS_BURST = 16, FORCED_ROLLS_PER_TARGET = 4 };

@@ -9,13 +9,13 @@
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
  * A description from a cluster whose metadata has diverged proves no deletion (divergence.c). */
+#include "broker/backup/backup_internal.h"
+#include "broker/backup/backup_offsets.h"
+#include "broker/backup/format/backup_checkpoints.h"
+#include "broker/backup/format/backup_settings.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/security_entries.h"
-#include "broker/backup/backup_internal.h"
-#include "broker/backup/format/backup_settings.h"
-#include "broker/backup/backup_offsets.h"
-#include "broker/backup/format/backup_checkpoints.h"
 #include "common/base/hash.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/broker_heartbeat.h"

@@ -7,12 +7,12 @@
  * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
  * may still take effect, so it is repeated before any segment that it names is deleted. If the
  * log lacks records that the old description has, that description is kept as an archive. */
-#include "broker/log/cleaner/removal.h"
-#include "broker/log/log.h"
-#include "broker/log/repair/damage.h"
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_points.h"
 #include "broker/backup/format/backup_settings.h"
+#include "broker/log/cleaner/removal.h"
+#include "broker/log/log.h"
+#include "broker/log/repair/damage.h"
 #include "common/wire/messages/backup_description.h"
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */

@@ -8,10 +8,10 @@
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
  * writer keeps what it finds, and goes on in the next branch (format/backup_objects.h). The
  * controller records the topics that only the store has as deleted topics that never expire. */
-#include "broker/metadata/held_topics.h"
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_catalog.h"
 #include "broker/backup/format/backup_check.h"
+#include "broker/metadata/held_topics.h"
 
 /* An image usually catches up by itself, which costs the controller nothing. */
 enum { CATCH_UP_MS = 3000 };

@@ -23,12 +23,12 @@
 #include "broker/env/offload.h"
 #include "broker/env/tls.h"
 #include "broker/memory/budget.h"
+#include "broker/metrics/failure_table.h"
 #include "broker/share/share.h"
 #include "common/wire/decoded_frame.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/broker_heartbeat.h"
-#include "broker/metrics/failure_table.h"
 #include "common/wire/string_codec.h"
 
 enum {

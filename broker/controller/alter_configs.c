@@ -3,11 +3,11 @@
  * request, then an invalid value, then a missing topic. */
 #include "broker/config/login_settings.h"
 #include "broker/config/resource_config.h"
-#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/brokers/broker_failover.h"
-#include "broker/controller/topics/capacity.h"
 #include "broker/controller/group_config_limit.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/restore_points.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/incremental_alter_configs.h"

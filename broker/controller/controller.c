@@ -1,10 +1,10 @@
 #include "broker/controller/controller.h"
 
 #include "broker/controller/brokers/broker_failover.h"
-#include "broker/controller/topics/deleted_topics.h"
-#include "broker/controller/topics/final_uploads.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/deleted_topics.h"
+#include "broker/controller/topics/final_uploads.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/guides.h"
 

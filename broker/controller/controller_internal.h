@@ -10,14 +10,14 @@
  */
 #pragma once
 
-#include "broker/controller/controller.h"
 #include "broker/controller/brokers/disk_usage.h"
 #include "broker/controller/brokers/evidence.h"
+#include "broker/controller/controller.h"
 #include "broker/env/audit.h"
-#include "broker/metadata/remote_data.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/metadata/restores.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"

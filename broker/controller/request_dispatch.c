@@ -1,10 +1,10 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
-#include "broker/controller/topics/adopt_topic.h"
 #include "broker/controller/brokers/broker_failover.h"
-#include "broker/controller/topics/restore_points.h"
-#include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/adopt_topic.h"
+#include "broker/controller/topics/deleted_topics.h"
+#include "broker/controller/topics/restore_points.h"
 
 /* A config change may have enabled unclean leader election. */
 static void elect_after_config_change(struct controller *controller,

@@ -9,8 +9,8 @@
  * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
  * cannot delay heartbeats for long. A request that may span batches instead returns to its queue
  * after each slice. */
-#include "broker/controller/topics/capacity.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/capacity.h"
 #include "broker/env/scheduler.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"

@@ -13,9 +13,9 @@
  * case `done` never runs. */
 #pragma once
 
-#include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/base/logger.h"
+#include "common/base/min_heap.h"
 #include "common/base/uuid.h"
 
 struct env;

@@ -3,8 +3,8 @@
  * Directories that end in -delete, -stray or -future are skipped, because the node serves nothing
  * from them. */
 #include "broker/inspect/verify_internal.h"
-#include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/log/format/journal_file.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/quorum/quorum.h"
 
 /* The lock also keeps the node from starting during the check. A directory without the file has

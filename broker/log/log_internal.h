@@ -8,15 +8,15 @@
  * between jobs are decided by the arbiter (files/arbiter.h). */
 #pragma once
 
-#include "broker/log/state/batch_position_cache.h"
 #include "broker/log/cleaner/removal_internal.h"
-#include "broker/log/state/log_dir.h"
-#include "broker/log/files/files_internal.h"
 #include "broker/log/dir/dir_internal.h"
-#include "broker/log/write/write_internal.h"
+#include "broker/log/files/files_internal.h"
 #include "broker/log/lifecycle/lifecycle_internal.h"
-#include "broker/log/state/segment_roll_retention_policy.h"
 #include "broker/log/set_aside/discarded.h"
+#include "broker/log/state/batch_position_cache.h"
+#include "broker/log/state/log_dir.h"
+#include "broker/log/state/segment_roll_retention_policy.h"
+#include "broker/log/write/write_internal.h"
 
 /* The state of this many producers fits in one disk block, and is too cheap to ration. */
 enum { FEW_PRODUCERS = 16 };

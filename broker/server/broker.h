@@ -12,8 +12,8 @@
  * directories may have been formatted by then. */
 #pragma once
 
-#include "broker/env/env.h"
 #include "broker/config/broker_config.h"
+#include "broker/env/env.h"
 #include "broker/server/exit_code.h"
 
 struct broker;

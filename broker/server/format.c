@@ -3,9 +3,9 @@
  * Without a voter option, the voters come from controller.quorum.voters or from the metadata
  * log. The feature levels and the users of --add-scram go into bootstrap.checkpoint (KIP-900). */
 #include "broker/connections/listener_tls.h"
-#include "broker/quorum/format/offline.h"
-#include "broker/metadata/stored_tables.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/metadata/stored_tables.h"
+#include "broker/quorum/format/offline.h"
 #include "broker/server/controller_survey.h"
 #include "broker/server/server_internal.h"
 

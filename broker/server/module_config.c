@@ -2,14 +2,14 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/disk_threads.h"
 #include "broker/config/memory_plan.h"
-#include "broker/env/offload.h"
 #include "broker/config/resource_config.h"
 #include "broker/config/sasl_config.h"
 #include "broker/config/tiered_topic_config.h"
+#include "broker/env/offload.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
-#include "broker/server/server_internal.h"
 #include "broker/metrics/failure_table.h"
+#include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 
 struct override {

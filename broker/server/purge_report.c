@@ -5,8 +5,8 @@
  * merely repeats a pass. Rounds become rarer while something remains, until the next request. */
 #include "broker/server/purge_report.h"
 
-#include "broker/metadata/remote_data.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier.h"
 #include "common/wire/messages/broker_heartbeat.h"

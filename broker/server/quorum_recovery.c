@@ -7,8 +7,8 @@
  * declared lost, and a damaged log is rejected because it would look older than it is. */
 #include "broker/server/quorum_recovery.h"
 
-#include "broker/log/state/log_dir.h"
 #include "broker/log/dir/replaced_log.h"
+#include "broker/log/state/log_dir.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"
 #include "broker/quorum/format/bootstrap_snapshot.h"

@@ -13,11 +13,11 @@
 #include "broker/metadata/topic_memory.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/controller_request.h"
-#include "broker/server/purge_report.h"
 #include "broker/server/broker.h"
 #include "broker/server/failure_detector.h"
 #include "broker/server/link_probes.h"
 #include "broker/server/own_principals.h"
+#include "broker/server/purge_report.h"
 #include "common/wire/messages/broker_heartbeat.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_FEATURES_MAX = 16 };

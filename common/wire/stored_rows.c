@@ -1,10 +1,10 @@
 #include "common/wire/adoption.h"
+#include "common/wire/codec_table.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
 #include "common/wire/stored_rows.h"
-#include "common/wire/codec_table.h"
 #include "common/wire/stored_text.h"
 
 #define VERSION_PREFIX "@v"

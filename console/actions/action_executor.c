@@ -7,12 +7,12 @@
  * the bootstrap address now resolves to a different cluster. */
 #include "console/actions/action_executor.h"
 
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/engine/replication_throttle.h"
-#include "console/actions/change_journal/change_journal.h"
-#include "console/cluster/admin_client.h"
 #include "console/base/clock.h"
+#include "console/cluster/admin_client.h"
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 

@@ -6,8 +6,8 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
 #include "console/actions/change_journal/change_journal.h"
-#include "console/cluster/admin_client.h"
 #include "console/base/clock.h"
+#include "console/cluster/admin_client.h"
 #include "console/records/topic_client.h"
 
 enum {

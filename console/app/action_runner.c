@@ -17,12 +17,12 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
-#include "console/app/plan_files.h"
 #include "console/app/output/print_action.h"
+#include "console/app/plan_files.h"
+#include "console/base/clock.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
-#include "console/base/clock.h"
 
 struct runner {
     struct action_run *run;

@@ -2,8 +2,8 @@
 
 #include <unistd.h>
 
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/change_journal/change_journal.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/app/action_runner.h"
 #include "console/app/output/print_action.h"
 #include "console/base/clock.h"

@@ -1,10 +1,10 @@
 #include "console/app/command_table.h"
 
 #include "console/actions/kinds/kinds.h"
-#include "console/app/commands/backup_list.h"
 #include "console/app/commands.h"
-#include "console/app/output/print_view_once.h"
+#include "console/app/commands/backup_list.h"
 #include "console/app/interactive/registry_session.h"
+#include "console/app/output/print_view_once.h"
 #include "console/manifest/apply.h"
 #include "console/ui/commands.h"
 

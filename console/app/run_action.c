@@ -2,19 +2,19 @@
 
 #include "common/secrets/read_file.h"
 #include "common/secrets/secrets.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/marked.h"
-#include "console/actions/change_journal/change_journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
 #include "console/app/output/json_output.h"
 #include "console/app/output/list_options.h"
-#include "console/app/poll_priorities.h"
 #include "console/app/output/print_action.h"
 #include "console/app/output/print_view_once.h"
-#include "console/cluster/config/password_source.h"
+#include "console/app/poll_priorities.h"
 #include "console/base/clock.h"
+#include "console/cluster/config/password_source.h"
 
 static void print_outcome(const struct action_run *run, FILE *to)
 {

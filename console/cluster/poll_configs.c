@@ -5,13 +5,13 @@
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "console/base/clock.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/set_aside.h"
-#include "console/base/clock.h"
-#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/state_topics.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 

@@ -10,13 +10,13 @@
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/describe_self_healing.h"
 #include "common/wire/messages/list_partition_reassignments.h"
+#include "console/base/clock.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/snapshot/storage/backup.h"
-#include "console/base/clock.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
+#include "console/model/snapshot/storage/backup.h"
 
 static void choose_forwarder(struct poll *p)
 {

@@ -12,9 +12,9 @@
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/share_group_describe.h"
 #include "common/wire/messages/streams_group_describe.h"
+#include "console/base/clock.h"
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
-#include "console/base/clock.h"
 #include "console/model/snapshot/groups/group_type.h"
 
 enum { GROUPS_PER_REQUEST = 100 };

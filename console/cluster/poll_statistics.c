@@ -9,13 +9,13 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
+#include "console/base/clock.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/broker_statistics.h"
-#include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/groups.h"
+#include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/statistics.h"
-#include "console/base/clock.h"
 #include "console/model/snapshot/broker_status.h"
 
 enum {

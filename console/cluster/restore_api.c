@@ -7,9 +7,9 @@
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/reflection.h"
 #include "common/wire/stored_rows.h"
+#include "console/base/time_format.h"
 #include "console/model/snapshot/storage/backup.h"
 #include "console/model/text/security_syntax.h"
-#include "console/base/time_format.h"
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
 

@@ -4,8 +4,8 @@
 #include "common/client/conn.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/restore.h"
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 #include "console/model/text/topic_access.h"
 
 enum { RESTORE_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */

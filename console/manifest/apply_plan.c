@@ -1,15 +1,15 @@
 /* Plans `cluster apply`: one row for each difference between a manifest and the cluster. A
  * difference that cannot be applied is a skipped row, and makes the whole plan impossible. */
 
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/alter_configs.h"
+#include "console/actions/kinds/placement/rebalance.h"
 #include "console/actions/kinds/security/alter_security.h"
 #include "console/actions/kinds/security/policy_preview.h"
-#include "console/actions/kinds/placement/rebalance.h"
-#include "console/manifest/apply.h"
 #include "console/base/config_value.h"
+#include "console/manifest/apply.h"
 #include "console/model/snapshot/state_topics.h"
 
 enum { BATCH_ROWS = 500 };

@@ -12,8 +12,8 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
 #include "console/actions/engine/partition_requests.h"
-#include "console/actions/kinds/security/alter_security.h"
 #include "console/actions/kinds/resource_requests.h"
+#include "console/actions/kinds/security/alter_security.h"
 #include "console/manifest/apply.h"
 
 /* Kafka's controller refuses a request that takes more than 10,000 metadata records. */

@@ -6,9 +6,9 @@
 #include "console/model/change_events.h"
 
 #include "console/model/health/health.h"
-#include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/timeline.h"

@@ -11,8 +11,8 @@
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/snapshot/shared_topics.h"
-#include "console/model/snapshot/totals.h"
 #include "console/model/snapshot/state_topics.h"
+#include "console/model/snapshot/totals.h"
 
 static bool is_silent(const struct model *m, int32_t broker)
 {

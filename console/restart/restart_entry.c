@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "common/base/utf8.h"
-#include "console/actions/change_journal/change_journal.h"
 #include "console/actions/change_journal/change_file.h"
+#include "console/actions/change_journal/change_journal.h"
 #include "console/base/json_strings.h"
 
 enum err restart_entry_lock(const char *cluster_id, enum restart_lock lock, int *fd,

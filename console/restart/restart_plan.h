@@ -2,8 +2,8 @@
  * on to the next. This file does no I/O. */
 #pragma once
 
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 /* The step that a node has reached. The change journal records each one before it begins. */
 enum restart_step {

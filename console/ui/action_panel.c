@@ -3,8 +3,8 @@
 #include <wchar.h>
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/copy_progress.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 

@@ -1,7 +1,7 @@
 /* The pane below a table, which shows the details of the selected row. */
 #include "console/model/snapshot/groups/lag_history.h"
-#include "console/term/column.h"
 #include "console/term/chart.h"
+#include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/broker_detail.h"

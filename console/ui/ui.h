@@ -5,9 +5,9 @@
  * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
 #pragma once
 
-#include "console/ui/action_panel.h"
 #include "console/model/text/command.h"
 #include "console/term/prompt.h"
+#include "console/ui/action_panel.h"
 #include "console/ui/views/view.h"
 
 struct screen;

@@ -1,6 +1,6 @@
 /* A leader's periodic checks of its backup. */
-#include "broker/replica/replica_internal.h"
 #include "broker/backup/backup_internal.h"
+#include "broker/replica/replica_internal.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/support/test_main.h"
 

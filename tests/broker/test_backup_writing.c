@@ -1,10 +1,12 @@
 /* What the brokers write for a restore: descriptions, copies of untiered topics, and the exposure.
  */
+#include "broker/backup/backup_internal.h"
+#include "broker/controller/topics/deleted_topics.h"
 #include "broker/log/cleaner/removal.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/backup_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_client_quotas.h"
 #include "common/wire/messages/backup_description.h"
@@ -12,8 +14,6 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
-#include "broker/controller/topics/deleted_topics.h"
-#include "broker/metadata/stored_tables.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 #include "tests/support/broker_settings.h"

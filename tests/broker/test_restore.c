@@ -1,13 +1,13 @@
 /* Restores topics into a new cluster, whose store has a lost cluster's objects under "old/". */
 #include <fnmatch.h>
 
+#include "broker/backup/backup_internal.h"
 #include "broker/controller/controller_internal.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/backup_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/alter_policies.h"

@@ -1,11 +1,11 @@
 /* All nodes go back to snapshots of their disks, while the object store keeps its contents. Release
  * 0.11.0 then erased the backups of newer topics, and stopped those of the others. */
+#include "broker/backup/backup_internal.h"
+#include "broker/backup/format/backup_points.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/remote_data.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/backup_internal.h"
-#include "broker/backup/format/backup_points.h"
 #include "common/base/crc32c.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"

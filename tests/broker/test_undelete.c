@@ -1,8 +1,8 @@
 /* Undoing the deletion of topic "t", on simulated brokers. */
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "broker/log/state/log_dir.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/state/log_dir.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/release_level.h"
 #include "broker/server/server_internal.h"

@@ -1,7 +1,7 @@
 #include "tests/broker/tiered_fixture.h"
 
-#include "broker/replica/replica.h"
 #include "broker/backup/format/backup_objects.h"
+#include "broker/replica/replica.h"
 
 enum { SETTINGS_MAX = 32, POLL_MS = 100 };
 

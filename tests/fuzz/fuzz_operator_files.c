@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
-#include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/groups/offsets_csv.h"
+#include "console/actions/kinds/json_file.h"
 #include "console/app/records/record_input.h"
 #include "console/manifest/manifest.h"
 

@@ -2,8 +2,8 @@
  *
  * The input is a series of steps: a control byte and a request body. The byte's low three bits
  * select the API, and the others a delay. Zero ids stand for "t" or for the last restored topic. */
-#include "broker/server/server_internal.h"
 #include "broker/backup/backup_internal.h"
+#include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/purge_backup.h"

@@ -8,12 +8,12 @@
 #pragma once
 
 #include "broker/server/broker.h"
-#include "tests/sim/workloads/client.h"
-#include "tests/sim/env/sim.h"
 #include "tests/sim/checkers/client_history.h"
-#include "tests/sim/stats.h"
-#include "tests/sim/result.h"
 #include "tests/sim/checkers/replica_state.h"
+#include "tests/sim/env/sim.h"
+#include "tests/sim/result.h"
+#include "tests/sim/stats.h"
+#include "tests/sim/workloads/client.h"
 
 enum { SERVERS_MAX = 8, ACTORS_MAX = 37, TOPICS_MAX = 3, PARTS_MAX = CLIENT_HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };

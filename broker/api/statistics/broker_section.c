@@ -1,18 +1,18 @@
 /* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
-#include "broker/api/handlers.h"
 #include "broker/api/admin/history.h"
+#include "broker/api/handlers.h"
+#include "broker/api/large_request.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/config/broker_config.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
+#include "broker/metrics/failure_table.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/state/hung_disks.h"
 #include "common/base/config.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
-#include "broker/metrics/failure_table.h"
-#include "broker/api/large_request.h"
 #include "common/wire/messages/describe_statistics.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };

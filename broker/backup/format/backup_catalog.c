@@ -8,10 +8,10 @@
 #include "broker/backup/format/backup_catalog.h"
 
 #include "broker/backup/format/backup_check.h"
+#include "broker/backup/format/backup_checkpoints.h"
 #include "broker/backup/format/backup_history.h"
 #include "broker/backup/format/backup_points.h"
 #include "broker/backup/format/backup_settings.h"
-#include "broker/backup/format/backup_checkpoints.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"

@@ -6,8 +6,8 @@
  * Nothing relies on conditional writes, which several servers ignore. */
 #include "broker/backup/format/backup_objects.h"
 
-#include "broker/tier/format/remote_objects.h"
 #include "broker/backup/format/backup_envelope.h"
+#include "broker/tier/format/remote_objects.h"
 #include "common/base/crc32c.h"
 
 #define ARCHIVE_PREFIX  "archive-"

@@ -8,13 +8,13 @@
  * leader continues at its log end offset. If the indexes of the last segment are damaged, the log
  * restarts before that segment, which is downloaded. Each attempt selects its restore point again,
  * and fails if a running source has replaced the loaded records after a loss. */
-#include "broker/log/log.h"
-#include "broker/log/repair/local_start.h"
-#include "broker/log/write/txn_marker.h"
 #include "broker/backup/format/backup_check.h"
 #include "broker/backup/format/backup_checkpoints.h"
 #include "broker/backup/format/backup_settings.h"
 #include "broker/backup/restore/restore_internal.h"
+#include "broker/log/log.h"
+#include "broker/log/repair/local_start.h"
+#include "broker/log/write/txn_marker.h"
 #include "common/base/quantity.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/reflection.h"

@@ -1,7 +1,7 @@
 /* Sends a restored topic's committed offsets to the group coordinators. They keep any offset that a
  * group already has, so an attempt can be repeated. */
-#include "broker/rpc/batch.h"
 #include "broker/backup/restore/restore_internal.h"
+#include "broker/rpc/batch.h"
 #include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"

@@ -6,11 +6,11 @@
  *
  * Failure modes: a failed attempt is reported, and repeated after a backoff. A report is repeated
  * until the metadata shows it. */
+#include "broker/backup/restore/restore_internal.h"
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
-#include "broker/backup/restore/restore_internal.h"
 #include "common/wire/messages/update_restore.h"
 #include "common/wire/restore.h"
 

@@ -4,13 +4,13 @@
  * jobs check the partitions, and the controller creates the topic.
  *
  * Failure modes: any error ends the request, and only the last step changes anything. */
-#include "broker/metadata/stored_tables.h"
 #include "broker/backup/format/backup_catalog.h"
 #include "broker/backup/format/backup_check.h"
 #include "broker/backup/format/backup_checkpoints.h"
 #include "broker/backup/format/backup_points.h"
 #include "broker/backup/format/backup_settings.h"
 #include "broker/backup/restore/restore_internal.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/claim_prefix.h"

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "broker/backup/backup_internal.h"
-#include "broker/log/dir/dir_account.h"
-#include "broker/metadata/restores.h"
 #include "broker/backup/format/backup_objects.h"
 #include "broker/backup/restore/restore.h"
+#include "broker/log/dir/dir_account.h"
+#include "broker/metadata/restores.h"
 #include "common/wire/messages/backup_description.h"
 
 /* What one partition will contain. */

@@ -16,11 +16,11 @@
  *   losses.
  * - The broker crashes. The partition is still RECOVERING, so the next leader compares again. A
  *   removed offset beyond the log's end tells it that a compacted copy is incomplete. */
-#include "broker/log/cleaner/removal.h"
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_check.h"
 #include "broker/backup/restore/comparison.h"
 #include "broker/backup/restore/restore_internal.h"
+#include "broker/log/cleaner/removal.h"
 #include "common/wire/restore.h"
 
 /* The phases follow each other in this order. Any of them may lead to the last. */

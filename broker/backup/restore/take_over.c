@@ -3,8 +3,8 @@
  * A take-over copies only the segments of the log. A segment that has left the log stays in the
  * state DELETE_STARTED while a restore point needs it. It counts as borrowed, so its source keeps
  * it. */
-#include "broker/log/log.h"
 #include "broker/backup/restore/restore_internal.h"
+#include "broker/log/log.h"
 
 const char *take_over_update(struct tiered_partition *partition, bool is_requested,
                              int32_t *borrowed_count)

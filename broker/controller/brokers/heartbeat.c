@@ -6,10 +6,10 @@
  * hangs while it also leads partitions. */
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/controller/brokers/cordons.h"
-#include "broker/controller/topics/restore_points.h"
+#include "broker/controller/healing/healing.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/topics/final_uploads.h"
-#include "broker/controller/healing/healing.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/topics/topic_purges.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"

@@ -10,8 +10,8 @@
  * - INVALID_REPLICATION_FACTOR: the replica count changes and the request does not allow that.
  * - POLICY_VIOLATION: a tenant policy forbids the new replica count, or a broker lacks the memory.
  * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
-#include "broker/controller/topics/capacity.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/capacity.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_partition_reassignments.h"

@@ -2,9 +2,9 @@
 
 #include <math.h>
 
-#include "broker/metadata/remote_data.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/remote_data.h"
 #include "common/regex/regex.h"
 
 #define EXCEPT_MARK "not:"

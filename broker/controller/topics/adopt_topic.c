@@ -11,10 +11,10 @@
  *   its tail aside. */
 #include "broker/controller/topics/adopt_topic.h"
 
-#include "broker/controller/topics/capacity.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/controller/topics/name_epochs.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/name_epochs.h"
 #include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"

@@ -1,8 +1,8 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
-#include "broker/controller/topics/capacity.h"
 #include "broker/controller/brokers/cordons.h"
-#include "broker/controller/topics/name_epochs.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/name_epochs.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/quantity.h"

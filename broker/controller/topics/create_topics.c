@@ -1,8 +1,8 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
+#include "broker/controller/security/policies.h"
 #include "broker/controller/topics/capacity.h"
 #include "broker/controller/topics/name_epochs.h"
-#include "broker/controller/security/policies.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"

@@ -11,8 +11,8 @@
  *   no request of the active controller needs it. */
 #include "broker/controller/topics/final_uploads.h"
 
-#include "broker/controller/topics/restore_points.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/messages/broker_heartbeat.h"
 

@@ -10,9 +10,9 @@
  *
  * The second replica rotates for each leader, so a failed broker's leadership is spread over all
  * the other brokers. */
-#include "broker/controller/topics/capacity.h"
-#include "broker/controller/controller_internal.h"
 #include "broker/controller/brokers/cordons.h"
+#include "broker/controller/controller_internal.h"
+#include "broker/controller/topics/capacity.h"
 #include "common/base/quantity.h"
 
 enum { EVEN_OUT_PASSES = 4, EVEN_OUT_PARTITIONS_PER_BROKER = 4 };

@@ -1,7 +1,7 @@
 #include "broker/log/dir/dir_account.h"
 
-#include "broker/log/state/volume.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/state/volume.h"
 
 enum {
     LOGS_PER_COUNT_MS = 10, /* Counting takes the same small share of the CPU at any size. */

@@ -9,8 +9,8 @@
  * Kafka, which ignores the journal, lowers a high watermark to the log end offset
  * (UnifiedLog.updateHighWatermark). */
 #include "broker/log/format/checked_file.h"
-#include "broker/log/state/missing_logs.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/state/missing_logs.h"
 
 struct checkpoint_task {
     struct task task;

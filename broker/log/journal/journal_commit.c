@@ -6,8 +6,8 @@
  *
  * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
  * appends, new segment files, and everything while the ring or the file cache is full. */
-#include "broker/log/write/group_write.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/write/group_write.h"
 
 enum {
     COMMIT_MEMORY_SHARE = 8, /* A commit has at most this fraction of journal.memory_bytes. */

@@ -2,8 +2,8 @@
  * open needs in order to skip recovery. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/files/delayed_delete.h"
-#include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 
 struct flush_file {
     int64_t base_offset;

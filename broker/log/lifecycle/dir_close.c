@@ -1,9 +1,9 @@
 /* Closes a log directory: writes offset checkpoints and the clean shutdown file, and unlocks it. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/files/dir_commits.h"
-#include "broker/log/state/missing_logs.h"
-#include "broker/log/set_aside/move_remnants.h"
 #include "broker/log/lifecycle/segment_manifest.h"
+#include "broker/log/set_aside/move_remnants.h"
+#include "broker/log/state/missing_logs.h"
 
 struct close_task {
     struct task task;

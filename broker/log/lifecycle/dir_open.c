@@ -4,14 +4,14 @@
  * The clean shutdown file is removed durably before any write, so that a later crash is detected.
  * A damaged checkpoint or meta.properties is restored from its copy (format/checked_file.h). */
 #include "broker/log/cleaner/manager.h"
-#include "broker/log/files/dir_commits.h"
 #include "broker/log/dir/durability_file.h"
-#include "broker/log/state/missing_logs.h"
-#include "broker/log/set_aside/move_remnants.h"
-#include "broker/log/lifecycle/segment_manifest.h"
-#include "broker/log/repair/small_files.h"
+#include "broker/log/files/dir_commits.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/lifecycle/segment_manifest.h"
 #include "broker/log/load/journal_replay.h"
+#include "broker/log/repair/small_files.h"
+#include "broker/log/set_aside/move_remnants.h"
+#include "broker/log/state/missing_logs.h"
 
 struct open_entry {
     char *name;

@@ -2,8 +2,8 @@
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/dir_commits.h"
-#include "broker/log/repair/derived_files.h"
 #include "broker/log/load/load.h"
+#include "broker/log/repair/derived_files.h"
 #include "broker/log/write/segment_checkpointer.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would

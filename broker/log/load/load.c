@@ -7,9 +7,9 @@
  * exactly as it would be after a crash at that point. */
 #include "broker/log/load/load.h"
 
+#include "broker/log/append/metadata_headers.h"
 #include "broker/log/load/load_apply.h"
 #include "broker/log/load/load_swaps.h"
-#include "broker/log/append/metadata_headers.h"
 
 /* One for each of the three changes, a second for placeholders that others reveal, and the last. */
 enum { SURVEYS_MAX = 5 };

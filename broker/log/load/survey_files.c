@@ -2,8 +2,8 @@
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/local_start_file.h"
-#include "broker/log/load/survey_indexes.h"
 #include "broker/log/format/set_aside_name.h"
+#include "broker/log/load/survey_indexes.h"
 #include "common/base/crc32c.h"
 
 static const struct listed_kind {

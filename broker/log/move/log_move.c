@@ -12,10 +12,10 @@
 #include "broker/log/move/log_move.h"
 
 #include "broker/log/dir/dir_account.h"
-#include "broker/log/set_aside/move_remnants.h"
-#include "broker/log/state/volume.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/move/move_files.h"
+#include "broker/log/set_aside/move_remnants.h"
+#include "broker/log/state/volume.h"
 
 enum { PAUSED_POLL_MS = 1, CREATION_POLL_MS = 100 };
 

@@ -5,9 +5,9 @@
  * failed read or write is logged, and is retried by the next check. */
 #include "broker/log/repair/small_files.h"
 
-#include "broker/log/repair/derived_files.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/repair/derived_files.h"
 
 struct log_check_task {
     struct task task;

@@ -1,7 +1,7 @@
 /* Builds the -delete and -stray names of partition directories, and renames stray replicas. A log
  * that is opened during the rename waits for it and then starts empty. */
-#include "broker/log/set_aside/move_remnants.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/set_aside/move_remnants.h"
 
 struct rename_task {
     struct task task;

@@ -2,8 +2,8 @@
  * checkpoints and journal checkpoints. Nothing here starts a disk job. */
 #include "broker/log/state/log_dir.h"
 
-#include "broker/log/state/missing_logs.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/state/missing_logs.h"
 
 const char *const offset_checkpoint_names[OFFSET_CHECKPOINTS] = {
     "replication-offset-checkpoint", "recovery-point-offset-checkpoint",

@@ -5,8 +5,8 @@
 #include "broker/env/audit.h"
 #include "broker/env/worker_task.h"
 #include "broker/log/log.h"
-#include "broker/quorum/state/epoch_table.h"
 #include "broker/quorum/quorum.h"
+#include "broker/quorum/state/epoch_table.h"
 
 enum {
     QUORUM_BATCH_BYTES_MAX = 8 << 20,

@@ -8,8 +8,8 @@
 
 #include "broker/env/audit.h"
 #include "broker/log/set_aside/held_logs.h"
-#include "broker/metadata/remote_data.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/remote_data.h"
 #include "broker/replica/manager/held_replicas.h"
 #include "broker/replica/manager/set_aside_judge.h"
 #include "broker/replica/replica_internal.h"

@@ -1,10 +1,10 @@
 /* The metrics of topics and partitions. Topics are visited in name order, so that a topic which is
  * recreated during a scrape is not reported twice. */
+#include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
 #include "broker/metrics/samples.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
-#include "broker/metadata/stored_tables.h"
 
 enum {
     HANGING_MS = 20 * 60 * 1000, /* As in the rule BarnabasHangingTransaction. */

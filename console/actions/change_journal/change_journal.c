@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "common/wire/kafka_error.h"
+#include "console/actions/change_journal/change_file.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/change_journal/change_file.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 

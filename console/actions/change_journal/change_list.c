@@ -1,7 +1,7 @@
 #include "console/actions/change_journal/change_list.h"
 
-#include "console/actions/engine/undo.h"
 #include "console/actions/change_journal/change_file.h"
+#include "console/actions/engine/undo.h"
 #include "console/base/json_strings.h"
 
 /* A plan can have many thousands of rows, so the list keeps only a copy of the header. */

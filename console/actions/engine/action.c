@@ -13,19 +13,19 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/intent.h"
-#include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/leader_moves.h"
 #include "console/actions/engine/replica_loss.h"
+#include "console/actions/engine/state_loss.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
 #include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/links.h"
-#include "console/actions/engine/state_loss.h"
 
 static unsigned preview_count;
 

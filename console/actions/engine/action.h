@@ -15,9 +15,9 @@
 #pragma once
 
 #include "common/wire/self_healing.h"
+#include "console/base/text_format.h"
 #include "console/cluster/restore_api.h"
 #include "console/model/snapshot/model.h"
-#include "console/base/text_format.h"
 
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */

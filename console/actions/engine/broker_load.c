@@ -1,8 +1,8 @@
 #include "console/actions/engine/broker_load.h"
 
-#include "console/model/text/meter.h"
 #include "console/model/prediction/planning.h"
 #include "console/model/snapshot/storage/tiering.h"
+#include "console/model/text/meter.h"
 
 /* Returns the broker's entry. An unknown broker gets the spare entry after the last one. */
 static struct broker_load *load_of(struct action_plan *plan, const struct model *m, int64_t id)

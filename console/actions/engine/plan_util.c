@@ -2,8 +2,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/text/name_match.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)

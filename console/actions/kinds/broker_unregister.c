@@ -4,8 +4,8 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/actions/kinds/topics/held_topics.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/topics/held_topics.h"
 
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)

@@ -1,7 +1,7 @@
 /* `change undo` and `change continue`, which become an action of the change entry's kind. */
 
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/change_journal/change_journal.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 
 static enum err load_entry(struct action_spec *spec, struct err_text *text)

@@ -7,8 +7,8 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/storage/tiering.h"
 
 struct skip_args {

@@ -1,5 +1,5 @@
-#include "console/actions/change_journal/change_list.h"
 #include "console/actions/change_journal/change_journal.h"
+#include "console/actions/change_journal/change_list.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
 #include "console/app/output/csv_output.h"

@@ -14,12 +14,12 @@
 #include "common/base/version.h"
 #include "common/libraries/libarchive.h"
 #include "common/secrets/read_file.h"
-#include "console/app/commands/bundle_parts.h"
 #include "console/app/commands.h"
+#include "console/app/commands/bundle_parts.h"
 #include "console/app/options.h"
 #include "console/base/clock.h"
-#include "console/model/text/connector_secrets.h"
 #include "console/base/json_strings.h"
+#include "console/model/text/connector_secrets.h"
 
 enum { FAILED = 1, INCOMPLETE = 3, MAX_CHILDREN = 6 };
 /* The time limits of one part and of starting the last one, in multiples of --timeout. */

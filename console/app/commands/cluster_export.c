@@ -9,10 +9,10 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"
+#include "console/base/json_strings.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/session.h"
 #include "console/manifest/export.h"
-#include "console/base/json_strings.h"
 #include "console/model/snapshot/security.h"
 
 enum { TIMEOUT_PER_TOPIC_MS = 10, GAPS_SHOWN = 10 };

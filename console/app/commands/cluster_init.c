@@ -1,8 +1,8 @@
 /* `cluster init`: writes the cluster's directory and its context, and prints what to do next. */
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
-#include "console/app/commands/cluster_rotation.h"
 #include "console/app/commands.h"
+#include "console/app/commands/cluster_rotation.h"
 #include "console/app/options.h"
 #include "console/base/advice.h"
 #include "console/provision/backup_url.h"

@@ -2,8 +2,8 @@
 
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/migration/survey.h"
 #include "console/base/json_strings.h"
+#include "console/migration/survey.h"
 
 enum { INDENT = 11, COLUMNS = 80, OBJECTS_SHOWN = 8 };
 

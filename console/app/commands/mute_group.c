@@ -2,8 +2,8 @@
 
 #include "console/actions/change_journal/change_journal.h"
 #include "console/app/output/print_view_once.h"
-#include "console/cluster/muted_groups.h"
 #include "console/base/json_strings.h"
+#include "console/cluster/muted_groups.h"
 
 enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
 

@@ -1,7 +1,7 @@
 #include "console/app/commands/restart_leaders.h"
 
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/change_journal/change_journal.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/app/action_runner.h"
 #include "console/app/command_table.h"
 #include "console/base/clock.h"

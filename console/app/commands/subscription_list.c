@@ -4,9 +4,9 @@
 #include "console/app/commands.h"
 #include "console/app/output/list_options.h"
 #include "console/base/config_value.h"
-#include "console/ui/views/view.h"
-#include "console/cluster/session.h"
 #include "console/base/json_strings.h"
+#include "console/cluster/session.h"
+#include "console/ui/views/view.h"
 
 enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
 

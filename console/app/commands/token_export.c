@@ -3,9 +3,9 @@
 #include "common/wire/messages/describe_delegation_token.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
+#include "console/base/json_strings.h"
 #include "console/cluster/responses/tokens.h"
 #include "console/cluster/session.h"
-#include "console/base/json_strings.h"
 
 /* The characters of Kafka's token ids, which need no quoting in a JAAS value. */
 #define ID_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"

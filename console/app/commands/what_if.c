@@ -1,5 +1,5 @@
-#include "console/actions/engine/kafka_command.h"
 #include "console/actions/change_journal/change_file.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/app/commands.h"
 #include "console/app/output/print_action.h"
 #include "console/app/output/print_view_once.h"

@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include "console/app/commands.h"
+#include "console/app/interactive/registry_session.h"
 #include "console/app/output/csv_output.h"
 #include "console/app/output/json_output.h"
 #include "console/app/output/listing_gaps.h"
 #include "console/app/records/record_output.h"
-#include "console/app/interactive/registry_session.h"
 #include "console/base/json_strings.h"
 
 static void print_records(const struct view *v, enum output_format format, FILE *to)

@@ -2,10 +2,10 @@
 
 #include <uv.h>
 
+#include "console/base/clock.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller.h"
-#include "console/base/clock.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/text/causes.h"
 

@@ -6,9 +6,9 @@
 
 #include "common/base/platform.h"
 #include "common/secrets/read_file.h"
+#include "console/app/interactive/record_session.h"
 #include "console/app/records/record_input.h"
 #include "console/app/records/record_output.h"
-#include "console/app/interactive/record_session.h"
 #include "console/records/record_decoder.h"
 #include "console/ui/commands.h"
 

@@ -1,8 +1,8 @@
 #include "console/app/interactive/recording_playback.h"
 
 #include "console/actions/change_journal/change_file.h"
-#include "console/model/recording/recording.h"
 #include "console/base/time_format.h"
+#include "console/model/recording/recording.h"
 
 enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };
 

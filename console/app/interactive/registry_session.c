@@ -4,11 +4,11 @@
 
 #include "common/base/hash.h"
 #include "common/base/list.h"
+#include "console/app/interactive/record_session.h"
 #include "console/app/output/csv_output.h"
 #include "console/app/output/json_output.h"
 #include "console/app/output/list_options.h"
 #include "console/app/output/listing_gaps.h"
-#include "console/app/interactive/record_session.h"
 #include "console/cluster/registry_api.h"
 #include "console/cluster/session.h"
 #include "console/ui/views/command_target.h"

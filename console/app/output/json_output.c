@@ -2,16 +2,16 @@
 
 #include <jansson.h>
 
+#include "console/actions/change_journal/change_file.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/change_journal/change_file.h"
 #include "console/app/commands.h"
-#include "console/model/snapshot/groups/client_groups.h"
-#include "console/model/snapshot/connect.h"
-#include "console/model/snapshot/healing.h"
 #include "console/base/json_strings.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/transactions.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/filter.h"

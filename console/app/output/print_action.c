@@ -5,9 +5,9 @@
 
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/actions/engine/copy_progress.h"
 #include "console/base/advice.h"
 #include "console/model/text/connector_secrets.h"
 

@@ -8,9 +8,9 @@
 
 #include "common/wire/messages/read_set_aside.h"
 #include "console/app/records/record_output.h"
-#include "console/cluster/session.h"
 #include "console/base/clock.h"
 #include "console/cluster/admin_client.h"
+#include "console/cluster/session.h"
 #include "console/records/batch_reader.h"
 #include "console/records/record_decoder.h"
 

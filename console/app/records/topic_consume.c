@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "console/app/records/record_output.h"
-#include "console/cluster/session.h"
 #include "console/base/clock.h"
+#include "console/cluster/session.h"
 #include "console/model/text/meter.h"
 #include "console/records/scanner.h"
 #include "console/records/topic_client.h"

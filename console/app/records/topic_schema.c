@@ -2,8 +2,8 @@
 
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/cluster/session.h"
 #include "console/base/json_strings.h"
+#include "console/cluster/session.h"
 #include "console/records/record_decoder.h"
 #include "console/records/scanner.h"
 #include "console/records/schema_text.h"

@@ -1,8 +1,8 @@
 #include "console/cluster/responses/broker_statistics.h"
 
 #include "common/wire/messages/describe_statistics.h"
-#include "console/cluster/responses/history.h"
 #include "common/wire/node_conditions.h"
+#include "console/cluster/responses/history.h"
 #include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/health/broker_pauses.h"

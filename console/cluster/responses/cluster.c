@@ -8,11 +8,11 @@
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/list_partition_reassignments.h"
 #include "common/wire/messages/metadata.h"
+#include "console/base/text_format.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/shared_topics.h"
-#include "console/base/text_format.h"
 #include "console/model/snapshot/storage/tiering.h"
 
 bool is_authorization_error(enum kafka_error error_code)

@@ -6,11 +6,11 @@
 #include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/snapshot/storage/damage.h"
-#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
 #include "console/model/snapshot/state_topics.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 static int64_t parse_number(struct wire_str text)
 {

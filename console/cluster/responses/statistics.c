@@ -5,11 +5,11 @@
 #include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/snapshot/storage/damage.h"
-#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 struct page {
     struct model *draft;

@@ -2,8 +2,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/restore.h"
-#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/storage/backup.h"
 
 enum { SOURCE_DEFAULT = 5 }; /* Kafka's ConfigSource.DEFAULT_CONFIG. */
 

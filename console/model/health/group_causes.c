@@ -1,8 +1,8 @@
 #include "console/model/health/group_causes.h"
 
+#include "console/model/health/group_progress.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/groups/group_obstacle.h"
-#include "console/model/health/group_progress.h"
 
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX])
 {

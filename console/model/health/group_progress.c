@@ -1,10 +1,10 @@
 /* Consumers commit periodically, so even a healthy group's lag rises between commits and its
  * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
  * time without a commit is compared with the group's own commit interval. */
-#include "console/model/health/group_readiness.h"
-#include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/health/group_progress.h"
+#include "console/model/health/group_readiness.h"
 #include "console/model/health/member_load.h"
+#include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
 

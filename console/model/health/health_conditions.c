@@ -4,18 +4,18 @@
 #include "common/base/guides.h"
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
+#include "console/base/time_format.h"
+#include "console/model/health/client_failures.h"
+#include "console/model/health/group_causes.h"
 #include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/storage/damage.h"
-#include "console/model/health/group_causes.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/policy_usage.h"
 #include "console/model/snapshot/security.h"
-#include "console/model/health/client_failures.h"
-#include "console/base/time_format.h"
-#include "console/model/snapshot/transactions.h"
 #include "console/model/snapshot/state_topics.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/transactions.h"
 
 #define QUOTE(text)    #text
 #define NUMBER(macro)  QUOTE(macro)

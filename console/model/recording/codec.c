@@ -3,13 +3,13 @@
 #include "console/model/recording/codec.h"
 
 #include "console/model/derive.h"
+#include "console/model/health/health_conditions.h"
 #include "console/model/health/timeline_merge.h"
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
-#include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/topology.h"
 

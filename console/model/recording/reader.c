@@ -12,9 +12,9 @@
 #include <zstd.h>
 
 #include "common/base/crc32c.h"
+#include "console/base/state_directory.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
-#include "console/base/state_directory.h"
 
 struct index_entry {
     int file;

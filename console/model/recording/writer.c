@@ -10,11 +10,11 @@
 #include <zstd.h>
 
 #include "common/base/crc32c.h"
+#include "console/base/state_directory.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
-#include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
-#include "console/base/state_directory.h"
+#include "console/model/recording/redact.h"
 #include "console/model/snapshot/timeline.h"
 
 enum { CLUSTER_CHANGES_MAX = 16 };

@@ -1,9 +1,9 @@
 /* The functions of model.h that compute a value from one snapshot: lags, faults and counts. */
 
-#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/model.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 int64_t model_lag_behind(int64_t end, int64_t own)
 {

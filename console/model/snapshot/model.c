@@ -3,9 +3,9 @@
 #include <fnmatch.h>
 
 #include "common/base/utf8.h"
+#include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/fields.h"
 #include "console/model/snapshot/groups/group_type.h"
-#include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/timeline.h"
 
 const struct model *model_ref(const struct model *m)

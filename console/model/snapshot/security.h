@@ -6,8 +6,8 @@
 
 #include "common/acl/acl.h"
 #include "common/sasl/mechanism.h"
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 #define SECURITY_USER_PREFIX "User:"
 #define SECURITY_EVERYONE    "User:*"

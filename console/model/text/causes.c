@@ -4,19 +4,19 @@
 #include "console/model/text/causes.h"
 
 #include "common/base/runbooks.h"
-#include "common/wire/node_conditions.h"
 #include "common/base/uninitialized.h"
+#include "common/wire/node_conditions.h"
 #include "console/base/advice.h"
 #include "console/model/health/broker_slowness.h"
 #include "console/model/health/follower_lag.h"
+#include "console/model/health/health_conditions.h"
 #include "console/model/health/voters.h"
-#include "console/model/text/broker_advice.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
-#include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/security.h"
+#include "console/model/text/broker_advice.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */
 enum { CURRENT_DISK_MS = 10000 };

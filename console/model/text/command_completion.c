@@ -1,12 +1,12 @@
 #include "console/model/text/command_completion.h"
 
 #include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/security.h"
-#include "console/model/text/security_syntax.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/model/snapshot/transactions.h"
-#include "console/model/snapshot/storage/dir_contents.h"
-#include "console/model/snapshot/connect.h"
+#include "console/model/text/security_syntax.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {

@@ -2,12 +2,12 @@
 
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/snapshot/security.h"
-#include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/set_aside_report.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/text/timeline_text.h"
 

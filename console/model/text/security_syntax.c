@@ -2,9 +2,9 @@
 
 #include "common/sasl/scram.h"
 #include "common/wire/acl_operations.h"
-#include "console/model/text/command.h"
 #include "console/base/config_value.h"
 #include "console/base/units.h"
+#include "console/model/text/command.h"
 
 static const struct quota_info quotas[] = {
     {"producer_byte_rate", "produce", NULL, "bytes produced to each broker", false},

@@ -3,11 +3,11 @@
 #include "console/base/advice.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/prediction/outage.h"
-#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/text/causes.h"
 

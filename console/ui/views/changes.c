@@ -1,7 +1,7 @@
 /* The past changes of this cluster that the change journal holds, and the objects of one change. */
 
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/change_journal/change_list.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/base/time_format.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"

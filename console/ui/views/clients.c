@@ -1,9 +1,9 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
-#include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/groups/client_groups.h"
 #include "console/term/column.h"
-#include "console/model/health/client_failures.h"
 #include "console/ui/views/view.h"
 
 static int64_t rate_of(const struct row *row, enum client_measure measure)

@@ -1,9 +1,9 @@
-#include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
-#include "console/model/text/group_rebalance.h"
+#include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/topic_usage.h"
 #include "console/model/snapshot/totals.h"
+#include "console/model/text/group_rebalance.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

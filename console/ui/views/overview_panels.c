@@ -2,8 +2,8 @@
  * the snapshot, and its id.number is the value that fills its meter. */
 
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/groups/group_diagnosis.h"
+#include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/totals.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"

@@ -4,8 +4,8 @@
 #include "console/ui/views/partition_detail.h"
 
 #include "console/model/health/group_causes.h"
-#include "console/model/snapshot/groups/client_groups.h"
 #include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/groups/client_groups.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/group_detail.h"

@@ -1,7 +1,7 @@
 #include "console/actions/engine/action_ops.h"
+#include "console/model/health/group_causes.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/health/group_causes.h"
 #include "console/model/snapshot/storage/tiering.h"
 #include "console/term/column.h"
 #include "console/ui/views/replicas.h"

@@ -2,8 +2,8 @@
 
 #include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/text/meter.h"
 #include "console/model/snapshot/storage/tiering.h"
+#include "console/model/text/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,11 +1,11 @@
 #include <fnmatch.h>
 
 #include "console/model/health/health.h"
-#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
-#include "console/model/snapshot/throughput.h"
+#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/storage/tiering.h"
+#include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/topic_usage.h"
 #include "console/model/text/summary_fields.h"
 #include "console/term/column.h"

@@ -3,9 +3,9 @@
 
 #include "console/actions/change_journal/change_list.h"
 #include "console/cluster/registry_api.h"
-#include "console/model/text/causes.h"
 #include "console/model/health/health.h"
 #include "console/model/snapshot/transactions.h"
+#include "console/model/text/causes.h"
 
 const char *view_required_acls(enum model_part_id part)
 {

@@ -16,8 +16,8 @@
 #include "console/app/commands.h"
 #include "console/app/output/print_view_once.h"
 #include "console/cluster/session.h"
-#include "console/model/text/causes.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/text/causes.h"
 #include "tests/console/simulation/environment.h"
 #include "tests/support/test_main.h"
 

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "broker/backup/backup_internal.h"
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/backup_internal.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/wire/record_iterator.h"

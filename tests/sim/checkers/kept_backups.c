@@ -1,9 +1,9 @@
 #include "tests/sim/checkers/kept_backups.h"
 
+#include "broker/backup/backup_internal.h"
 #include "broker/metadata/remote_data.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/backup_internal.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/stored_points.h"
 

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/metadata/stored_tables.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/mem.h"
-#include "broker/metadata/stored_tables.h"
 #include "tests/sim/checkers/capacity.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/faults/metadata_damage.h"

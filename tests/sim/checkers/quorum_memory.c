@@ -1,7 +1,7 @@
 #include "tests/sim/checkers/quorum_memory.h"
 
-#include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/state/peer_table.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 

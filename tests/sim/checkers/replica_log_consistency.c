@@ -10,8 +10,8 @@
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
-#include "tests/sim/checkers/restore_points.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/checkers/restore_points.h"
 
 static bool peek(const struct server *server, const char *dir, const struct tracked_log *tracked,
                  int64_t base, const uint8_t **data, size_t *size)

@@ -1,9 +1,9 @@
 #include "tests/sim/checkers/restore_points.h"
 
+#include "broker/backup/backup_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/backup_internal.h"
 #include "common/wire/messages/stored_values.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/stored_points.h"

@@ -1,8 +1,8 @@
 #include "tests/sim/checkers/store_recovery.h"
 
+#include "broker/backup/restore/restore_internal.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/backup/restore/restore_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/workloads/tiering.h"

@@ -3,13 +3,13 @@
  * borrow segments, until the faults have ended. No request is retried. */
 #include "tests/sim/workloads/operator_mistakes.h"
 
+#include "broker/backup/backup_internal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/reads.h"
-#include "broker/backup/backup_internal.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/elect_leaders.h"

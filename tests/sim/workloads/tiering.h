@@ -6,8 +6,8 @@
 #pragma once
 
 #include "common/wire/messages/create_topics.h"
-#include "tests/sim/checkers/restore_points.h"
 #include "tests/sim/checkers/remote_segments.h"
+#include "tests/sim/checkers/restore_points.h"
 #include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/checkers/tiered_retention.h"
 #include "tests/sim/faults/object_damage.h"

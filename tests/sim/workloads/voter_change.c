@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/state/voter_history.h"
 #include "broker/quorum/state/voter_set.h"
 #include "broker/server/server_internal.h"

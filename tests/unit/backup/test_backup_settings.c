@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "broker/config/broker_config.h"
 #include "broker/backup/format/backup_settings.h"
+#include "broker/config/broker_config.h"
 #include "common/wire/reflection.h"
 #include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"

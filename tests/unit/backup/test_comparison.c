@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "broker/log/format/format.h"
 #include "broker/backup/restore/comparison.h"
+#include "broker/log/format/format.h"
 #include "common/wire/messages/backup_description.h"
 #include "tests/support/test_main.h"
 

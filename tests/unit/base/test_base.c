@@ -13,12 +13,12 @@
 #include "common/base/buf.h"
 #include "common/base/crc32c.h"
 #include "common/base/err.h"
-#include "common/base/min_heap.h"
 #include "common/base/list.h"
-#include "tests/support/rng.h"
 #include "common/base/logger.h"
+#include "common/base/min_heap.h"
 #include "common/base/utf8.h"
 #include "common/base/uuid.h"
+#include "tests/support/rng.h"
 #include "tests/support/test_main.h"
 
 static void arena_push_keeps_elements_and_doubles_the_array(UNUSED void **state)

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/engine/kafka_command.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
@@ -17,6 +16,7 @@
 #include "common/wire/messages/unregister_broker.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/derive.h"

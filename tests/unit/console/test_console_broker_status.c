@@ -6,25 +6,25 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "common/base/buf.h"
 #include "broker/metrics/metric_table.h"
+#include "common/base/buf.h"
 #include "common/wire/messages/describe_log_dirs.h"
 #include "common/wire/messages/describe_statistics.h"
-#include "console/cluster/responses/responses.h"
-#include "console/model/snapshot/storage/damage.h"
-#include "console/model/snapshot/storage/dir_contents.h"
-#include "console/model/snapshot/fields.h"
 #include "common/wire/node_conditions.h"
 #include "console/cluster/responses/broker_statistics.h"
+#include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/model/derive.h"
 #include "console/model/health/broker_pauses.h"
 #include "console/model/health/broker_slowness.h"
+#include "console/model/recording/codec.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/draft.h"
-#include "console/model/text/causes.h"
+#include "console/model/snapshot/fields.h"
 #include "console/model/snapshot/healing.h"
-#include "console/model/recording/codec.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/snapshot/storage/dir_contents.h"
+#include "console/model/text/causes.h"
 #include "tests/support/test_main.h"
 
 enum { BROKERS = 3, START_MS = 1000000 };

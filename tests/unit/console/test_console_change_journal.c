@@ -12,18 +12,18 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
-#include "console/actions/kinds/kinds.h"
-#include "console/app/command_table.h"
-#include "console/actions/change_journal/change_list.h"
 #include "console/actions/change_journal/change_file.h"
 #include "console/actions/change_journal/change_journal.h"
-#include "tests/console/driver/simulated_clock.h"
+#include "console/actions/change_journal/change_list.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/app/command_table.h"
 #include "console/ui/commands.h"
+#include "tests/console/driver/simulated_clock.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
-#include "common/base/utf8.h"
 
 static struct cluster_state cluster;
 static struct action action;

@@ -10,12 +10,12 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/derive.h"
-#include "console/model/snapshot/storage/damage.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/text/causes.h"
-#include "console/model/text/gaps.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
+#include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/storage/damage.h"
+#include "console/model/text/causes.h"
+#include "console/model/text/gaps.h"
 #include "tests/support/test_main.h"
 
 enum { BROKERS = 3, MAX_RANGES = 10, NOW_MS = 1000, LEADER = 2 };

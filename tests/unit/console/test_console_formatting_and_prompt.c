@@ -8,13 +8,13 @@
 #include <cmocka.h>
 
 #include "console/app/output/csv_output.h"
+#include "console/app/output/json_output.h"
 #include "console/base/json_strings.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
+#include "console/model/text/meter.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/model/text/meter.h"
-#include "console/app/output/json_output.h"
 #include "console/ui/views/view.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "tests/support/rng.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/derive.h"
 #include "console/model/health/group_causes.h"
@@ -16,6 +15,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/text/causes.h"
+#include "tests/support/rng.h"
 #include "tests/support/test_main.h"
 
 enum { PARTITIONS = 6, MAX_MEMBERS = 6, START_MS = 1000000000, POLL_S = 2 };

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/groups/offsets_csv.h"
+#include "console/actions/kinds/json_file.h"
 #include "tests/support/test_main.h"
 
 enum { CSV = -1 };

@@ -5,10 +5,10 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "console/model/snapshot/broker_status.h"
 #include "console/app/output/json_output.h"
 #include "console/app/poll_priorities.h"
 #include "console/model/derive.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_diagnosis.h"
 #include "tests/support/test_main.h"

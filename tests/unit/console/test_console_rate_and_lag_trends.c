@@ -6,12 +6,12 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/base/time_series.h"
 #include "console/model/change_events.h"
 #include "console/model/derive.h"
 #include "console/model/health/group_judge.h"
 #include "console/model/health/health.h"
 #include "console/model/rate_and_lag_trends.h"
-#include "console/base/time_series.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/timeline.h"

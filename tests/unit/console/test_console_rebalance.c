@@ -7,13 +7,13 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "console/actions/engine/kafka_command.h"
 #include "console/actions/change_journal/change_journal.h"
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
-#include "console/actions/engine/broker_load.h"
 
 static struct cluster_state cluster;
 static struct action action;

@@ -12,15 +12,15 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
+#include "console/app/output/json_output.h"
 #include "console/model/derive.h"
 #include "console/model/health/health.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
+#include "console/model/recording/recording.h"
 #include "console/model/recording/redact.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/shared_topics.h"
-#include "console/model/recording/recording.h"
-#include "console/app/output/json_output.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/totals.h"
 #include "console/ui/views/view.h"

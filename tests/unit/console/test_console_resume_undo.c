@@ -7,11 +7,11 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/actions/change_journal/change_journal.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/bulk_delete.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/app/command_table.h"
-#include "console/actions/engine/undo.h"
-#include "console/actions/change_journal/change_journal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/ui/commands.h"

@@ -10,12 +10,12 @@
 #include "console/actions/change_journal/change_journal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
-#include "console/term/screen.h"
-#include "console/model/text/causes.h"
 #include "console/model/snapshot/links.h"
+#include "console/model/text/causes.h"
+#include "console/term/screen.h"
 #include "tests/support/test_main.h"
-#include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
+#include "tests/unit/console/screen_fixture.h"
 
 static void test_progress_names_the_topic(void **state)
 {

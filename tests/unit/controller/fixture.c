@@ -1,7 +1,7 @@
 #include "tests/unit/controller/fixture.h"
 
-#include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/metadata/broker_index_checker.h"
+#include "tests/unit/metadata/record_builders.h"
 
 enum { FIXTURE_BROKERS = 8, FIXTURE_NODE = 100 };
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "broker/log/log_internal.h"
-#include "tests/unit/log/reference_model.h"
 #include "tests/unit/log/fixture.h"
+#include "tests/unit/log/reference_model.h"
 
 enum { LOGS = 5, COMPACTED = 1, TIMEOUT_MS = 600000 };
 

@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
+#include "broker/log/log_internal.h"
 #include "broker/log/repair/derived_files.h"
 #include "broker/log/repair/small_files.h"
-#include "broker/log/log_internal.h"
 #include "common/base/crc32c.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/dir_save_restore.h"

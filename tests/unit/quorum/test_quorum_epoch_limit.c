@@ -1,8 +1,8 @@
 /* Tests how far and how fast peers can raise a node's epoch (broker/quorum/state/epoch_limit.c). */
 #include "tests/unit/quorum/fake_peers.h"
 
-#include "broker/quorum/state/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/state/peer_table.h"
 #include "common/wire/messages/begin_quorum_epoch.h"
 #include "common/wire/messages/end_quorum_epoch.h"
 #include "common/wire/messages/fetch.h"

@@ -17,13 +17,13 @@
 #include "common/wire/reflection.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/backup/backup_groups.h"
-#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/backup/restore_cluster.h"
 #include "console/actions/kinds/backup/restore_effects.h"
-#include "console/cluster/admin_client.h"
-#include "console/model/snapshot/storage/backup.h"
-#include "console/model/snapshot/freshness.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/base/time_format.h"
+#include "console/cluster/admin_client.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/storage/backup.h"
 
 struct backup_spec {
     struct catalog catalog;

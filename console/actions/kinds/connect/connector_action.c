@@ -11,10 +11,10 @@
 #include "console/actions/engine/action_rest.h"
 #include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
+#include "console/base/json_strings.h"
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
-#include "console/base/json_strings.h"
 
 enum {
     SETTLE_MS = 3000,

@@ -2,16 +2,16 @@
  * delete a connector begin with a row for its state, and undo each other. */
 #include "common/regex/java_regex.h"
 #include "console/actions/engine/action_rest.h"
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connect/connector_action.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/base/json_strings.h"
 #include "console/base/natural_order.h"
-#include "console/model/text/command.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
-#include "console/base/json_strings.h"
+#include "console/model/text/command.h"
 
 /* Errors give an argument's position, because its text may be a misplaced password. */
 static enum err parse_settings(struct action_spec *spec, int first, json_t *config,

@@ -4,14 +4,14 @@
  * JSON objects. They are compared with sorted keys, but the worker finds a partition by its text,
  * so requests and the change journal keep the key order in which the worker lists it. */
 #include "console/actions/engine/action_rest.h"
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connect/connector_action.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/cluster/connect_poller.h"
 #include "console/base/advice.h"
 #include "console/base/json_strings.h"
+#include "console/cluster/connect_poller.h"
 
 static const char *format_object(struct arena *arena, const json_t *object, size_t flags)
 {

@@ -5,8 +5,8 @@
 #include "common/wire/messages/leave_group.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/cluster/admin_client.h"
 #include "console/base/advice.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/snapshot/groups/client_groups.h"
 #include "console/model/snapshot/groups/group_type.h"
 

@@ -8,9 +8,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/groups/offsets_csv.h"
 #include "console/actions/kinds/groups/reset_offsets.h"
+#include "console/actions/kinds/kinds.h"
 
 /* The data of a plan: the resets whose rows it lists, in the same order. */
 struct group_resets {

@@ -11,17 +11,17 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_groups.h"
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/groups/committed_offsets.h"
-#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/groups/share_offsets.h"
-#include "console/cluster/admin_client.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/base/advice.h"
-#include "console/model/snapshot/groups/group_type.h"
 #include "console/base/time_format.h"
+#include "console/cluster/admin_client.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/topology.h"
 
 enum { COORDINATOR_RETRY_MS = 100 };

@@ -1,8 +1,8 @@
 /* Moves all replicas off a broker. */
 #include "common/wire/messages/list_deleted_topics.h"
-#include "console/actions/kinds/topics/held_topics.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/rebalance.h"
+#include "console/actions/kinds/topics/held_topics.h"
 
 static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)

@@ -1,8 +1,8 @@
 /* Moves replicas to a new broker until it has an even share. */
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/rebalance.h"
-#include "console/model/snapshot/storage/dir_contents.h"
 #include "console/model/snapshot/healing.h"
+#include "console/model/snapshot/storage/dir_contents.h"
 
 static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, struct err_text *text)

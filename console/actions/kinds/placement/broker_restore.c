@@ -1,7 +1,7 @@
 /* Moves leaderships back to a broker by undoing its evacuation. If the change journal has none, as
  * when another operator evacuated the broker, the broker gets an even share of leaders instead. */
-#include "console/actions/engine/intent.h"
 #include "console/actions/change_journal/change_journal.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/rebalance.h"
 

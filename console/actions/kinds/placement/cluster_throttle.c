@@ -6,9 +6,9 @@
 #include "console/actions/engine/replication_throttle.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/base/units.h"
 #include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/healing.h"
-#include "console/base/units.h"
 
 enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
 

@@ -16,8 +16,8 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/replica_logs.h"
-#include "console/cluster/stored_copies.h"
 #include "console/base/clock.h"
+#include "console/cluster/stored_copies.h"
 
 /* The metadata does not show that a leader waits for a replica or the object store. */
 static const char waiting_leader_hint[] =

@@ -6,8 +6,8 @@
 #include "console/actions/kinds/placement/partition_replay.h"
 
 #include "console/actions/engine/broker_load.h"
-#include "console/actions/engine/intent.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/undo.h"
 #include "console/model/snapshot/healing.h"

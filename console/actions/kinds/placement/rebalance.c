@@ -4,8 +4,8 @@
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/topics/held_topics.h"
 #include "console/model/prediction/leader_choice.h"
-#include "console/model/snapshot/healing.h"
 #include "console/model/prediction/planning.h"
+#include "console/model/snapshot/healing.h"
 
 /* The detail of a row that copies nothing, although its new assignment has other brokers. */
 static const char cancellation[] = "cancels its reassignment";

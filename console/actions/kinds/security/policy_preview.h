@@ -1,8 +1,8 @@
 /* Asks the controller which existing topics violate the rules that an action would set. */
 #pragma once
 
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 struct action_plan;
 struct action_query;

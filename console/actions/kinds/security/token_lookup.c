@@ -3,9 +3,9 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_delegation_token.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/cluster/responses/tokens.h"
 #include "console/base/time_format.h"
 #include "console/base/units.h"
+#include "console/cluster/responses/tokens.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {

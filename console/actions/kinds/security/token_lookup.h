@@ -3,8 +3,8 @@
 #pragma once
 
 #include "common/wire/wire.h"
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 struct action;
 struct action_plan;

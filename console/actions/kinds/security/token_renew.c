@@ -4,8 +4,8 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/security/token_lookup.h"
-#include "console/cluster/responses/tokens.h"
 #include "console/base/time_format.h"
+#include "console/cluster/responses/tokens.h"
 
 struct renewal {
     struct token_target target;

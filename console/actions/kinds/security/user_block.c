@@ -3,8 +3,8 @@
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/list_blocked_principals.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/text/security_syntax.h"
 

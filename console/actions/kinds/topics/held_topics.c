@@ -2,8 +2,8 @@
 
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
-#include "console/cluster/admin_client.h"
 #include "console/base/time_format.h"
+#include "console/cluster/admin_client.h"
 
 enum { STRANDED_NAMES_BYTES = 120 };
 

@@ -1,8 +1,8 @@
 /* Deletes a topic, and says whether the cluster holds its data. */
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/bulk_delete.h"
 #include "console/actions/kinds/kinds.h"

@@ -3,8 +3,8 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/actions/kinds/topics/held_topics.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/topics/held_topics.h"
 
 enum { PURGE_TIMEOUT_MS = 60000 };
 

@@ -5,11 +5,11 @@
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/change_entry.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/kinds/topics/held_topics.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/topics/held_topics.h"
 #include "console/model/text/topic_access.h"
 
 typedef struct list_deleted_topics_response_topic deleted_topic;

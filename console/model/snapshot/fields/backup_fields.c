@@ -2,9 +2,9 @@
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/messages/list_blocked_principals.h"
 #include "common/wire/messages/list_deleted_topics.h"
-#include "console/model/snapshot/storage/backup.h"
-#include "console/model/snapshot/fields/rows.h"
 #include "console/base/time_format.h"
+#include "console/model/snapshot/fields/rows.h"
+#include "console/model/snapshot/storage/backup.h"
 
 /* clang-format off */
 #define OWNER struct partition_backup_health

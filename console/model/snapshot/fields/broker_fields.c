@@ -1,8 +1,8 @@
 /* The fields of brokers and their log directories. See rows.h for the notation. */
 
+#include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/storage/damage.h"
 #include "console/model/snapshot/storage/dir_contents.h"
-#include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/storage/set_aside_report.h"
 
 static struct field_table impact_fields = OPAQUE(struct model_impact);

@@ -1,8 +1,8 @@
 /* The fields of topics, partitions and replicas. See rows.h for the notation. */
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/shared_topics.h"
-#include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/storage/tiering.h"
+#include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/topic_usage.h"
 #include "console/model/snapshot/totals.h"
 

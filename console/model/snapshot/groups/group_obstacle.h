@@ -4,8 +4,8 @@
  * the group's topics and the cluster's metadata. */
 #pragma once
 
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 /* If several apply, the first is reported. Recordings contain these values. */
 enum obstacle_kind {

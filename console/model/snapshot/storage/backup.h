@@ -2,8 +2,8 @@
  * restore would lack. Texts come from the cluster, and must be sanitized for display. */
 #pragma once
 
-#include "console/model/snapshot/storage/backup_health.h"
 #include "console/model/snapshot/field_value.h"
+#include "console/model/snapshot/storage/backup_health.h"
 
 #define BACKUP_UNSUPPORTED_TEXT "Apache Kafka cannot restore or undelete topics"
 

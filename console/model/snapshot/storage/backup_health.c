@@ -1,7 +1,7 @@
 #include "console/model/snapshot/storage/backup_health.h"
 
-#include "console/model/snapshot/storage/backup.h"
 #include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/storage/backup.h"
 
 const struct partition_backup_health *backup_health_at(const struct model_partition *p)
 {
