@@ -1,6 +1,7 @@
 /* The table of feature levels. tests/interop/compare_release compares its rows with Kafka's. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 
