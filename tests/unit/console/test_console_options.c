@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/secrets/read_file.h"
 #include "console/actions/engine/action.h"
 #include "console/app/command_table.h"
 #include "console/app/commands.h"
@@ -177,21 +178,13 @@ static void test_every_row_is_well_formed(void **state)
     }
 }
 
-static char *read_source(const char *path)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *file = fopen(TEXT_FORMAT("%s/%s", SOURCE_DIR, path), "r");
-    assert_non_null(file);
-    assert_true(getdelim(&text, &size, '\0', file) > 0);
-    fclose(file);
-    return text;
-}
-
 static void test_each_verb_is_defined_once(UNUSED void **state)
 {
-    char *guide = read_source("console/ARCHITECTURE.md");
-    char *verbs = strstr(guide, "| Verbs | Meanings |");
+    LOCAL_BYTES(guide);
+    assert_int_equal(file_read_into(NULL, SOURCE_DIR "/console/ARCHITECTURE.md", &guide, NULL),
+                     ERR_NONE);
+    bytes_append(&guide, "", 1);
+    char *verbs = strstr((char *)guide.data, "| Verbs | Meanings |");
     char *end = verbs != NULL ? strstr(verbs, "\n\n") : NULL;
     ASSERT(end != NULL);
     *end = '\0';
@@ -210,7 +203,6 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
             fail_msg("ARCHITECTURE.md must define the verb of %s once", c->name);
         }
     }
-    free(guide);
 }
 
 static void test_a_partition_is_one_argument(UNUSED void **state)
