@@ -136,7 +136,7 @@ def test_an_open_console_with_a_wrong_clock_and_a_redacted_recording(tmp_path):
         assert 'isr_shrank' in {e['kind'] for e in events(cluster, '--topic secret%02d' % i)}
     terminal.quit()
     recorded = events(cluster, '--replay last')
-    assert not re.search('secret|clicks|User:|127.0', json.dumps(recorded))
+    assert not re.search(r'secret|clicks|User:|127\.0', json.dumps(recorded))
     [fenced] = [e for e in recorded if 'fenced' in re.split('[ _]', e['description'])]
     assert began_ms - 1000 < fenced['at_ms'] < time.time() * 1000 and 'crashed' in fenced['incident']
     assert max(e['at_ms'] for e in recorded) < time.time() * 1000
