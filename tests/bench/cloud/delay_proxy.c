@@ -139,7 +139,7 @@ static bool run_turn(struct proxy *proxy)
         [WATCH_COMMANDS] = {.fd = STDIN_FILENO, .events = POLLIN},
         [WATCH_LISTENER] = {.fd = proxy->listener, .events = POLLIN}};
     size_t count = WATCH_ENDPOINTS;
-    double wake_s = INFINITY;
+    double wake_s = HUGE_VAL;
     LIST_FOREACH_ENTRY(endpoint, &proxy->endpoints, struct endpoint, node) {
         if (count == WATCH_ENDPOINTS + ENDPOINTS_MAX) {
             errx(1, "more than %d connections are open", ENDPOINTS_MAX / 2);

@@ -1583,8 +1583,9 @@ static void test_damage_does_not_shorten_retention(void **state UNUSED)
 {
     for (int variant = 0; variant < 2 * RESTARTS; variant++) {
         struct log_fixture *fx = open_with_hidden_timestamps(variant % 2);
-        stop(fx, variant / 2);
-        start(fx, variant / 2);
+        enum restart restart = (enum restart)(variant / 2);
+        stop(fx, restart);
+        start(fx, restart);
         assert_false(has_expired(fx, 2 * RETENTION_MS));
         assert_int_equal(repair_with(fx, 1, 2), ERR_NONE);
         assert_false(has_expired(fx, 0));

@@ -79,7 +79,6 @@ struct situation {
 
 struct world {
     struct remote_metadata metadata;
-    struct stored_log stored;
     struct remote_segment segments[REMOTE_MAX];
     const struct remote_segment *pointers[REMOTE_MAX];
     struct epoch_entry segment_epochs[REMOTE_MAX];
@@ -92,6 +91,7 @@ struct world {
     struct log_damage damage;
     struct arena arena;
     struct tier_view view;
+    struct stored_log stored; /* It ends with a flexible array. */
 };
 
 static struct world world;
