@@ -7,8 +7,9 @@
 #define BARNABAS_FEATURE "barnabas.version"
 enum {
     BARNABAS_LEVEL_0_12 = 3,
+    BARNABAS_LEVEL_0_13 = 4,
     BARNABAS_LEVEL_OLDEST = BARNABAS_LEVEL_0_12, /* that of RELEASE_OLDEST */
-    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_12
+    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_0_13
 };
 
 #define RELEASE_UPGRADE_REMEDY "upgrade it to " RELEASE_OLDEST " first, by one release at a time"
