@@ -268,6 +268,8 @@ enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
 /* Opens the file as env_fs_open() does and closes it again, to test for it or to create it. */
 enum err env_fs_touch(struct env_fs *fs, const char *path, int flags, struct err_text *text);
+/* Returns the present value of the clock of env_now_ms(), which a job must not call. */
+int64_t env_fs_now_ms(struct env_fs *fs);
 /* Returns a number that is equal for the paths of one file system, or 0 if it is unknown. */
 uint64_t env_fs_volume_id(struct env_fs *fs, const char *path);
 
@@ -532,7 +534,8 @@ struct env_fs_ops {
     enum err (*space)(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
     uint64_t (*volume_id)(struct env_fs *fs, const char *path); /* NULL with one file system. */
-    const struct env_http_ops *http; /* See http.h. NULL if HTTP is not available. */
+    int64_t (*now_ms)(struct env_fs *fs); /* Needed only for an object store with a deadline. */
+    const struct env_http_ops *http;      /* See http.h. NULL if HTTP is not available. */
 };
 
 struct env_fs {

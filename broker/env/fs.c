@@ -173,6 +173,11 @@ enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
     return fs->ops->space(fs, path, free_bytes, total_bytes, text);
 }
 
+int64_t env_fs_now_ms(struct env_fs *fs)
+{
+    return fs->ops->now_ms(fs);
+}
+
 uint64_t env_fs_volume_id(struct env_fs *fs, const char *path)
 {
     return fs->ops->volume_id != NULL ? fs->ops->volume_id(fs, path) : 0;

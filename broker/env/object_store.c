@@ -14,6 +14,12 @@ void object_store_cancel(struct object_store *store)
     store->cancelled = true;
 }
 
+void object_store_set_deadline(struct object_store *store, int64_t deadline_ms)
+{
+    store->deadline_ms = deadline_ms;
+    store->has_deadline = true;
+}
+
 void object_store_close(struct object_store *store)
 {
     if (store != NULL) {
@@ -103,6 +109,20 @@ static enum err begin_call(const struct object_call *call, const char **key,
     return object_call_is_cancelled(call) ? ERR_CANCELLED : choose_key(call, key, short_key, text);
 }
 
+/* Like begin_call(), for a call that changes the store. */
+static enum err begin_change(const struct object_call *call, const char **key,
+                             struct short_key *short_key, struct err_text *text)
+{
+    RETURN_IF_ERROR(begin_call(call, key, short_key, text));
+    if (call->store->has_deadline && !call->ignores_deadline &&
+        env_fs_now_ms(call->fs) >= call->store->deadline_ms) {
+        return ERR_FAIL(text, ERR_BUSY,
+                        "this broker's permission to change the store has ended; see `barnabas "
+                        "cluster check`");
+    }
+    return ERR_NONE;
+}
+
 /* A key with a long topic name is shortened in the middle, so that the remedy is not cut off. Its
  * end has the topic id, the partition and the segment. */
 static enum err end_call(const struct object_call *call, enum err e, const char *operation,
@@ -133,7 +153,7 @@ enum err object_store_put(const struct object_call *call, const char *key,
 {
     ASSERT(source->size >= 0);
     struct short_key short_key;
-    enum err e = begin_call(call, &key, &short_key, text);
+    enum err e = begin_change(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->put(call, key, source, text);
     }
@@ -195,7 +215,7 @@ enum err object_store_stat(const struct object_call *call, const char *key,
 enum err object_store_delete(const struct object_call *call, const char *key, struct err_text *text)
 {
     struct short_key short_key;
-    enum err e = begin_call(call, &key, &short_key, text);
+    enum err e = begin_change(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->remove(call, key, text);
     }
@@ -206,7 +226,7 @@ enum err object_store_abort_uploads(const struct object_call *call, const char *
                                     struct err_text *text)
 {
     struct short_key short_key;
-    enum err e = begin_call(call, &key, &short_key, text);
+    enum err e = begin_change(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->abort_uploads(call, key, text);
     }
@@ -334,7 +354,9 @@ static enum err check_calls(const struct object_call *call, const char *key, str
 
 enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
 {
-    enum err e = check_calls(call, key, text);
+    struct object_call check = *call;
+    check.ignores_deadline = true;
+    enum err e = check_calls(&check, key, text);
     /* Deletions must go on in a full store. */
     call->store->accepts_credentials = e == ERR_NONE || e == ERR_NO_SPACE;
     return e;

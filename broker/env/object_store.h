@@ -18,6 +18,7 @@
  *   ERR_TOO_LARGE    The store does not accept the key.
  *   ERR_CORRUPT      A checksum, size or range differs from the expected one.
  *   ERR_CANCELLED    The call or the store was cancelled.
+ *   ERR_BUSY         Among other causes: the deadline for changes has passed.
  *   any other        The store is unreachable, slow, full or failing, or the credentials are
  *                    missing or rejected. Try again later.
  *
@@ -89,6 +90,8 @@ struct object_store {
     _Atomic bool cancelled;
     _Atomic bool has_listed;
     _Atomic bool accepts_credentials; /* According to the last object_store_check(). */
+    _Atomic bool has_deadline;        /* See object_store_set_deadline(). */
+    _Atomic int64_t deadline_ms;
 };
 
 /* Creates a store without any I/O, and copies what it needs from `config`. Event loop only. */
@@ -96,6 +99,10 @@ struct object_store *object_store_open(struct env *env, const struct object_stor
 /* Makes all running and later calls fail with ERR_CANCELLED within about 100 ms, on any thread.
  * Only a file operation that hangs in the kernel, as on a hard NFS mount, cannot be interrupted. */
 void object_store_cancel(struct object_store *store);
+/* Refuses every put, deletion and abort that begins at or after the monotonic time `deadline_ms`.
+ * A job may wait in a queue or be paused for any time after the event loop has started it, so each
+ * request compares the time again. A new store has no deadline. */
+void object_store_set_deadline(struct object_store *store, int64_t deadline_ms);
 /* Frees the store, which no job may be using. NULL is allowed. */
 void object_store_close(struct object_store *store);
 
@@ -103,6 +110,7 @@ struct object_call {
     struct object_store *store;
     struct env_fs *fs;             /* The argument of the calling job's `run`. */
     const _Atomic bool *cancelled; /* Optional. Another thread may set it to cancel this call. */
+    bool ignores_deadline;         /* For the objects that decide which cluster may write. */
 };
 
 bool object_call_is_cancelled(const struct object_call *call);
@@ -160,7 +168,8 @@ enum err object_store_delete(const struct object_call *call, const char *key,
 enum err object_store_abort_uploads(const struct object_call *call, const char *key,
                                     struct err_text *text);
 /* Checks that the bucket or directory exists, and that every call above is allowed, by writing,
- * reading and deleting the small object `key`. Each node needs a key of its own. */
+ * reading and deleting the small object `key`. Each node needs a key of its own. The
+ * store's deadline does not apply. */
 enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text);
 
 struct object_entry {

@@ -597,6 +597,11 @@ static uint64_t fs_volume_id(UNUSED struct env_fs *fs, const char *path)
     return stat(path, &st) == 0 ? st.st_dev : 0;
 }
 
+static int64_t fs_now_ms(UNUSED struct env_fs *fs)
+{
+    return os_monotonic_us() / 1000;
+}
+
 const struct env_fs_ops os_fs_ops = {
     .running_job = os_running_job,
     .open = fs_open,
@@ -623,5 +628,6 @@ const struct env_fs_ops os_fs_ops = {
     .lock = fs_lock,
     .space = fs_space,
     .volume_id = fs_volume_id,
+    .now_ms = fs_now_ms,
     .http = &os_http_ops,
 };

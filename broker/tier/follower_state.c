@@ -93,7 +93,7 @@ enum err follower_state_read(const struct remote_call *call, const struct remote
 static void download_run(void *task, struct env_fs *fs)
 {
     struct state_download *d = task;
-    struct remote_call call = {{d->tier->store, fs, &d->cancelled}, &d->tier->storage};
+    struct remote_call call = {{d->tier->store, fs, .cancelled = &d->cancelled}, &d->tier->storage};
     d->error =
         follower_state_read(&call, &d->location, d->segment->size_bytes, &d->state, &d->text);
 }

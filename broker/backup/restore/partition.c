@@ -80,7 +80,8 @@ static void run_restore_task(void *ctx, struct env_fs *fs)
 {
     struct restore_task *task = ctx;
     struct partition_restore *r = task->restore;
-    struct remote_call call = {{r->tier->store, fs, &r->is_stopped}, &r->tier->storage};
+    struct remote_call call = {{r->tier->store, fs, .cancelled = &r->is_stopped},
+                               &r->tier->storage};
     r->attempt.error = task->job(r, &call);
 }
 

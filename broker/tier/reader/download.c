@@ -68,7 +68,8 @@ void download_submit(struct download *download, int64_t expected_bytes)
 struct remote_call download_call(const struct download *download, struct env_fs *fs)
 {
     const struct remote_reader_config *config = &download->segment->reader->config;
-    return (struct remote_call){{config->store, fs, &download->cancelled}, config->storage};
+    return (struct remote_call){{config->store, fs, .cancelled = &download->cancelled},
+                                config->storage};
 }
 
 void download_end(struct download *download)

@@ -587,6 +587,11 @@ static uint64_t fs_volume_id(struct env_fs *fs, const char *path)
     return subvolume != NULL && strcmp(path, subvolume) == 0;
 }
 
+static int64_t fs_now_ms(struct env_fs *fs)
+{
+    return sim_node_now_ms(CONTAINER_OF(fs, struct sim_task, fs)->node);
+}
+
 const struct env_fs_ops sim_fs_ops = {
     .running_job = running_job,
     .open = fs_open,
@@ -611,4 +616,5 @@ const struct env_fs_ops sim_fs_ops = {
     .lock = fs_lock,
     .space = fs_space,
     .volume_id = fs_volume_id,
+    .now_ms = fs_now_ms,
 };

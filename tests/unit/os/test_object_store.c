@@ -216,7 +216,7 @@ static void the_check_passes(void **state)
 static void a_missing_directory_is_not_a_missing_object(void **state)
 {
     (void)state;
-    struct object_call unmounted = {directory_store_open("/nonexistent/nfs"), call.fs, NULL};
+    struct object_call unmounted = {directory_store_open("/nonexistent/nfs"), .fs = call.fs};
     struct object_stat stat;
     assert_int_equal(object_store_stat(&unmounted, object_key, &stat, &text), ERR_INVALID);
     assert_int_equal(object_store_delete(&unmounted, object_key, &text), ERR_INVALID);
@@ -319,7 +319,7 @@ TEST_MAIN()
     struct os *os = os_open(NULL, &text);
     char **settings =
         argc == 1 ? (char *[]){setting, NULL} : argv + (only_lists ? 3 : 1 + only_checks);
-    call = (struct object_call){open_store(os, settings), os_fs(os), &cancelled};
+    call = (struct object_call){open_store(os, settings), os_fs(os), .cancelled = &cancelled};
     int failures = 0;
     if (only_lists) {
         print_listing(argv[2]);
