@@ -152,7 +152,8 @@ int64_t api_exposure_ms(const struct api_context *api, const struct replica *lea
 /* Calls backup_target_prepare_deletion() with a checked offset. False without a backup. */
 bool api_upload_before_deletion(const struct replica *leader, int64_t *offset);
 void api_describe_backup(struct request *request);
-void api_restore_or_claim(struct request *request);
+void api_restore_topic(struct request *request);
+void api_claim_prefix(struct request *request);
 void api_describe_restores(struct request *request);
 void api_skip_damage(struct request *request);
 void api_block_principal(struct request *request);

@@ -9,9 +9,57 @@
 
 enum { BACKUP_REVIEW_MS = 1000 };
 
+/* A job that began under the former prefix must not go on with the permission for the new one. */
+static bool are_jobs_finished(const struct tier *tier)
+{
+    const struct backup *backup = tier->backup;
+    return fork_may_begin(tier) && backup->descriptions.running_count == 0 &&
+           backup->checks.running_count == 0 && !backup->ownership.is_running &&
+           !backup->lease.is_running && !cluster_description_is_running(tier);
+}
+
+/* Forgets everything that was read under the former prefix. Each leader starts as a new one does.
+ */
+static void apply_fork(struct tier *tier)
+{
+    LOCAL_ARENA(arena);
+    struct ownership *ownership = &tier->backup->ownership;
+    struct stored_lease row;
+    if (!store_lease_read(tier->config.image, &arena, &row) &&
+        stored_table_has(tier->config.image, STORED_STORE_LEASE, STORE_LEASE_KEY)) {
+        return;
+    }
+    fork_begin(tier, row.fork_folder);
+    env_info(tier->env,
+             "tiered storage: the cluster was forked, and writes under the key prefix %s",
+             tier->own_prefix);
+    cluster_description_free(tier);
+    divergence_end_doubt(&ownership->watch.doubt);
+    tier_reset_backoff(&ownership->backoff);
+    mem_free(ownership->foreign_owner);
+    *ownership = (struct ownership){0};
+    for (struct tiered_partition *each = tier->by_key; each != NULL; each = each->hh.next) {
+        if (each->backup != NULL && each->backup->description != NULL) {
+            each->backup->description->is_retired = true;
+        }
+        tiered_partition_wake(each);
+    }
+    lease_review(tier);
+    ownership_review(tier);
+}
+
+static void review_lease(struct tier *tier)
+{
+    lease_review(tier);
+    if (tier->backup->lease.is_fork_pending && are_jobs_finished(tier)) {
+        apply_fork(tier);
+    }
+}
+
 static void review_backup(struct env_timer *timer)
 {
     struct tier *tier = CONTAINER_OF(timer, struct backup, timer)->tier;
+    review_lease(tier);
     divergence_review(tier);
     ownership_review(tier);
     cluster_description_review(tier);
@@ -46,6 +94,7 @@ static void apply(struct tier *tier, bool has_swept)
         set_backup_id(tier);
     }
     note_releases(tier);
+    review_lease(tier);
     divergence_review(tier);
     if (has_swept) {
         review_backup(&tier->backup->timer);
@@ -68,6 +117,7 @@ static void free_state(struct tier *tier)
 {
     cluster_description_free(tier);
     tier_reset_backoff(&tier->backup->ownership.backoff);
+    tier_reset_backoff(&tier->backup->lease.backoff);
     mem_free(tier->backup->ownership.foreign_owner);
     mem_free(tier->backup->recent_batches.items);
     MEM_FREE_AND_NULL(tier->backup);
@@ -154,6 +204,9 @@ static void add_status(const struct tier *tier, struct tier_status *status)
         status->store = tier_failure_of(&tier->backup->ownership.backoff);
     }
     if (status->store.message == NULL) {
+        status->store = lease_failure(tier);
+    }
+    if (status->store.message == NULL) {
         status->store = divergence_failure(tier);
     }
 }
@@ -181,7 +234,7 @@ static const struct tier_hooks hooks = {.apply = apply,
                                         .review_replica = review_replica,
                                         .review_leader = review_leader,
                                         .review_detached = review_detached,
-                                        .may_write = ownership_permits,
+                                        .may_write = permission_is_valid,
                                         .facts = gather_facts,
                                         .retention_limit = backup_target_retention_limit,
                                         .uploading = description_read_upload,
@@ -200,6 +253,8 @@ struct tier *backup_new_tier(struct env *env, const struct tier_config *tier_con
         list_init(&tier->backup->descriptions.waiting);
         list_init(&tier->backup->checks.waiting);
         list_init(&tier->backup->group_requests);
+        tier->backup->lease.waiting_since_ms = env_now_ms(env);
+        permission_update(tier);
     }
     return tier;
 }

@@ -7,6 +7,7 @@
 
 struct arena;
 struct broker_heartbeat_request;
+struct broker_heartbeat_response;
 struct replica;
 struct replica_manager;
 
@@ -16,6 +17,7 @@ struct backup_config {
     /* See quorum_epoch_checksum() and quorum_contradicts(). */
     int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
     bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);
+    void (*send_heartbeat)(void *ctx); /* As soon as possible, if the broker is registered. */
     void *ctx;
 };
 
@@ -30,6 +32,13 @@ void divergence_note_batches(struct tier *tier, const uint8_t *batches, size_t s
 void cluster_description_fill_heartbeat(const struct tier *tier,
                                         struct broker_heartbeat_request *request,
                                         struct arena *arena);
+
+/* These carry the lease of broker/metadata/store_lease.h. `tier` may be NULL. The second takes
+ * every response, also one with an error, and the monotonic time at which its request was sent. */
+void lease_fill_heartbeat(struct tier *tier, struct broker_heartbeat_request *request,
+                          struct arena *arena);
+void lease_on_heartbeat(struct tier *tier, const struct broker_heartbeat_request *request,
+                        const struct broker_heartbeat_response *response, int64_t sent_ms);
 
 /* Returns true if the deletion of a topic waits for the leaders to finish its backup. */
 bool final_upload_report_is_due(const struct image *image);

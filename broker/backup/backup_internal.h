@@ -6,6 +6,7 @@
 #include "broker/backup/format/backup_objects.h"
 #include "broker/metadata/remote_data.h"
 #include "broker/metadata/restores.h"
+#include "broker/metadata/store_lease.h"
 #include "broker/tier/extension.h"
 #include "common/wire/messages/backup_description.h"
 
@@ -53,6 +54,41 @@ struct ownership {
     struct backoff backoff;
     struct logger_limit warning;
     struct writer_watch watch;
+};
+
+/* An operator's claim or fork, on its way to the controller. The caller sets the first two fields,
+ * and keeps the struct until `done` runs or it cancels the command. */
+struct lease_command {
+    enum store_lease_command kind;
+    /* `detail` is the new fork folder, or else the error's message. It is valid during the call. */
+    void (*done)(struct lease_command *command, enum kafka_error error, struct wire_str detail);
+    struct uuid id;
+};
+
+/* The result of a read of both copies of the lease. */
+struct lease_reading {
+    int32_t controller_epoch; /* These two identify the controller's request. */
+    int64_t asked_ms;
+    int8_t copy_count;
+    int64_t sequence;
+    struct uuid token;
+};
+
+/* A broker's part in the cluster's lease (lease.c). Times are monotonic. */
+struct lease {
+    /* These two follow the image. */
+    enum store_lease_status status;
+    bool is_fork_pending;       /* The row has another fork folder than the tier. */
+    int64_t permitted_until_ms; /* INT64_MAX while the cluster is too old for a lease. */
+    bool is_holder;             /* See this field in a heartbeat. */
+    int64_t waiting_since_ms;   /* The last valid permission, start, pause, loss or claim. */
+    struct lease_clocks clocks;
+    bool is_running;
+    enum store_lease_outcome outcome; /* To be reported. */
+    struct lease_reading reading;
+    struct backoff backoff;
+    int64_t failed_sequence; /* The row's at the last failure. */
+    struct lease_command *command;
 };
 
 enum { ARRIVALS_MAX = 16 };
@@ -167,6 +203,8 @@ struct backup {
     struct backoff cluster_backoff;
     struct list group_requests;
     struct ownership ownership;
+    struct lease lease;
+    bool has_claim; /* A ClaimPrefix request is in progress. */
     struct env_timer timer;
     struct {
         int32_t requests, comparisons, attempts, downloads;
@@ -236,13 +274,28 @@ int64_t backup_target_retention_limit(const struct tiered_partition *partition,
 /* cluster_description.c */
 /* Starts writing the cluster's description, if that is due and up to this broker. */
 void cluster_description_review(struct tier *tier);
+bool cluster_description_is_running(const struct tier *tier);
 void cluster_description_free(struct tier *tier);
 
 /* ownership.c */
 /* Starts reading the owner object, if that is due. */
 void ownership_review(struct tier *tier);
+
+/* permission.c */
 /* Returns true if this broker may write and delete objects. */
-bool ownership_permits(const struct tier *tier);
+bool permission_is_valid(const struct tier *tier);
+/* Sets the store's deadline. Call it after each change of the lease, the owner or the watch. */
+void permission_update(struct tier *tier);
+
+/* lease.c */
+/* Follows the image's row, and notices a pause of the process. */
+void lease_review(struct tier *tier);
+/* Returns why the lease keeps this broker from writing, unless that is an ordinary short wait. */
+struct tier_failure lease_failure(const struct tier *tier);
+/* No other command may be in progress. */
+void lease_send_command(struct tier *tier, struct lease_command *command);
+/* Ensures that `done` never runs. The command may still take effect. */
+void lease_cancel_command(struct tier *tier, const struct lease_command *command);
 
 /* divergence.c */
 enum stamp_verdict {
@@ -319,8 +372,8 @@ static inline int64_t ownership_permit_ms(const struct tier *tier)
 static inline struct backup_location description_locate(const struct tier *tier,
                                                         struct tiered_key key)
 {
-    return (struct backup_location){tier->storage.key_prefix, tier->backup->cluster_id,
-                                    key.topic_id, key.partition};
+    return (struct backup_location){tier->own_prefix, tier->backup->cluster_id, key.topic_id,
+                                    key.partition};
 }
 
 static inline struct backup_cursor backup_new_cursor(const struct tier *tier)

@@ -250,7 +250,7 @@ void backup_scrubber_dispatch(struct tier *tier)
     struct job_slots *slots = &tier->backup->checks;
     int32_t limit = (tier->verifications.limit + 1) / 2; /* They share the threads. */
     while (slots->running_count < limit && !list_empty(&slots->waiting) &&
-           ownership_permits(tier)) {
+           permission_is_valid(tier)) {
         struct description_state *description =
             CONTAINER_OF(list_pop(&slots->waiting), struct description_state, check.node);
         if (is_at_rest(description)) { /* Otherwise the review after the write queues it again. */

@@ -23,7 +23,8 @@ struct catalog_query {
 static void run_query(void *task, struct env_fs *fs)
 {
     struct catalog_query *query = task;
-    struct remote_call call = {{query->tier->store, fs, &query->cancelled}, &query->tier->storage};
+    struct remote_call call = {{query->tier->store, fs, .cancelled = &query->cancelled},
+                               &query->tier->storage};
     query->response = arena_alloc(&query->arena, sizeof *query->response);
     backup_describe(&call, &query->settings, query->now_ms, &query->request, query->response,
                     &query->arena);
@@ -66,6 +67,9 @@ struct catalog_query *catalog_start(struct tier *tier,
     query->ctx = ctx;
     wire_value_copy(wire_value_of(&wire_describe_backup_request, 0, &query->request),
                     wire_value_view(&wire_describe_backup_request, 0, request), &query->arena);
+    if (query->request.key_prefix.size < 0) {
+        query->request.key_prefix = wire_str(tier->own_prefix);
+    }
     tier_submit(tier, ENV_WORKER_REMOTE_READ, &query->task);
     return query;
 }

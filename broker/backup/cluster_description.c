@@ -102,6 +102,11 @@ void cluster_description_free(struct tier *tier)
     tier_reset_backoff(&tier->backup->cluster_backoff);
 }
 
+bool cluster_description_is_running(const struct tier *tier)
+{
+    return tier->backup->cluster != NULL && tier->backup->cluster->is_running;
+}
+
 static void add_config(struct cluster_task *task, struct backup_cluster_topic *topic,
                        const char *name, const char *value)
 {
@@ -565,8 +570,10 @@ static int64_t longest_history_ms(const struct tier *tier)
  */
 static bool may_begin_round(const struct cluster_description *cluster)
 {
-    return ownership_permits(cluster->tier) ||
-           (!cluster->is_written && cluster->tier->backup->ownership.watch.state == WATCH_QUIET);
+    const struct backup *backup = cluster->tier->backup;
+    return permission_is_valid(cluster->tier) ||
+           (!cluster->is_written && backup->ownership.watch.state == WATCH_QUIET &&
+            !backup->lease.is_fork_pending);
 }
 
 /* Returns NULL, and ends the round, if this broker may not go on. */
@@ -588,7 +595,7 @@ static void submit_write(struct cluster_description *cluster, struct predecessor
 {
     static const struct env_task_ops ops = {cluster_run, cluster_finished, cluster_release};
     struct tier *tier = cluster->tier;
-    struct cluster_task *task = new_task(cluster, &ops, ownership_permits(tier));
+    struct cluster_task *task = new_task(cluster, &ops, permission_is_valid(tier));
     if (task == NULL) {
         return;
     }

@@ -499,7 +499,8 @@ static void begin_history(struct description_task *task)
     FOR_EACH(segment, partition->remote->segments, partition->remote->segment_count) {
         if ((*segment)->state != REMOTE_COPY_STARTED &&
             (*segment)->upload_epoch != content->first_epoch &&
-            !borrowing_is_borrowed(partition->remote, *segment)) {
+            !borrowing_is_borrowed(partition->remote, *segment) &&
+            !fork_has_inherited(partition->tier, *segment)) {
             content->unread_records =
                 MAX(content->unread_records, classify_unread(partition, *segment));
             known.archived_segments.items[known.archived_segments.count++] =
@@ -729,16 +730,34 @@ static void description_release(void *ctx)
     arena_free(&task->arena);
 }
 
-static void describe_segment(const struct remote_segment *segment, int64_t valid_end,
-                             struct backup_partition_segment *out, struct arena *arena)
+/* A restore looks for a segment under the prefix of its description, unless that has its key. */
+static struct wire_bytes describe_key(const struct tiered_partition *partition,
+                                      const struct remote_segment *segment, struct arena *arena)
 {
+    const struct tier *tier = partition->tier;
+    struct remote_location location = tier_locate(partition->remote, segment);
     struct wire_bytes custom = segment->custom_metadata;
+    char key[OBJECT_KEY_MAX_BYTES + 1];
+    if (fork_has_inherited(tier, segment) &&
+        remote_objects_key(&tier->storage, &location, REMOTE_OBJECT_LOG, key, NULL) == ERR_NONE) {
+        struct slice borrowed = remote_objects_borrow(tier->storage.key_prefix, &location, arena);
+        return (struct wire_bytes){borrowed.data, (int32_t)borrowed.size};
+    }
     custom.data = custom.size > 0 ? arena_dup(arena, custom.data, (size_t)custom.size) : NULL;
+    return custom;
+}
+
+static void describe_segment(const struct tiered_partition *partition,
+                             const struct chain_link *link, struct backup_partition_segment *out,
+                             struct arena *arena)
+{
+    const struct remote_segment *segment = chain_segment(partition->remote, link);
+    struct wire_bytes custom = describe_key(partition, segment, arena);
     ASSERT(segment->state == REMOTE_COPY_FINISHED && segment->epoch_count > 0);
     *out = (struct backup_partition_segment){.id = segment->id,
                                              .start_offset = segment->start_offset,
                                              .end_offset = segment->end_offset,
-                                             .valid_end = valid_end,
+                                             .valid_end = link->valid_end,
                                              .max_timestamp_ms = segment->max_timestamp_ms,
                                              .size_bytes = segment->size_bytes,
                                              .txn_index_is_empty = segment->txn_index_is_empty,
@@ -801,8 +820,7 @@ static void describe_partition(struct description_task *task)
     }
     ITEMS_RESERVE(arena, out->segments, task->chain.count);
     FOR_EACH_ITEM(link, task->chain) {
-        describe_segment(chain_segment(partition->remote, link), link->valid_end,
-                         &out->segments.items[out->segments.count++], arena);
+        describe_segment(partition, link, &out->segments.items[out->segments.count++], arena);
     }
 }
 
@@ -850,7 +868,7 @@ void description_dispatch(struct tier *tier)
     struct job_slots *slots = &tier->backup->descriptions;
     int32_t limit = tier->check.backoff.message != NULL ? 1 : tier->verifications.limit;
     while (slots->running_count < limit && !list_empty(&slots->waiting) &&
-           ownership_permits(tier)) {
+           permission_is_valid(tier)) {
         start_step(CONTAINER_OF(list_pop(&slots->waiting), struct description_state, node));
     }
 }

@@ -131,7 +131,6 @@ static void enter(struct tier *tier, enum watch_state state)
     }
     if (state == WATCH_CLEAR) {
         divergence_end_doubt(&watch->doubt);
-        env_post(tier->env, &tier->review_post);
     }
     if (state == WATCH_CLEAR && watch->state >= WATCH_QUIET) {
         env_warn(tier->env, "tiered storage: no copy of this cluster writes to the object store; "
@@ -144,6 +143,7 @@ static void enter(struct tier *tier, enum watch_state state)
     }
     watch->state = state;
     watch->entered_ms = env_now_ms(tier->env);
+    permission_update(tier);
     if (state >= WATCH_QUIET) {
         env_error(tier->env, "tiered storage: %s", divergence_failure(tier).message);
     }

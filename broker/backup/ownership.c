@@ -1,4 +1,4 @@
-/* Decides whether this cluster may write and delete objects under its key prefix.
+/* Finds out whether another cluster has claimed this cluster's key prefix.
  *
  * Happy path: each broker reads the owner object before its first write, and then every
  * remote.backup.interval.ms. Only an operator's claim writes an owner object. Clusters can share a
@@ -26,20 +26,12 @@ struct ownership_task {
     struct err_text text;
 };
 
-bool ownership_permits(const struct tier *tier)
-{
-    ASSERT(tier->backup->ownership.foreign_owner == NULL ||
-           tier->backup->ownership.permitted_until_ms == 0);
-    return env_now_ms(tier->env) < tier->backup->ownership.permitted_until_ms &&
-           tier->backup->ownership.watch.state <= WATCH_CLEAR;
-}
-
 static void ownership_run(void *ctx, struct env_fs *fs)
 {
     struct ownership_task *task = ctx;
     struct remote_call call = backup_call(task->tier, fs);
-    task->error = backup_read_owner(&call, task->tier->storage.key_prefix, &task->owner,
-                                    &task->arena, &task->text);
+    task->error =
+        backup_read_owner(&call, task->tier->own_prefix, &task->owner, &task->arena, &task->text);
     task->reads_description &= task->error == ERR_ACCESS || task->error == ERR_NONE ||
                                backup_classify_error(task->error, &(int8_t){0});
     if (task->reads_description) {
@@ -91,6 +83,7 @@ static void ownership_finished(void *ctx)
         mem_free(ownership->foreign_owner);
         ownership->foreign_owner =
             is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
+        ownership->permitted_until_ms = is_own ? ownership->permitted_until_ms : 0;
     }
     note_description(task);
     if (task->error != ERR_ACCESS) {
@@ -107,7 +100,6 @@ static void ownership_finished(void *ctx)
             ownership->foreign_owner);
         env_log(tier->env, was_stopped ? LOGGER_DEBUG : LOGGER_ERROR, "tiered storage: %s",
                 task->text.text);
-        ownership->permitted_until_ms = 0;
         tier_back_off(tier, &ownership->backoff, task->text.text);
     } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND && !is_doubtful) {
         tier_back_off(tier, &ownership->backoff, task->text.text);
@@ -120,10 +112,14 @@ static void ownership_finished(void *ctx)
                 "tiered storage: assuming that no other cluster has claimed the key prefix: %s",
                 task->text.text);
         }
+        bool had_expired = env_now_ms(tier->env) >= ownership->permitted_until_ms;
         ownership->permitted_until_ms = env_now_ms(tier->env) + ownership_permit_ms(tier);
         tier_reset_backoff(&ownership->backoff);
-        env_post(tier->env, &tier->review_post);
+        if (had_expired) { /* The broker can now read the lease. */
+            tier->backup->config.send_heartbeat(tier->backup->config.ctx);
+        }
     }
+    permission_update(tier);
 }
 
 static void ownership_release(void *ctx)
@@ -139,7 +135,7 @@ void ownership_review(struct tier *tier)
     bool needs_retry =
         (ownership->backoff.message != NULL || now_ms >= ownership->permitted_until_ms) &&
         now_ms >= ownership->backoff.due_ms;
-    if (!ownership->is_running &&
+    if (!ownership->is_running && !tier->backup->lease.is_fork_pending &&
         (needs_retry || now_ms - ownership->read_ms >= backup_interval_ms(tier))) {
         struct ownership_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
         task->tier = tier;

@@ -26,7 +26,8 @@ const struct setting_def table_remote[] = {
     NUMBER("remote.backup.interval.ms", INT, "60000", 100, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how often the list of topics, the committed offsets, the ACLs and the quotas "
-           "are saved in remote storage, and how often each broker reads the owner object."),
+           "are saved in remote storage, and how often each broker reads the owner object. The "
+           "cluster renews its lease on the objects after half of this time, or after 30 seconds."),
     NUMBER("remote.backup.target.min.ms", INT, "300000", 1, INT32_MAX, "ms", IMPLEMENTED,
            OURS | HIDDEN,
            "The lowest remote.backup.target.ms of a topic. This setting is intended for tests."),

@@ -12,6 +12,7 @@
 
 #include "broker/controller/brokers/disk_usage.h"
 #include "broker/controller/brokers/evidence.h"
+#include "broker/controller/brokers/lease_renewal.h"
 #include "broker/controller/controller.h"
 #include "broker/env/audit.h"
 #include "broker/metadata/image.h"
@@ -132,6 +133,7 @@ struct controller {
     int64_t longest_ping_gap_ms;
     int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
     struct disk_usage disk_usage;
+    struct lease_renewal lease;
     struct broker_load *loads;
     struct capacity_charge *charges; /* of the current request; see capacity.h */
     struct policies *policies;       /* NULL until a request needs them */

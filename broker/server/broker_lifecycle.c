@@ -308,6 +308,7 @@ static void on_heartbeat(void *ctx, const void *body)
     bool should_shut_down =
         response->should_shut_down && !replicas_are_handing_over(broker->replicas);
     bool fenced = response->is_fenced;
+    lease_on_heartbeat(broker->tier, self->request.call.request, response, self->heartbeat_ms);
     if (error == KAFKA_NONE) {
         hung_disks_on_response(broker, self->request.call.request, response);
         confirm_registration(broker);
@@ -468,6 +469,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
         final_upload_report_fill(broker->image, broker->replicas, request, &self->request.arena);
     }
     cluster_description_fill_heartbeat(broker->tier, request, &self->request.arena);
+    lease_fill_heartbeat(broker->tier, request, &self->request.arena);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 

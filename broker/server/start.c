@@ -674,6 +674,11 @@ static bool is_contradicted(void *ctx, int64_t offset, int32_t epoch, int64_t ch
     return quorum_contradicts(((struct broker *)ctx)->quorum, offset, epoch, checksum);
 }
 
+static void send_heartbeat(void *ctx)
+{
+    broker_lifecycle_send_heartbeat(ctx);
+}
+
 static void abandon_jobs(void *ctx)
 {
     struct broker *broker = ctx;
@@ -692,7 +697,7 @@ static void create_tier(struct broker *broker)
                                  .was_quorum_recovered = was_quorum_recovered,
                                  .abandon_jobs = abandon_jobs,
                                  .ctx = broker};
-    struct backup_config backup = {epoch_checksum, is_contradicted, broker};
+    struct backup_config backup = {epoch_checksum, is_contradicted, send_heartbeat, broker};
     broker->tier = backup_new_tier(broker->env, &config, &backup);
     broker->api.tier = broker->tier;
 }

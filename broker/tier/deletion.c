@@ -147,7 +147,7 @@ static void delete_run(void *ctx, struct env_fs *fs)
     }
     FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
         item->is_skipped |= is_store_failing || item->keeps_objects;
-        if (item->is_skipped) {
+        if (item->is_skipped || fork_has_inherited(tier, item->segment)) {
             continue;
         }
         struct remote_location location = tier_locate(task->log, item->segment);

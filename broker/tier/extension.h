@@ -207,6 +207,10 @@ struct tier {
     struct tier_config config;
     struct remote_storage_config storage;
     struct object_store *store;
+    /* See fork.c. The string lasts as long as the tier, so jobs may use it. */
+    const char *_Atomic own_prefix;
+    struct wire_bytes own_custom_metadata; /* For new segments. */
+    struct arena fork_arena;
     const struct tier_hooks *hooks;
     struct backup *backup;             /* Opaque to the tier. */
     _Atomic int64_t default_target_ms; /* The image's remote.backup.target.ms, for jobs. */
@@ -347,6 +351,16 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
                           enum remote_presence presence, const char *cause);
 bool remote_damage_overlaps(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
+
+/* fork.c */
+/* Returns what follows rsm.config.key.prefix in tier->own_prefix. Any thread. */
+const char *fork_folder(const struct tier *tier);
+/* Returns true if none of the tier's own jobs depends on tier->own_prefix. */
+bool fork_may_begin(const struct tier *tier);
+/* Changes tier->own_prefix, which requires fork_may_begin(). */
+void fork_begin(struct tier *tier, struct wire_str folder);
+/* Returns true if the segment's objects were stored before the cluster's last fork. Any thread. */
+bool fork_has_inherited(const struct tier *tier, const struct remote_segment *segment);
 
 /* image_sync.c */
 void image_sync_wait(struct tier *tier, struct image_wait *wait);

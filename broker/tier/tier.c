@@ -79,7 +79,7 @@ static void start_check(struct env_timer *timer)
     struct tier *tier = CONTAINER_OF(timer, struct tier, check.timer);
     struct check_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->tier = tier;
-    snprintf(task->key, sizeof task->key, "%sbarnabas-check-%s-%d", tier->storage.key_prefix,
+    snprintf(task->key, sizeof task->key, "%sbarnabas-check-%s-%d", tier->own_prefix,
              tier->config.cluster_id, tier->config.settings->node_id);
     tier->check.is_running = true;
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
@@ -196,6 +196,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config,
     list_init(&tier->failed_verifications);
     list_init(&tier->image_sync.waiting);
     list_init(&tier->image_sync.sent);
+    fork_begin(tier, wire_str(""));
     tier->image_sync.producer_id = -1;
     tier->metadata_problem_ms = -1;
     env_post_init(&tier->review_post, run_slice);
@@ -315,6 +316,7 @@ void tier_free(struct tier *tier)
     tier_reset_backoff(&tier->copier.backoff);
     tier->hooks->free_state(tier);
     mem_free(tier->restore_sources.items);
+    arena_free(&tier->fork_arena);
     mem_free(tier);
 }
 

@@ -6,10 +6,13 @@
  * Failure modes: lost metadata or a late upload leaves objects that only the listing finds. They
  * may also belong to segments that this broker has not read of yet. It therefore catches up with
  * the metadata after the listing, and deletes the listed objects if there are still no segments. If
- * the store forbids listing, the metadata is the only evidence. */
+ * the store forbids listing, the metadata is the only evidence. A forked cluster (fork.c) deletes
+ * no inherited object, so its purge ends only once the other cluster or an operator has done that.
+ */
 #include "broker/log/lifecycle/purge_pass.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/stored_values.h"
+#include "common/wire/store_lease.h"
 
 enum { KEYS_MAX_BYTES = 4 << 20 }; /* A later pass finds the other objects. */
 
@@ -18,10 +21,11 @@ struct folder_search {
     struct tier *tier;
     struct purge_pass *pass;
     char folder[2 * OBJECT_KEY_MAX_BYTES];
-    int32_t partition_count; /* 0 unless the topic is known to have been this cluster's. */
-    struct bytes keys;       /* Those that were listed, each with its terminator. */
-    int32_t next_partition;  /* The next one whose metadata is to be read to its end. */
-    struct remote_log *log;  /* Set while `sync` is pending. */
+    struct err_text inherited; /* Names a folder that still has inherited objects, or is "". */
+    int32_t partition_count;   /* 0 unless the topic is known to have been this cluster's. */
+    struct bytes keys;         /* Those that were listed, each with its terminator. */
+    int32_t next_partition;    /* The next one whose metadata is to be read to its end. */
+    struct remote_log *log;    /* Set while `sync` is pending. */
     struct remote_request sync;
 };
 
@@ -46,9 +50,7 @@ void tier_purge_free(struct tier *tier)
 
 static void end_search(struct folder_search *search, const char *remains)
 {
-    if (remains != NULL) {
-        PURGE_PASS_NOTE(search->pass, "%s", remains);
-    }
+    PURGE_PASS_NOTE(search->pass, "%s", remains != NULL ? remains : search->inherited.text);
     search->pass->running_jobs--;
     tier_purge_free(search->tier);
 }
@@ -200,11 +202,36 @@ static enum err list_folder(struct folder_task *task, const char *folder)
     return e;
 }
 
+/* Looks for the topic's folder under the prefix that the cluster had before each of its forks. */
+static enum err find_inherited_objects(struct folder_task *task)
+{
+    LOCAL_ARENA(arena);
+    struct folder_search *search = task->search;
+    const char *own_prefix = search->tier->own_prefix;
+    for (size_t length = strlen(search->tier->storage.key_prefix); length < strlen(own_prefix);
+         length += FORK_NAME_BYTES) {
+        const char *folder = arena_printf(&arena, "%.*s%s", (int)length, own_prefix,
+                                          search->folder + strlen(own_prefix));
+        RETURN_IF_ERROR(list_folder(task, folder));
+        if (search->keys.size > 0) {
+            err_set(&search->inherited,
+                    "this cluster has inherited the objects in %s, and never deletes them; purge "
+                    "the topic in the original cluster, or remove the folder if that is gone",
+                    folder);
+        }
+        search->keys.size = 0;
+    }
+    return ERR_NONE;
+}
+
 static void list_objects(void *ctx, struct env_fs *fs)
 {
     struct folder_task *task = ctx;
     task->call.fs = fs;
-    task->error = list_folder(task, task->search->folder);
+    task->error = find_inherited_objects(task);
+    if (task->error == ERR_NONE) {
+        task->error = list_folder(task, task->search->folder);
+    }
 }
 
 static void on_listed(void *ctx)
@@ -225,12 +252,17 @@ void tier_purge_topic(struct tier *tier, struct purge_pass *pass,
     if (may_have_segments(tier, pass)) {
         return;
     }
+    /* The store may have descriptions of the topic, which no listing below would find. */
+    if (!tier->hooks->may_write(tier)) {
+        PURGE_PASS_NOTE(pass, "this broker may not delete objects; see `barnabas cluster check`");
+        return;
+    }
     struct folder_search *search =
         MEM_NEW(struct folder_search, .tier = tier, .pass = pass,
                 .partition_count = purge->partition_count, .sync.done = on_synced);
     struct wire_str name = purge->first_name.size > 0 ? purge->first_name : purge->name;
-    snprintf(search->folder, sizeof search->folder, "%s%.*s-%s/", tier->storage.key_prefix,
-             name.size, name.data, UUID_TEXT(&pass->topic_id));
+    snprintf(search->folder, sizeof search->folder, "%s%.*s-%s/", tier->own_prefix, name.size,
+             name.data, UUID_TEXT(&pass->topic_id));
     tier->folder_search = search;
     pass->running_jobs++;
     submit_task(search, &ops);

@@ -289,15 +289,16 @@ static void on_exported(struct log_export *files)
         fail_upload(upload, files->text.text);
         return;
     }
-    upload->segment = (struct remote_segment){.id = env_random_uuid(partition->tier->env),
-                                              .start_offset = files->start_offset,
-                                              .end_offset = files->end_offset - 1,
-                                              .max_timestamp_ms = files->largest_timestamp_ms,
-                                              .epochs = files->epochs.entries,
-                                              .epoch_count = (int32_t)files->epochs.count,
-                                              .custom_metadata = {NULL, -1},
-                                              .size_bytes = files->size,
-                                              .txn_index_is_empty = files->txn_index.size == 0};
+    upload->segment =
+        (struct remote_segment){.id = env_random_uuid(partition->tier->env),
+                                .start_offset = files->start_offset,
+                                .end_offset = files->end_offset - 1,
+                                .max_timestamp_ms = files->largest_timestamp_ms,
+                                .epochs = files->epochs.entries,
+                                .epoch_count = (int32_t)files->epochs.count,
+                                .custom_metadata = partition->tier->own_custom_metadata,
+                                .size_bytes = files->size,
+                                .txn_index_is_empty = files->txn_index.size == 0};
     /* Such an upload would never count as one, and would be repeated for ever. */
     bool has_epochs =
         files->epochs.count > 0 &&
@@ -329,7 +330,7 @@ static void describe_rebuilt_segment(struct segment_upload *upload)
     struct epochs *epochs = &upload->files.epochs;
     *segment = *upload->source;
     segment->id = env_random_uuid(upload->partition->tier->env);
-    segment->custom_metadata = (struct wire_bytes){NULL, -1};
+    segment->custom_metadata = upload->partition->tier->own_custom_metadata;
     segment->txn_index_is_empty = upload->files.txn_index.size == 0;
     for (size_t i = 0; i < known->count && known->entries[i].start_offset < segment->start_offset;
          i++) {

@@ -4,6 +4,7 @@
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
+#include "common/wire/store_lease.h"
 #include "common/wire/stored_rows.h"
 #include "common/wire/stored_text.h"
 
@@ -83,6 +84,18 @@ static bool is_valid_deleted_backup(const void *value)
            backup->partition_count > 0;
 }
 
+/* The folder becomes a part of keys that are deleted. */
+static bool is_valid_lease(const void *value)
+{
+    const struct stored_lease *lease = value;
+    const struct wire_str *folder = &lease->fork_folder;
+    return is_amount(lease->sequence) && (uint8_t)lease->status <= STORE_LEASE_MISSING &&
+           lease->period_ms > 0 && lease->period_ms <= STORE_LEASE_PERIOD_MAX_MS &&
+           folder->size % FORK_NAME_BYTES == 0 && folder->size <= FORK_FOLDER_MAX_BYTES &&
+           ARRAY_ALL(c, folder->data, folder->size,
+                     *c != 0 && strchr("0123456789abcdefork-/", *c) != NULL);
+}
+
 /* The resources are part of the metadata log's format. Kafka requires that they fit an int32. */
 const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
     [STORED_CLUSTER] = {"cluster", "-1000", 64, STORED_BY_NAME, &wire_stored_fact,
@@ -133,6 +146,8 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                      STORED_BY_PART, .schema = &wire_stored_adopted_transaction},
     [STORED_NAME_EPOCHS] = {"name-epochs", "-1025", STORED_NAME_HASHES + 1, STORED_BY_NAME,
                             &wire_stored_number, .is_valid = is_valid_count},
+    [STORED_STORE_LEASE] = {"store-lease", "-1090", 1, STORED_BY_NAME, &wire_stored_lease,
+                            .is_valid = is_valid_lease},
 };
 
 static struct stored_key join_key(const char *start, const char *separator, int32_t number)

@@ -49,7 +49,7 @@ struct recipe {
     const struct alternative *alternative; /* May be NULL. */
 };
 
-enum { REQUEST_FIELDS_MAX = 64 };
+enum { REQUEST_FIELDS_MAX = 96 };
 
 struct request_fields {
     int count;

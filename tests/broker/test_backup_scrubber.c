@@ -174,14 +174,16 @@ static void unknown_objects_are_counted_and_kept(void **state UNUSED)
 static void an_idle_partition_costs_three_reads_per_target(void **state UNUSED)
 {
     struct sim_store_totals before = sim_store_totals(t->sim);
+    int64_t first_token = tiered_lease_sequence(t);
     brokers_run(t, 20 * TARGET_MS);
     struct sim_store_totals after = sim_store_totals(t->sim);
+    uint64_t renewals = (uint64_t)(tiered_lease_sequence(t) - first_token);
     uint64_t count = 0;
     for (int op = 0; op < SIM_STORE_OPS; op++) {
         count += after.calls[op] - before.calls[op];
     }
-    assert_in_range(count, 20, 60);
-    assert_int_equal(after.calls[SIM_STORE_PUT], before.calls[SIM_STORE_PUT]);
+    assert_in_range(count - 3 * renewals, 20, 60);
+    assert_int_equal(after.calls[SIM_STORE_PUT], before.calls[SIM_STORE_PUT] + renewals);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)

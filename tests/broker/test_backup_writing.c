@@ -81,7 +81,8 @@ struct newest {
 static void consider_version(void *ctx, const char *key, struct bytes *object)
 {
     struct newest *newest = ctx;
-    if (object == NULL || strstr(key, BACKUP_FOLDER) == NULL) {
+    if (object == NULL || strstr(key, BACKUP_FOLDER) == NULL ||
+        strstr(key, BACKUP_LEASE_SUFFIX) != NULL) {
         return;
     }
     struct backup_header header;
@@ -174,10 +175,19 @@ static void a_segment_costs_one_put_and_an_idle_partition_none(void **state)
     assert_in_range(after.calls[SIM_STORE_LIST] - before.calls[SIM_STORE_LIST], 0, 1);
 }
 
+static void find_description(void *ctx, const char *key, struct bytes *object UNUSED)
+{
+    if (strstr(key, BACKUP_LEASE_SUFFIX) == NULL) {
+        *(const char **)ctx = arena_strdup(&arena, key);
+    }
+}
+
 static void remove_descriptions(void)
 {
-    for (const char *key; (key = tiered_find_object(t, BACKUP_FOLDER, "")) != NULL;) {
-        sim_store_remove(t->sim, arena_strdup(&arena, key));
+    for (const char *key = ""; key != NULL;) {
+        sim_store_remove(t->sim, key);
+        key = NULL;
+        sim_store_walk_prefix(t->sim, BACKUP_FOLDER, find_description, &key);
     }
 }
 
@@ -498,6 +508,7 @@ struct claim {
 static void claim_run(void *ctx, struct env_fs *fs)
 {
     struct remote_call call = {{.store = first_tier()->store, .fs = fs}, &first_tier()->storage};
+    call.objects.ignores_deadline = true;
     assert_int_equal(backup_write_owner(&call, "", &((struct claim *)ctx)->owner, NULL), ERR_NONE);
 }
 
@@ -568,23 +579,24 @@ static void tiering_needs_no_listing(void **state)
 
 static void only_a_narrow_policy_excuses_an_unread_owner(void **state UNUSED)
 {
-    struct sim_store_fault narrow = {.op_mask = 1U << SIM_STORE_LIST | 1U << SIM_STORE_GET,
-                                     .key_part = BACKUP_FOLDER,
-                                     .error = ERR_ACCESS};
+    /* Without s3:ListBucket, Amazon S3 denies the read of a missing object, but not of the lease.
+     */
+    struct sim_store_fault narrow = {
+        .op_mask = 1U << SIM_STORE_GET, .key_part = BACKUP_OWNER_KEY, .error = ERR_ACCESS};
     start_cluster(ONE_BROKER);
     brokers_run(t, 3000);
-    assert_true(ownership_permits(first_tier()));
+    assert_true(permission_is_valid(first_tier()));
     sim_store_set_fault(t->sim,
                         (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .error = ERR_ACCESS});
     brokers_run(t, ownership_permit_ms(first_tier()) + 100);
-    assert_false(ownership_permits(first_tier()));
+    assert_false(permission_is_valid(first_tier()));
     brokers_stop(t, 1);
     brokers_start(t, 1);
     brokers_run(t, 3000);
-    assert_false(ownership_permits(first_tier()));
+    assert_false(permission_is_valid(first_tier()));
     sim_store_set_fault(t->sim, narrow);
     brokers_run(t, 15000);
-    assert_true(ownership_permits(first_tier()));
+    assert_true(permission_is_valid(first_tier()));
 }
 
 static void check_deletion_outlasts_denial(enum sim_store_op op)
@@ -1087,7 +1099,7 @@ static void a_rebuilt_cluster_is_another_owner(void **state)
     assert_non_null(tiered_find_object(
         t, arena_printf(&arena, "%s/cluster/", first_tier()->backup->cluster_id), ""));
     claim_prefix(old_id, 2);
-    assert_false(ownership_permits(first_tier()));
+    assert_false(permission_is_valid(first_tier()));
 }
 
 struct late_version {

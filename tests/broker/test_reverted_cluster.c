@@ -1,5 +1,8 @@
 /* All nodes go back to snapshots of their disks, while the object store keeps its contents. Release
- * 0.11.0 then erased the backups of newer topics, and stopped those of the others. */
+ * 0.11.0 then erased the backups of newer topics, and stopped those of the others.
+ *
+ * The lease is reverted here too, as if it had not been renewed since the snapshots. The brokers
+ * then have to notice the revert by themselves. test_store_lease.c has the ordinary case. */
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_points.h"
 #include "broker/log/cleaner/removal.h"
@@ -27,6 +30,7 @@ struct files {
 static struct arena arena;
 static struct three_brokers *t;
 static struct files snapshots[THREE_BROKERS];
+static struct files old_lease;
 
 static void start_cluster(uint64_t seed, int count)
 {
@@ -73,8 +77,50 @@ static void copy_object(void *ctx, const char *key, struct bytes *object)
     }
 }
 
+/* Returns the objects whose keys contain `part`. */
+static struct files find_objects(const char *part)
+{
+    struct files all = {0};
+    struct files found = {0};
+    sim_store_walk(t->sim, copy_object, &all);
+    ITEMS_RESERVE(&arena, found, all.count);
+    FOR_EACH_ITEM(object, all) {
+        if (strstr(object->path, part) != NULL) {
+            found.items[found.count++] = *object;
+        }
+    }
+    mem_free(all.items);
+    return found;
+}
+
+static void put_objects(struct files objects)
+{
+    FOR_EACH_ITEM(object, objects) {
+        sim_store_put(t->sim, object->path, object->content.data, object->content.size);
+    }
+}
+
+static void remove_objects(const char *part)
+{
+    struct files objects = find_objects(part);
+    FOR_EACH_ITEM(object, objects) {
+        sim_store_remove(t->sim, object->path);
+    }
+}
+
+/* Replaces all objects but the lease. */
+static void replace_bucket(struct files bucket)
+{
+    struct files lease = find_objects(BACKUP_LEASE_SUFFIX);
+    remove_objects("");
+    put_objects(bucket);
+    remove_objects(BACKUP_LEASE_SUFFIX);
+    put_objects(lease);
+}
+
 static void take_snapshots(void)
 {
+    old_lease = find_objects(BACKUP_LEASE_SUFFIX);
     for (int i = 0; i < t->count; i++) {
         sim_disk_walk(t->servers[i].node, "/data", copy_file, &snapshots[i]);
     }
@@ -101,6 +147,8 @@ static void revert(void)
             put_file(t->servers[i].node, file);
         }
     }
+    remove_objects(BACKUP_LEASE_SUFFIX);
+    put_objects(old_lease);
     for (int i = 0; i < t->count; i++) {
         brokers_start_async(t, i + 1);
     }
@@ -123,22 +171,6 @@ static struct tier *tier_of(int32_t id)
 static const struct image *image(void)
 {
     return brokers_get(t, 1)->broker->image;
-}
-
-/* Returns the objects whose keys contain `part`. */
-static struct files find_objects(const char *part)
-{
-    struct files all = {0};
-    struct files found = {0};
-    sim_store_walk(t->sim, copy_object, &all);
-    ITEMS_RESERVE(&arena, found, all.count);
-    FOR_EACH_ITEM(object, all) {
-        if (strstr(object->path, part) != NULL) {
-            found.items[found.count++] = *object;
-        }
-    }
-    mem_free(all.items);
-    return found;
 }
 
 static void assert_unchanged(struct files objects)
@@ -432,13 +464,6 @@ static void an_unclean_leader_loads_nothing_from_the_lost_branch(void **state UN
     assert_non_null(find_loss("t"));
 }
 
-static void put_objects(struct files objects)
-{
-    FOR_EACH_ITEM(object, objects) {
-        sim_store_put(t->sim, object->path, object->content.data, object->content.size);
-    }
-}
-
 static void a_topic_that_the_cluster_has_not_described_is_reported(void **state UNUSED)
 {
     start_cluster(1, ONE_BROKER);
@@ -652,7 +677,7 @@ static void a_loss_is_reported_without_a_stamp_or_an_epoch(void **state UNUSED)
     brokers_produce(t, "t", 4);
     assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &(int64_t){6}), KAFKA_NONE);
     tiered_set_outage(t, false);
-    brokers_run(t, RESUME_MS);
+    brokers_run(t, 2 * RESUME_MS); /* The default interval makes the watch of the lease long. */
     assert_int_equal(described("t")->branch, 0);
     assert_non_null(find_loss("t"));
 }
@@ -682,11 +707,7 @@ static void a_resumed_cluster_keeps_its_newer_backup(void **state UNUSED)
         start_cluster(1, ONE_BROKER);
         create_topic("t", 3);
         sim_reseed(t->sim, 2);
-        struct files older = find_objects("");
-        FOR_EACH_ITEM(object, older) {
-            sim_store_remove(t->sim, object->path);
-        }
-        put_objects(bucket);
+        replace_bucket(bucket);
         for (int i = 0; i < 12; i++) {
             produce_key("other");
         }
@@ -738,11 +759,7 @@ static void a_resumed_cluster_keeps_its_backup_when_leaders_move(void **state UN
         brokers_run(t, 2000);
         assert_int_not_equal(brokers_leader(t, *topic), leader);
     }
-    struct files older = find_objects("");
-    FOR_EACH_ITEM(object, older) {
-        sim_store_remove(t->sim, object->path);
-    }
-    put_objects(bucket);
+    replace_bucket(bucket);
     tiered_set_outage(t, false);
     brokers_run(t, RESUME_MS);
     assert_unchanged(new_objects);

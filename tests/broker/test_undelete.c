@@ -783,6 +783,7 @@ static void test_keeps_remote_segments_until_the_purge(void **state)
     cycle_power();
     assert_int_equal(ALTER(id), 0);
     assert_int_equal(read_from(0), 11);
+    brokers_run(t, TIERED_LEASE_WATCH_MS);
     delete_topic();
     assert_int_equal(ALTER(id, .purge = true), 0);
     assert_null(tiered_find_object(t, "", ".log"));

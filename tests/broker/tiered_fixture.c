@@ -1,7 +1,9 @@
 #include "tests/broker/tiered_fixture.h"
 
 #include "broker/backup/format/backup_objects.h"
+#include "broker/metadata/store_lease.h"
 #include "broker/replica/replica.h"
+#include "broker/server/server_internal.h"
 
 enum { SETTINGS_MAX = 32, POLL_MS = 100 };
 
@@ -42,7 +44,7 @@ void tiered_await_local_start(struct three_brokers *t, int32_t id, const char *t
                               int64_t offset)
 {
     int64_t start = -1;
-    for (int64_t waited_ms = 0; waited_ms < 60000; waited_ms += POLL_MS) {
+    for (int64_t waited_ms = 0; waited_ms < 120000; waited_ms += POLL_MS) {
         const struct replica *replica = brokers_replica(t, id, topic);
         const struct log *log = replica != NULL ? replica_log(replica) : NULL;
         start = log != NULL ? log_local_start(log) : -1;
@@ -60,6 +62,11 @@ static void count_object(void *ctx, const char *key, struct bytes *content)
     *(size_t *)ctx += content != NULL && strstr(key, BACKUP_FOLDER) == NULL;
 }
 
+static void count_upload(void *ctx, const char *key, struct bytes *content)
+{
+    *(size_t *)ctx += content == NULL && strstr(key, BACKUP_FOLDER) == NULL;
+}
+
 size_t tiered_object_count(struct three_brokers *t)
 {
     size_t count = 0;
@@ -71,8 +78,8 @@ void tiered_await_objects(struct three_brokers *t, size_t count)
 {
     struct sim_store_totals totals = {0};
     for (int64_t waited_ms = 0; waited_ms < 120000; waited_ms += POLL_MS) {
-        totals = sim_store_totals(t->sim);
-        totals.objects = tiered_object_count(t);
+        totals = (struct sim_store_totals){.objects = tiered_object_count(t)};
+        sim_store_walk(t->sim, count_upload, &totals.unfinished_uploads);
         if (totals.objects == count && totals.unfinished_uploads == 0) {
             return;
         }
@@ -110,4 +117,10 @@ const char *tiered_find_object(struct three_brokers *t, const char *part, const 
     struct object_search search = {part, suffix, NULL};
     sim_store_walk(t->sim, match_object, &search);
     return search.key;
+}
+
+int64_t tiered_lease_sequence(struct three_brokers *t)
+{
+    return stored_table_number(brokers_get(t, 1)->broker->image, STORED_STORE_LEASE,
+                               STORE_LEASE_KEY);
 }

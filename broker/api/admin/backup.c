@@ -2,12 +2,12 @@
 #include "broker/api/handlers.h"
 #include "broker/backup/backup.h"
 #include "broker/backup/catalog.h"
+#include "broker/backup/claim.h"
 #include "broker/backup/restore/restore.h"
 #include "broker/env/audit.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/reflection.h"
@@ -56,19 +56,33 @@ void api_describe_backup(struct request *request)
     }
 }
 
-static void on_restore_request_done(void *ctx, const void *response, const char *change)
+static void audit_change(struct request *request, const char *change, enum kafka_error error)
 {
-    struct request *request = ctx;
-    const struct restore_topic_response *restore = response;
-    const struct claim_prefix_response *claim = response;
     if (change != NULL) {
-        bool is_claim = request->header.api_key == WIRE_CLAIM_PREFIX;
         struct audit_batch audit = {0};
         audit_add(&audit, api_requester(request), "%s", change);
-        audit_write(request->api->env, &audit,
-                    (is_claim ? claim->error_code : restore->error_code) == KAFKA_NONE);
+        audit_write(request->api->env, &audit, error == KAFKA_NONE);
     }
-    request_respond(request, response);
+}
+
+/* Delays a request whose `state` has been started, and otherwise refuses it. */
+static void await_change(struct request *request, void (*cancel)(struct request *request),
+                         const char *busy_message)
+{
+    if (request->state != NULL) {
+        request->cancel = cancel;
+        request->must_finish = true;
+    } else if (request->api->tier != NULL) {
+        api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED, busy_message);
+    } else {
+        api_respond_error(request, KAFKA_INVALID_REQUEST, no_store_message);
+    }
+}
+
+static void on_restore_request_done(void *ctx, const void *response, const char *change)
+{
+    audit_change(ctx, change, ((const struct restore_topic_response *)response)->error_code);
+    request_respond(ctx, response);
 }
 
 static void cancel_restore_request(struct request *request)
@@ -76,21 +90,33 @@ static void cancel_restore_request(struct request *request)
     restore_request_cancel(request->state);
 }
 
-void api_restore_or_claim(struct request *request)
+void api_restore_topic(struct request *request)
 {
     struct tier *tier = request->api->tier;
-    const void *body = request->header.api_key == WIRE_RESTORE_TOPIC ? request->body : NULL;
     request->state =
-        tier != NULL ? restore_request_start(tier, body, on_restore_request_done, request) : NULL;
-    if (request->state != NULL) {
-        request->cancel = cancel_restore_request;
-        request->must_finish = true;
-    } else if (tier != NULL) {
-        api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
-                          "the broker is busy with other restores; try again");
-    } else {
-        api_respond_error(request, KAFKA_INVALID_REQUEST, no_store_message);
-    }
+        tier != NULL ? restore_request_start(tier, request->body, on_restore_request_done, request)
+                     : NULL;
+    await_change(request, cancel_restore_request,
+                 "the broker is busy with other restores; try again");
+}
+
+static void on_claim_done(void *ctx, const struct claim_prefix_response *response,
+                          const char *change)
+{
+    audit_change(ctx, change, response->error_code);
+    request_respond(ctx, response);
+}
+
+static void cancel_claim(struct request *request)
+{
+    claim_cancel(request->state);
+}
+
+void api_claim_prefix(struct request *request)
+{
+    struct tier *tier = request->api->tier;
+    request->state = tier != NULL ? claim_start(tier, request->body, on_claim_done, request) : NULL;
+    await_change(request, cancel_claim, "another claim or fork is in progress; try again");
 }
 
 /* Replaces the request's body, because a worker sees nothing else and cannot authorize. */

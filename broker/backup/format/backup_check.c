@@ -126,7 +126,6 @@ enum err backup_check_segments(const struct remote_call *call,
         {.call = {call->objects, &config}}, location->partition, extent, problems, .arena = arena};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, arena);
     const char *topic = wire_str_dup(arena, description->topic);
-    const char *topic_id = UUID_TEXT(&location->topic_id);
     int64_t next = description->log_start_offset;
     *extent = (struct backup_extent){.prefix_end = description->end_offset, .suffix_start = next};
     enum err e = ERR_NONE;
@@ -140,7 +139,7 @@ enum err backup_check_segments(const struct remote_call *call,
         int8_t kind = 0;
         check.lookup.key[0] = '\0';
         e = backup_check_segment(&check.lookup, &objects, segment->size_bytes, depth);
-        extent->borrowed_segment_count += strstr(check.lookup.key, topic_id) == NULL;
+        extent->borrowed_segment_count += remote_objects_is_borrowed(objects.custom_metadata);
         if (backup_classify_error(e, &kind)) {
             report_range(&check, kind, check.lookup.key, next, segment->valid_end);
             e = ERR_NONE;

@@ -7,6 +7,7 @@
 #include "broker/backup/format/backup_objects.h"
 
 #include "broker/backup/format/backup_envelope.h"
+#include "broker/metadata/store_lease.h"
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/crc32c.h"
 
@@ -200,6 +201,10 @@ static bool is_valid_description(const struct wire_message *type, const void *de
     if (type == &wire_backup_owner) {
         return is_within(((const struct backup_owner *)description)->generation, 0, INT64_MAX - 1);
     }
+    if (type == &wire_stored_lease) {
+        return is_within(((const struct stored_lease *)description)->sequence, 1,
+                         STORE_LEASE_SEQUENCE_MAX);
+    }
     const struct backup_cluster *cluster = description;
     return cluster->time_ms >= 0 &&
            ARRAY_ALL(topic, cluster->deleted_topics.items, cluster->deleted_topics.count,
@@ -247,9 +252,11 @@ static enum err put_description(const struct remote_call *call, const char *key,
                     wire_encode(type, BACKUP_VERSION, description, &out) == ERR_NONE;
     wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
     enum err e = ERR_INVALID;
+    /* A cluster must be able to tell who owns the objects even without their key pair. */
+    bool is_plain = type == &wire_backup_owner || type == &wire_stored_lease;
     if (!is_valid) {
         err_set(text, "cannot write %s: its content is inconsistent; report this as a bug", key);
-    } else if (type != &wire_backup_owner && call->config->encryption_key_pair_id != NULL &&
+    } else if (!is_plain && call->config->encryption_key_pair_id != NULL &&
                backup_envelope_encrypt(call, &out.bytes, text) != ERR_NONE) {
         err_wrap(text, "cannot encrypt %s", key);
     } else if (out.bytes.size > BACKUP_OBJECT_MAX_BYTES) {
@@ -714,4 +721,31 @@ enum err backup_write_owner(const struct remote_call *call, const char *key_pref
     struct backup_header header = {.cluster_id = owner->cluster_id};
     const char *key = arena_printf(&arena, "%s" BACKUP_OWNER_KEY, key_prefix);
     return put_description(call, key, &wire_backup_owner, &header, owner, text);
+}
+
+/* The objects lie beside the cluster's folder, which exists only once there is a backup. */
+char *backup_lease_key(const struct backup_location *location, int copy, struct arena *arena)
+{
+    const char *folder = backup_folder(location, BACKUP_OF_CLUSTER, arena);
+    return arena_printf(arena, "%.*s" BACKUP_LEASE_SUFFIX "%d", (int)strlen(folder) - 1, folder,
+                        copy);
+}
+
+enum err backup_read_lease(const struct remote_call *call, const struct backup_location *location,
+                           int copy, struct stored_lease *lease, struct arena *arena,
+                           struct err_text *text)
+{
+    struct backup_header header;
+    const char *key = backup_lease_key(location, copy, arena);
+    return get_description(call, key, &wire_stored_lease, &header, lease, arena, text);
+}
+
+enum err backup_write_lease(const struct remote_call *call, const struct backup_location *location,
+                            const struct stored_lease *lease, struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    struct backup_header header = {.cluster_id = wire_str(location->cluster_id)};
+    const char *key =
+        backup_lease_key(location, (int)(lease->sequence % STORE_LEASE_COPIES), &arena);
+    return put_description(call, key, &wire_stored_lease, &header, lease, text);
 }

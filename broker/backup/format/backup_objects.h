@@ -10,9 +10,11 @@
 #include "common/wire/messages/describe_backup.h"
 
 struct remote_call;
+struct stored_lease;
 
-#define BACKUP_FOLDER    "barnabas.backup/"
-#define BACKUP_OWNER_KEY BACKUP_FOLDER "owner.marker"
+#define BACKUP_FOLDER       "barnabas.backup/"
+#define BACKUP_OWNER_KEY    BACKUP_FOLDER "owner.marker"
+#define BACKUP_LEASE_SUFFIX ".lease-"
 
 enum { BACKUP_OBJECT_MAX_BYTES = 64 << 20, BACKUP_TOPIC_MAX_BYTES = 249 };
 
@@ -145,6 +147,16 @@ enum err backup_read_owner(const struct remote_call *call, const char *key_prefi
                            struct backup_owner *owner, struct arena *arena, struct err_text *text);
 enum err backup_write_owner(const struct remote_call *call, const char *key_prefix,
                             const struct backup_owner *owner, struct err_text *text);
+
+/* The lease (broker/metadata/store_lease.h) has two objects, because a put that fails may destroy
+ * its object. A token goes to the copy `sequence` modulo 2, so the other still has its predecessor.
+ * Each call takes one request. The errors of the read are those of backup_read_owner(). */
+char *backup_lease_key(const struct backup_location *location, int copy, struct arena *arena);
+enum err backup_read_lease(const struct remote_call *call, const struct backup_location *location,
+                           int copy, struct stored_lease *lease, struct arena *arena,
+                           struct err_text *text);
+enum err backup_write_lease(const struct remote_call *call, const struct backup_location *location,
+                            const struct stored_lease *lease, struct err_text *text);
 
 /* Decodes and validates an object that should hold a `type`. The results also point into `object`.
  * Returns ERR_CORRUPT or ERR_UNSUPPORTED. */

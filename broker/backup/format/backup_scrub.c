@@ -13,7 +13,7 @@
 struct scrub_run {
     struct backup_scrub *scrub;
     struct segment_lookup own;   /* Has the whole folder of the segments. */
-    struct segment_lookup other; /* For segments with a key of their own, such as borrowed ones. */
+    struct segment_lookup other; /* For segments in other folders, such as borrowed ones. */
     struct uuid *listed_ids;     /* Sorted, with one for each entry of own.listing. */
     struct err_text *text;
 };
@@ -119,8 +119,8 @@ static enum err list_segments(struct scrub_run *run)
     struct remote_location any = {.topic = scrub->topic,
                                   .topic_id = scrub->location.topic_id,
                                   .partition = scrub->location.partition};
-    RETURN_IF_ERROR(
-        remote_objects_key(own->call.config, &any, REMOTE_OBJECT_LOG, own->folder, run->text));
+    struct remote_storage_config config = {.key_prefix = scrub->location.key_prefix};
+    RETURN_IF_ERROR(remote_objects_key(&config, &any, REMOTE_OBJECT_LOG, own->folder, run->text));
     strrchr(own->folder, '/')[1] = '\0';
     RETURN_IF_ERROR(object_store_list(&own->call.objects, own->folder, &own->listing, run->text));
     scrub->listed_count = own->listing.count;
@@ -141,7 +141,9 @@ static enum err list_segments(struct scrub_run *run)
 static enum err scrub_segment(struct scrub_run *run, const struct remote_location *location,
                               int32_t size_bytes)
 {
-    struct segment_lookup *lookup = location->custom_metadata.size > 0 ? &run->other : &run->own;
+    char key[OBJECT_KEY_MAX_BYTES + 1] = "";
+    (void)remote_objects_key(run->own.call.config, location, REMOTE_OBJECT_LOG, key, NULL);
+    struct segment_lookup *lookup = starts_with(key, run->own.folder) ? &run->own : &run->other;
     /* The size of each compressed segment would cost a request for its manifest. */
     enum err e = backup_check_segment(lookup, location, lookup->has_compressed_log ? 0 : size_bytes,
                                       BACKUP_CHECK_LISTING);

@@ -1,4 +1,4 @@
-/* RestoreTopic and ClaimPrefix.
+/* RestoreTopic.
  *
  * Happy path: a job reads the topic's description, the controller validates the creation, several
  * jobs check the partitions, and the controller creates the topic.
@@ -13,7 +13,6 @@
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
-#include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/update_restore.h"
@@ -38,7 +37,6 @@ struct restore_request {
     struct controller_request call;
     bool is_checked;
     bool downloads; /* The new topic is not tiered. */
-    struct claim_prefix_response claim;
     int32_t job_count;
     _Atomic bool has_ended;
     restore_request_done *done;
@@ -229,7 +227,7 @@ static void read_source_topic(void *task, struct env_fs *fs)
 {
     struct request_job *job = task;
     struct restore_request *r = job->request;
-    struct remote_call call = {{r->tier->store, fs, &r->has_ended}, &r->tier->storage};
+    struct remote_call call = {{r->tier->store, fs, .cancelled = &r->has_ended}, &r->tier->storage};
     struct backup_location source = locate_source(&r->topic, r->body.topic_id, 0, &r->arena);
     struct backup_cluster cluster;
     struct describe_backup_response_topic found;
@@ -279,7 +277,7 @@ static void check_source_partitions(void *task, struct env_fs *fs)
 {
     struct request_job *job = task;
     const struct restore_request *r = job->request;
-    struct remote_call call = {{r->tier->store, fs, &r->has_ended}, &r->tier->storage};
+    struct remote_call call = {{r->tier->store, fs, .cancelled = &r->has_ended}, &r->tier->storage};
     int32_t count = r->topic.state == RESTORE_RECORDS ? r->topic.partition_count : 0;
     for (int32_t i = job->first_partition; job->error == ERR_NONE && i < count;
          i += RESTORE_CHECK_JOBS) {
@@ -388,67 +386,31 @@ static void on_source_read(void *task)
     }
 }
 
-static void write_claim(void *task, struct env_fs *fs)
-{
-    struct request_job *job = task;
-    struct restore_request *r = job->request;
-    struct remote_call call = {{r->tier->store, fs, &r->has_ended}, &r->tier->storage};
-    const char *prefix = r->tier->storage.key_prefix;
-    struct backup_owner old;
-    job->error = backup_read_owner(&call, prefix, &old, &r->arena, &job->text);
-    if (backup_classify_error(job->error, &(int8_t){0})) {
-        old = (struct backup_owner){.cluster_id = wire_str("")};
-    } else if (job->error != ERR_NONE) {
-        return;
-    }
-    struct backup_owner own = {wire_str(r->tier->backup->cluster_id), old.generation + 1,
-                               r->topic.started_ms};
-    r->claim.previous_cluster_id = old.cluster_id;
-    r->claim.generation = own.generation;
-    job->error = backup_write_owner(&call, prefix, &own, &job->text);
-}
-
-static void on_claim_written(void *task)
-{
-    struct request_job *job = task;
-    struct restore_request *r = job->request;
-    r->claim.error_code = job->error != ERR_NONE ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
-    r->claim.error_message = wire_str(job->error != ERR_NONE ? job->text.text : NULL);
-    if (!r->has_ended) {
-        r->has_ended = true;
-        r->done(r->ctx, &r->claim,
-                r->claim.generation > 0 ? "claimed the key prefix in the object store" : NULL);
-    }
-}
-
 struct restore_request *restore_request_start(struct tier *tier,
                                               const struct restore_topic_request *body,
                                               restore_request_done *done, void *ctx)
 {
     static const struct env_task_ops read = {read_source_topic, on_source_read,
                                              release_request_job};
-    static const struct env_task_ops claim = {write_claim, on_claim_written, release_request_job};
     if (tier->is_stopping || tier->backup->restore_counts.requests >= RESTORE_REQUESTS_MAX) {
         return NULL;
     }
     tier->backup->restore_counts.requests++;
     struct restore_request *r =
         MEM_NEW(struct restore_request, .tier = tier, .done = done, .ctx = ctx);
-    if (body != NULL) {
-        wire_value_copy(wire_value_of(&wire_restore_topic_request, 0, &r->body),
-                        wire_value_view(&wire_restore_topic_request, 0, body), &r->arena);
-    }
+    wire_value_copy(wire_value_of(&wire_restore_topic_request, 0, &r->body),
+                    wire_value_view(&wire_restore_topic_request, 0, body), &r->arena);
     r->settings = backup_settings_copy(tier->config.settings, &r->arena);
     r->update.replication_factor = r->body.replication_factor;
-    r->topic = (restored_topic){.key_prefix = r->body.key_prefix.size >= 0
-                                                  ? r->body.key_prefix
-                                                  : wire_str(tier->storage.key_prefix),
-                                .cluster_id = r->body.cluster_id,
-                                .source_topic_id = r->body.topic_id,
-                                .started_ms = env_timestamp_ms(tier->env),
-                                .at_ms = MAX(r->body.at_ms, 0),
-                                .on_gap = r->body.on_gap,
-                                .skip_groups = r->body.skip_groups};
-    start_request_jobs(r, body != NULL ? &read : &claim, 1);
+    r->topic =
+        (restored_topic){.key_prefix = r->body.key_prefix.size >= 0 ? r->body.key_prefix
+                                                                    : wire_str(tier->own_prefix),
+                         .cluster_id = r->body.cluster_id,
+                         .source_topic_id = r->body.topic_id,
+                         .started_ms = env_timestamp_ms(tier->env),
+                         .at_ms = MAX(r->body.at_ms, 0),
+                         .on_gap = r->body.on_gap,
+                         .skip_groups = r->body.skip_groups};
+    start_request_jobs(r, &read, 1);
     return r;
 }

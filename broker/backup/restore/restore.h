@@ -8,8 +8,8 @@
 /* `change` is the text for the audit log, or NULL. Both are valid until the callback returns. */
 typedef void restore_request_done(void *ctx, const void *response, const char *change);
 
-/* Copies and handles a RestoreTopic request, or ClaimPrefix if `body` is NULL. Returns NULL if the
- * broker is too busy or is stopping. */
+/* Copies and handles a RestoreTopic request. Returns NULL if the broker is too busy or is stopping.
+ */
 struct restore_request *restore_request_start(struct tier *tier,
                                               const struct restore_topic_request *body,
                                               restore_request_done *done, void *ctx);

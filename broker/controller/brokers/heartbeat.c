@@ -291,6 +291,7 @@ void sessions_begin(struct controller *controller)
 void sessions_end(struct controller *controller)
 {
     disk_usage_clear(&controller->disk_usage);
+    controller->lease = (struct lease_renewal){0};
     env_timer_cancel(controller->env, &controller->session_timer);
     HASH_FOREACH(session, controller->sessions) {
         HASH_DEL(controller->sessions, session);
@@ -450,7 +451,7 @@ bool broker_heartbeat_is_committed(const struct controller *controller, const st
     const struct image_broker *committed = image_broker(controller->committed, request->broker_id);
     return response->error_code == KAFKA_NONE && !response->is_fenced && !request->want_shut_down &&
            request->offline_log_dirs.count <= 0 && committed != NULL && !committed->fenced &&
-           committed->epoch == request->broker_epoch;
+           committed->epoch == request->broker_epoch && lease_renewal_is_committed(call);
 }
 
 static void renew_session(struct controller *controller, struct session *session,
@@ -561,6 +562,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     deleted_topics_on_heartbeat(controller, request, records);
     restore_points_on_heartbeat(controller, request, records);
     topic_purges_on_heartbeat(controller, call, records);
+    lease_renewal_on_heartbeat(controller, call, records);
     final_uploads_on_heartbeat(controller, request);
     disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call);
     ensure_expiry_scheduled(controller);

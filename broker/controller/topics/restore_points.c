@@ -501,6 +501,8 @@ static enum kafka_error check_purge(const struct controller *controller,
             "node %d has not registered yet, or runs Apache Kafka; start, upgrade or unregister it",
             (int)older);
     }
+    /* The console would take the original's descriptions for the result of this purge. */
+    RETURN_IF_ERROR(lease_renewal_check_held(controller, text));
     if (restores_is_reading(image, &request->topic_id)) {
         return ERR_FAIL(text, KAFKA_INVALID_REQUEST,
                         "a topic is being restored from this backup; wait for the restore, or "

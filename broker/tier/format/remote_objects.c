@@ -95,6 +95,26 @@ bool remote_objects_is_borrowed(struct slice custom_metadata)
            memcmp(custom_metadata.data + custom_metadata.size - size, BORROWED_FIELD, size) == 0;
 }
 
+struct slice remote_objects_set_prefix(const char *key_prefix, struct arena *arena)
+{
+    size_t length = strlen(key_prefix);
+    LOCAL_WIRE_OUT(out);
+    wire_put_uvarint(&out, 1);
+    wire_put_uvarint(&out, TAG_KEY_PREFIX);
+    wire_put_uvarint(&out, length + (length + 1 < 128 ? 1 : 2));
+    wire_put_uvarint(&out, length + 1);
+    wire_put_raw(&out, key_prefix, length);
+    return (struct slice){NULL, arena_dup(arena, out.bytes.data, out.bytes.size), out.bytes.size};
+}
+
+bool remote_objects_has_prefix(struct slice custom_metadata, const char *key_prefix)
+{
+    struct wire_str prefix = WIRE_STR_NULL;
+    struct wire_str stem;
+    return custom_metadata.size > 0 && parse_custom_metadata(custom_metadata, &prefix, &stem) &&
+           prefix.size >= 0 && wire_str_is(prefix, key_prefix);
+}
+
 enum err remote_objects_delete(const struct remote_call *call,
                                const struct remote_location *location, bool unfinished,
                                struct err_text *text)

@@ -49,6 +49,11 @@ struct slice remote_objects_borrow(const char *key_prefix, const struct remote_l
                                    struct arena *arena);
 bool remote_objects_is_borrowed(struct slice custom_metadata);
 
+/* Returns the custom metadata that gives a segment `key_prefix` in place of the configured one. */
+struct slice remote_objects_set_prefix(const char *key_prefix, struct arena *arena);
+/* Returns true if the custom metadata gives its segment exactly this prefix. */
+bool remote_objects_has_prefix(struct slice custom_metadata, const char *key_prefix);
+
 /* The files that accompany a segment. Each has the content of the local file in Kafka's format. */
 enum remote_index {
     REMOTE_INDEX_OFFSET,

@@ -56,6 +56,20 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     topic_id uuid 0-
     name string 0-
     partition_count int32 0-
+  lease lease 0- null 0- tag 10900 0- default null ignorable  # null without an object store; see metadata/store_lease.h
+    fork_folder string 0-  # the one that the broker uses
+    listener string 0-  # the name of its inter-broker listener
+    period_ms int32 0-  # according to its settings
+    is_holder bool 0-  # it has had a permission, and has run without a pause since
+    is_available bool 0-  # it can read the lease now
+    outcome int8 0-  # enum store_lease_outcome, of the read that the next two fields identify
+    controller_epoch int32 0-
+    asked_ms int64 0-
+    copy_count int8 0-  # the readable copies, 0 to 2
+    sequence int64 0-  # of the newest one
+    token uuid 0-
+    command int8 0-  # enum store_lease_command
+    fork_id uuid 0-  # random, and equal in a repeated command
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -71,3 +85,10 @@ response broker_heartbeat_response versions 0-2 flexible 0- key 63
     partition int32 0-
     leader_epoch int32 0-
   sizes_cursor int32 0- tag 10122 0- default -1 ignorable  # the slice of replica sizes that the controller wants; 0 is the first
+  lease lease 0- null 0- tag 10900 0- default null ignorable  # null while a node is too old for the lease
+    permit_ms int32 0-  # for how long after sending the request the broker may change objects
+    controller_epoch int32 0-
+    asked_ms int64 0- default -1  # the controller's monotonic time, if the broker is to read the lease
+    row string 0-  # the committed row, if the broker is to write it to the store
+    fork_folder string 0-  # after the command, if there was one
+    refusal string 0-  # why the command has failed

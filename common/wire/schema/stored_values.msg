@@ -136,3 +136,13 @@ data stored_adopted_transaction versions 0 flexible 0- key 20025
   producer_id int64 0-
   first_offset int64 0-
   commits bool 0-
+
+# The cluster's lease on its objects. The store has the same message. See broker/metadata/store_lease.h.
+data stored_lease versions 0 flexible 0- key 20027
+  sequence int64 0-  # Rises with each token.
+  token uuid 0-  # Random.
+  status int8 0-  # enum store_lease_status
+  is_stored bool 0-  # A read has found both copies, so their absence is an error from now on.
+  period_ms int32 0-  # The time between two renewals.
+  fork_folder string 0-  # Follows rsm.config.key.prefix in this cluster's keys. Empty unless the cluster was forked.
+  addresses []string 0-  # HOST:PORT of the owner's brokers.

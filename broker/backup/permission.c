@@ -1,0 +1,26 @@
+/* Decides until when this broker may write and delete objects. Three guards must agree:
+ *
+ *   lease.c       No copy of this cluster uses the objects, and the cluster was not reverted.
+ *   ownership.c   No other cluster has claimed the key prefix.
+ *   divergence.c  The backup is not from diverged metadata. This notices a revert within one
+ *                 renewal of the lease, and is the only guard of a cluster that has no lease yet.
+ */
+#include "broker/backup/backup_internal.h"
+
+bool permission_is_valid(const struct tier *tier)
+{
+    return env_now_ms(tier->env) < tier->store->deadline_ms;
+}
+
+void permission_update(struct tier *tier)
+{
+    const struct ownership *ownership = &tier->backup->ownership;
+    bool was_valid = permission_is_valid(tier);
+    ASSERT(ownership->foreign_owner == NULL || ownership->permitted_until_ms == 0);
+    int64_t deadline_ms =
+        MIN(ownership->permitted_until_ms, tier->backup->lease.permitted_until_ms);
+    object_store_set_deadline(tier->store, ownership->watch.state <= WATCH_CLEAR ? deadline_ms : 0);
+    if (!was_valid && permission_is_valid(tier) && !tier->is_stopping) {
+        env_post(tier->env, &tier->review_post);
+    }
+}
