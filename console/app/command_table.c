@@ -350,6 +350,10 @@ static const struct command commands[] = {
      .example = "orders --before 2d --dry-run"},
     {"backup claim", "", "make this cluster the owner of its key prefix in the object store",
      .action = &action_backup_claim, .confirm = "cluster", .example = "--confirm cluster"},
+    {"backup fork", "",
+     "let a copy of a cluster, or a reverted one, continue under a new key prefix. It reads the "
+     "existing objects, and never deletes them",
+     .action = &action_backup_fork, .confirm = "cluster", .example = "--dry-run"},
 
     {"group list", "[TOPIC]", "list the groups with their lag", .view = &view_groups,
      .prepare = once_prepare_group_list, .options = "details"},

@@ -417,6 +417,7 @@ const struct row_action row_actions[] = {
     {OBJECT_BACKUP, "purge earlier restore points", "backup purge {id}", .input = INPUT_DELETE,
      .hint = "purge"},
     {OBJECT_BACKUP, "claim the key prefix", "backup claim", ONLY_BARNABAS},
+    {OBJECT_BACKUP, "fork to a new key prefix", "backup fork", ONLY_BARNABAS},
 
     {OBJECT_MEMBER, "remove the member", "group remove-member {id}", INPUT_DELETE,
      .format = format_remove_member, .hint = "remove"},

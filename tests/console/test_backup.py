@@ -273,7 +273,8 @@ class WithoutPrivateApis(unittest.TestCase):
     def test_commands_name_the_cause(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as state:
             for line, status in [('backup list', 3), ('backup describe', 3), ('topic list-deleted', 3), ('backup restore a', 1),
-                                 ('backup take-over a', 1), ('backup claim', 1), ('topic undelete a', 1), ('topic purge a', 1),
+                                 ('backup take-over a', 1), ('backup claim', 1), ('backup fork', 1),
+                                 ('topic undelete a', 1), ('topic purge a', 1),
                                  ('user block a', 1), ('user list-blocked', 3)]:
                 done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--timeout', '30', *line.split()], capture_output=True, text=True,
                                       timeout=60, env=dict(os.environ, XDG_STATE_HOME=state))

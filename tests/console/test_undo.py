@@ -318,7 +318,7 @@ ACTIONS = {
     **dict.fromkeys(['topic undelete', 'topic purge'], Elsewhere('tests/integration/test_undelete.py')),
     **dict.fromkeys(['policy set', 'policy delete'], Elsewhere('tests/console/test_security.py')),
     **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
-    **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim'], Elsewhere('tests/console/test_backup.py')),
+    **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim', 'backup fork'], Elsewhere('tests/console/test_backup.py')),
     'topic adopt': Elsewhere('tests/integration/test_lost_metadata.py'),
     'backup purge': Elsewhere('tests/integration/test_restore_points.py'),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),

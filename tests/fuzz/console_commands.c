@@ -32,6 +32,7 @@ const struct console_command console_commands[] = {
     {"backup take-over t0", WIRE_TAKE_OVER_TOPIC, NULL},
     {"backup purge t0 --confirm t0", WIRE_PURGE_BACKUP, "DescribeBackup.clusters.is_own=1"},
     {"backup claim --confirm cluster", WIRE_CLAIM_PREFIX, NULL},
+    {"backup fork --confirm cluster", WIRE_CLAIM_PREFIX, NULL},
     {"acl delete t0 --confirm t0", WIRE_DELETE_ACLS, NULL},
     {"acl allow t1 read topic:t0", WIRE_CREATE_ACLS, NULL},
     {"acl list --format json", WIRE_DESCRIBE_ACLS, NULL},

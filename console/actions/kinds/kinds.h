@@ -44,6 +44,7 @@ extern const struct action_ops action_policy_delete;
 extern const struct action_ops action_backup_restore;
 extern const struct action_ops action_backup_take_over;
 extern const struct action_ops action_backup_claim;
+extern const struct action_ops action_backup_fork;
 extern const struct action_ops action_backup_purge;
 
 /* broker_drain.c */

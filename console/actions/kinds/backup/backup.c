@@ -1,4 +1,4 @@
-/* `backup restore`, `backup take-over` and `backup claim`.
+/* `backup restore` and `backup take-over`.
  *
  * Happy path: a restore reads the source's catalog once, sends the rows of restore_cluster.h, and
  * one RestoreTopic for each topic. The cluster does the work, and the action follows it in
@@ -10,7 +10,6 @@
 #include <fnmatch.h>
 
 #include "common/wire/backup.h"
-#include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/take_over_topic.h"
@@ -503,69 +502,3 @@ ACTION_KIND(action_backup_take_over) = {FOLLOWED,
                                         .advance = follow,
                                         .api = "TakeOverTopic",
                                         .irreversible = "the copies replace the borrowed segments"};
-
-/* Sets q->data to a description of the prefix's owner, if it has one. */
-static void read_owner(struct action_query *q, const void *response, void *item)
-{
-    struct describe_backup_request *body = item;
-    const struct describe_backup_response *page =
-        restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
-    for (int i = 0; page != NULL && i < page->clusters.count; i++) {
-        q->data = page->clusters.items[i].is_owner ? &page->clusters.items[i] : q->data;
-    }
-    if (page != NULL && page->next_cursor > body->cursor && q->data == NULL) {
-        body->cursor = page->next_cursor;
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
-    }
-}
-
-static void query_owner(struct action_query *q, UNUSED const struct action_spec *spec,
-                        UNUSED const struct model *m)
-{
-    struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
-    body->key_prefix = WIRE_STR_NULL;
-    action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
-}
-
-static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, UNUSED struct err_text *text)
-{
-    const char *owner = spec->queried == NULL ? "none, or a cluster without a backup"
-                                              : catalog_format_cluster(spec->queried, TEXT_BUFFER);
-    action_resource_begin(plan, 1);
-    action_resource_row(plan, "owner", owner, m->cluster_id);
-    text_add(plan->title, "Claim the key prefix");
-    PLAN_DETAIL(plan, "owner", "%s", owner);
-    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up.");
-    text_format(plan->confirm_name, "cluster");
-    plan->possible = plan->volatile_rows = true;
-    return true;
-}
-
-static void send_claim(struct admin_request *r, UNUSED const struct action *a)
-{
-    static const struct claim_prefix_request body;
-    admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 0, &body);
-}
-
-static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
-{
-    const struct describe_backup_response_cluster *owner = a->spec.queried;
-    bool is_foreign = owner != NULL && !owner->is_own;
-    text_add(now, "%s",
-             is_foreign ? "another cluster is the owner"
-                        : "brokers notice the claim within remote.backup.interval.ms");
-    return !is_foreign;
-}
-
-ACTION_KIND(action_backup_claim) = {
-    .name = "backup-claim",
-    .query = query_owner,
-    .reads_store = true,
-    .plan = plan_claim,
-    .send = send_claim,
-    .verify = verify_claim,
-    .state_label = "now",
-    .failed = "Claim failed",
-    .api = "ClaimPrefix",
-    .irreversible = "run `backup claim` in the other cluster instead"};

@@ -1,0 +1,165 @@
+/* `backup claim` and `backup fork`: the two ways in which a cluster that may not write to the
+ * object store continues. A claim takes the existing objects from any other cluster, and a fork
+ * leaves them.
+ *
+ * Happy path: a broker answers once the controller has committed the change.
+ *
+ * Failure modes: after a timeout, the change may still take effect. A second fork is harmless, but
+ * starts another backup. */
+#include "common/wire/messages/claim_prefix.h"
+#include "common/wire/messages/describe_backup.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/kinds.h"
+
+struct fork_result {
+    char key_prefix[TEXT_MAX]; /* The new one, from the response. */
+};
+
+/* Sets q->data to a description of the prefix's owner, if it has one. */
+static void read_owner(struct action_query *q, const void *response, void *item)
+{
+    struct describe_backup_request *body = item;
+    const struct describe_backup_response *page =
+        restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
+    for (int i = 0; page != NULL && i < page->clusters.count; i++) {
+        q->data = page->clusters.items[i].is_owner ? &page->clusters.items[i] : q->data;
+    }
+    if (page != NULL && page->next_cursor > body->cursor && q->data == NULL) {
+        body->cursor = page->next_cursor;
+        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
+    }
+}
+
+static void query_owner(struct action_query *q, UNUSED const struct action_spec *spec,
+                        UNUSED const struct model *m)
+{
+    struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
+    body->key_prefix = WIRE_STR_NULL;
+    action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
+}
+
+static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, UNUSED struct err_text *text)
+{
+    const char *owner = spec->queried == NULL ? "none, or a cluster without a backup"
+                                              : catalog_format_cluster(spec->queried, TEXT_BUFFER);
+    action_resource_begin(plan, 1);
+    action_resource_row(plan, "owner", owner, m->cluster_id);
+    text_add(plan->title, "Claim the key prefix");
+    PLAN_DETAIL(plan, "owner", "%s", owner);
+    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up. If "
+                           "this cluster is a copy, its retention then deletes the original's "
+                           "records; use `backup fork` to leave them alone.");
+    text_format(plan->confirm_name, "cluster");
+    plan->possible = plan->volatile_rows = true;
+    return true;
+}
+
+static void send_claim(struct admin_request *r, UNUSED const struct action *a)
+{
+    static const struct claim_prefix_request body;
+    admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 0, &body);
+}
+
+static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    const struct describe_backup_response_cluster *owner = a->spec.queried;
+    bool is_foreign = owner != NULL && !owner->is_own;
+    text_add(now, "%s",
+             is_foreign ? "another cluster is the owner"
+                        : "brokers notice the claim within remote.backup.interval.ms");
+    return !is_foreign;
+}
+
+ACTION_KIND(action_backup_claim) = {
+    .name = "backup-claim",
+    .query = query_owner,
+    .reads_store = true,
+    .plan = plan_claim,
+    .send = send_claim,
+    .verify = verify_claim,
+    .state_label = "now",
+    .failed = "Claim failed",
+    .api = "ClaimPrefix",
+    .irreversible = "run `backup claim` in the other cluster instead"};
+
+/* Sets q->data to the first page of the catalog, which has the cluster's key prefix. */
+static void read_prefix(struct action_query *q, const void *response, UNUSED void *item)
+{
+    q->data = restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
+}
+
+static void query_prefix(struct action_query *q, UNUSED const struct action_spec *spec,
+                         UNUSED const struct model *m)
+{
+    struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
+    body->key_prefix = WIRE_STR_NULL;
+    body->cursor = INT32_MAX; /* No description has to be readable. */
+    action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_prefix, NULL);
+}
+
+static bool plan_fork(struct action_plan *plan, const struct action_spec *spec,
+                      UNUSED const struct model *m, UNUSED struct err_text *text)
+{
+    const struct describe_backup_response *page = spec->queried;
+    const char *prefix = TEXT_SAFE(wire_str_dup(&plan->arena, page->key_prefix));
+    action_resource_begin(plan, 1);
+    action_resource_row(plan, "key prefix", TEXT_FORMAT("'%s'", prefix),
+                        TEXT_FORMAT("'%sfork-ID/'", prefix));
+    text_add(plan->title, "Fork this cluster to a new key prefix");
+    PLAN_DETAIL(plan, "reads", "the existing objects under '%s', and never deletes them", prefix);
+    PLAN_DETAIL(plan, "writes", "new segments and a new backup under '%sfork-ID/'", prefix);
+    PLAN_DETAIL(plan, "old backup", "stays as it is; restore from it with --source '%s'", prefix);
+    text_add(plan->notice, "An original that still runs deletes the existing objects by its own "
+                           "retention. Otherwise they stay until you remove them.");
+    text_format(plan->confirm_name, "cluster");
+    plan->possible = plan->volatile_rows = true;
+    return true;
+}
+
+static void send_fork(struct admin_request *r, const struct action *a)
+{
+    static const struct claim_prefix_request body = {.forks = true};
+    r->data = a->spec.data;
+    admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 1, &body);
+}
+
+static void read_fork(struct admin_request *r, const void *body)
+{
+    const struct claim_prefix_response *response = body;
+    text_format(((struct fork_result *)r->data)->key_prefix, "%.*s",
+                MAX(response->key_prefix.size, 0), response->key_prefix.data);
+    admin_request_add_row_result(r, 0, response->error_code, response->error_message);
+}
+
+static bool verify_fork(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    const struct describe_backup_response *page = a->spec.queried;
+    const char *wanted = ((const struct fork_result *)a->spec.data)->key_prefix;
+    if (page == NULL) {
+        return false;
+    }
+    text_add(now, "'%s'",
+             TEXT_SAFE(TEXT_FORMAT("%.*s", page->key_prefix.size, page->key_prefix.data)));
+    return wanted[0] != '\0' && wire_str_is(page->key_prefix, wanted);
+}
+
+static void report_fork(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Forked. Note the new key prefix '%s': a restore of this cluster needs it.",
+             TEXT_SAFE(((const struct fork_result *)a->spec.data)->key_prefix));
+}
+
+ACTION_KIND(action_backup_fork) = {.name = "backup-fork",
+                                   .data_size = sizeof(struct fork_result),
+                                   .query = query_prefix,
+                                   .reads_store = true,
+                                   .plan = plan_fork,
+                                   .send = send_fork,
+                                   .read_response = read_fork,
+                                   .verify = verify_fork,
+                                   .state_label = "key prefix",
+                                   .done = report_fork,
+                                   .failed = "Fork failed",
+                                   .api = "ClaimPrefix",
+                                   .irreversible = "the cluster keeps its new key prefix"};
