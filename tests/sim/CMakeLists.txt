@@ -22,7 +22,7 @@ program(sim
     faults/segment_backup.c faults/segment_checkpoints.c checkers/segment_checkpoint_bytes.c faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c checkers/restored_offsets.c
-    faults/store_scenario.c faults/revert.c faults/full_disks.c workloads/stored_topics.c checkers/kept_backups.c
+    faults/store_scenario.c faults/revert.c faults/copy.c checkers/lease.c faults/full_disks.c workloads/stored_topics.c checkers/kept_backups.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
     checkers/handover.c faults/handover.c workloads/leader_moves.c
   USES metadata_inspect server config client simenv wire env base)
@@ -50,10 +50,11 @@ add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count
 add_test(NAME sim_old_disks COMMAND sim --old-disks --servers 4 --seed 7 --count 5)
 add_test(NAME sim_disaster COMMAND sim --disaster --seed 1 --count 3)
 add_test(NAME sim_revert COMMAND sim --revert --seed 1 --count 4)
+add_test(NAME sim_copy COMMAND sim --copy --seed 1 --count 4)
 add_test(NAME sim_full_disks COMMAND sim --full-disks --seed 1 --count 4)
 add_test(NAME sim_healing COMMAND sim --healing --seed 19 --count 2)
 add_test(NAME sim_handovers COMMAND sim --handovers --seed 1 --count 2)
-set_tests_properties(sim_short sim_handovers sim_disaster sim_revert sim_full_disks sim_healing sim_disk_loss sim_old_disks sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+set_tests_properties(sim_short sim_handovers sim_disaster sim_revert sim_copy sim_full_disks sim_healing sim_disk_loss sim_old_disks sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 
 # The quick suite does not build the simulator.
 get_directory_property(tests TESTS)

@@ -30,6 +30,7 @@ static void set(struct server *server, const char *key, const char *value)
     char assignment[256];
     struct err_text text = {""};
     snprintf(assignment, sizeof assignment, "%s=%s", key, value);
+    bytes_append(&server->assignments, assignment, strlen(assignment) + 1);
     enum err error = broker_settings_set(server->settings, assignment, &text);
     if (error != ERR_NONE) {
         report_violation(&server->simulation->status, "setting %s: %s", assignment, text.text);
@@ -330,9 +331,11 @@ static void set_backups(struct server *server)
     set_number(server, "remote.backup.election.timeout.ms", store_recovery_timeout_ms(run));
     set_number(server, "remote.backup.history.ms",
                run->scenario != NULL ? run->scenario->history_ms : run->tiering->history_ms);
-    if (run->scenario != NULL) {
-        set_number(server, "remote.backup.interval.ms", run->scenario->interval_ms);
-    }
+    /* With the default, a cluster that restarts would watch its lease until the faults have ended.
+     */
+    set_number(server, "remote.backup.interval.ms",
+               run->scenario != NULL ? run->scenario->interval_ms
+                                     : (int64_t[]){1000, 4000, 2000, 8000}[run->seed / 17 % 4]);
     set_number(server, "remote.backup.target.min.ms", 100);
     if (run->disaster != NULL) {
         set(server, "rsm.config.key.prefix", disaster_key_prefix(run));
@@ -724,4 +727,5 @@ void server_free(struct server *server)
         free_broker(server);
     }
     broker_settings_free(server->settings);
+    bytes_free(&server->assignments);
 }

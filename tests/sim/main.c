@@ -34,6 +34,7 @@ struct arguments {
     bool undelete;
     bool disaster;
     bool revert;
+    bool copy;
     bool full_disks;
     bool full_follower;
     bool link_faults;
@@ -105,6 +106,7 @@ static int usage(void)
           "                 (default: 3 of every 29 seeds)\n"
           "  --revert       revert all nodes to snapshots, while the object store keeps its "
           "contents\n"
+          "  --copy         start a copy of the cluster beside it, with the same object store\n"
           "  --full-disks   fill all disks during an outage of the object store\n"
           "                 (default: each in a further cluster with every 41st seed)\n"
           "  --disk-loss    wipe disks often (default: rarely, with about half of the seeds)\n"
@@ -161,6 +163,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--old-disks", &a->old_disks},
         {"--disaster", &a->disaster},
         {"--revert", &a->revert},
+        {"--copy", &a->copy},
         {"--full-disks", &a->full_disks},
         {"--stop", &a->stop},
         {"--phases", &a->phases},
@@ -205,7 +208,7 @@ static bool parse(int argc, char **argv, struct arguments *a)
                         a->link_faults || a->hung_disk)) {
         return false;
     }
-    if (a->revert && a->full_disks) {
+    if (a->revert + a->copy + a->full_disks > 1) {
         return false;
     }
     bool valid_quorum_size = a->servers == 0 || a->servers == 3 || a->servers == 5;
@@ -230,6 +233,9 @@ static void print_tiering(const struct tiering_stats *t)
            " partitions; %" PRIu64 " disks full after an outage of the store, %" PRIu64
            " times all",
            t->reverts, t->reverted_topics, t->reverted_partitions, t->full_disks, t->full_clusters);
+    printf("; %" PRIu64 " copies of a cluster: %" PRIu64 " reported a lost lease, %" PRIu64
+           " stored objects after a fork; %" PRIu64 " claims after a revert",
+           t->copies, t->refused_copies, t->forked_copies, t->claims);
 }
 
 static const char *const healing_stat_names[] = {
@@ -332,6 +338,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.disaster = a->disaster;
     options.scenario =
         a->revert ? SCENARIO_REVERT : (a->full_disks ? SCENARIO_FULL_DISKS : SCENARIO_NONE);
+    options.scenario = a->copy ? SCENARIO_COPY : options.scenario;
     options.clock_jumps = a->clock_jumps;
     options.epoch_jumps = a->epoch_jumps;
     options.missing_disks = a->missing_disks;

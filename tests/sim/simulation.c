@@ -11,6 +11,7 @@
 #include "tests/sim/checkers/handover.h"
 #include "tests/sim/checkers/idle_fetches.h"
 #include "tests/sim/checkers/kept_backups.h"
+#include "tests/sim/checkers/lease.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/metadata_responses.h"
@@ -69,6 +70,11 @@ int64_t random_below(struct simulation *run, int64_t bound)
 bool random_chance(struct simulation *run, int percent)
 {
     return random_below(run, 100) < percent;
+}
+
+bool simulation_observes(const struct simulation *run)
+{
+    return run != NULL && sim_current_network(run->sim) == 0;
 }
 
 int simulation_pass(const struct simulation *run)
@@ -538,6 +544,7 @@ static bool check_invariants(void *ctx)
         backup_history_poll(run);
     }
     kept_backups_step(run);
+    lease_checker_step(run);
     voters_step(run);
     metadata_damage_step(run);
     epoch_jumps_check(run);
@@ -682,7 +689,7 @@ static void run_fault_phase(struct simulation *run)
     if (run->full_follower) {
         full_follower_run(run, check_invariants);
     } else if (run->scenario != NULL) {
-        full_disks_run(run, check_invariants);
+        (run->scenario->kind == SCENARIO_COPY ? copy_run : full_disks_run)(run, check_invariants);
     } else if (run->link_faults) {
         link_faults_run(run, check_invariants);
     } else if (run->hung_disk) {
@@ -824,6 +831,9 @@ static enum store_scenario_kind choose_scenario(const struct simulation_options 
         return SCENARIO_REVERT;
     case SCENARIO_PERIOD_SEEDS - 2:
         return SCENARIO_FULL_DISKS;
+    case SCENARIO_PERIOD_SEEDS - 3:
+    case SCENARIO_PERIOD_SEEDS - 4:
+        return SCENARIO_COPY;
     default:
         return SCENARIO_NONE;
     }

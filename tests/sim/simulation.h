@@ -25,7 +25,7 @@ struct log;
 struct simulation;
 
 /* See faults/store_scenario.h. */
-enum store_scenario_kind { SCENARIO_NONE, SCENARIO_REVERT, SCENARIO_FULL_DISKS };
+enum store_scenario_kind { SCENARIO_NONE, SCENARIO_REVERT, SCENARIO_FULL_DISKS, SCENARIO_COPY };
 
 /* The state of the faults injected into one server's disk (faults/disk.c). */
 struct disk_faults {
@@ -62,7 +62,8 @@ struct server {
     struct simulation *simulation;
     struct sim_node *node;
     struct broker_settings *settings;
-    struct broker *broker; /* NULL while the server is down. */
+    struct bytes assignments; /* Of the settings, as KEY=VALUE with a NUL after each. */
+    struct broker *broker;    /* NULL while the server is down. */
     /* The process that runs while the server lacks its disks (faults/missing_disks.c), or NULL. */
     struct broker *substitute;
     struct broker_settings *substitute_settings;
@@ -322,6 +323,7 @@ struct simulation {
     struct excused_losses *excused;
     bool has_excused_loss;
     bool has_undone_damage;
+    int64_t lease_checked_offset; /* See checkers/lease.c. */
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
     uint64_t starts;     /* Server starts so far. */
@@ -372,6 +374,9 @@ struct simulation_options {
 void simulation_run(const struct simulation_options *options, struct run_stats *stats,
                     struct simulation_result *result);
 
+/* Returns false if `run` is NULL, or the event belongs to a copy of its cluster (faults/copy.c).
+ * Checkers that intercept the broker's functions must then leave the run's state alone. */
+bool simulation_observes(const struct simulation *run);
 /* Adds a workload, which the run then owns. */
 void simulation_add_actor(struct simulation *run, struct actor *actor);
 /* Maps a partition index from the client history to its topic and partition number. */

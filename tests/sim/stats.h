@@ -80,6 +80,10 @@ struct tiering_stats {
     uint64_t reverts;
     uint64_t reverted_partitions; /* Those that lost backed-up records in a revert. */
     uint64_t reverted_topics;     /* Those that only the backup had after a revert. */
+    uint64_t claims;              /* Of the lease, after a revert. */
+    uint64_t copies;              /* Of a whole cluster. */
+    uint64_t refused_copies;      /* Those that reported a lost lease. */
+    uint64_t forked_copies;       /* Those that stored a segment under a prefix of their own. */
     uint64_t full_disks;          /* Brokers without space at the end of a store outage. */
     uint64_t full_clusters;       /* Outages at whose end no broker had space. */
     uint64_t purges;

@@ -115,7 +115,7 @@ static bool could_take_over(const struct partition_change *change, int32_t id)
 void __wrap_replicas_send(struct replica_manager *manager, struct rpc_call *call)
 {
     __real_replicas_send(manager, call);
-    if (observed != NULL && call == &manager->handoff.call) {
+    if (simulation_observes(observed) && call == &manager->handoff.call) {
         space_query_deadlines_us[manager->config.broker_id - 1][call->broker_id - 1] =
             sim_now_us(observed->sim) + (int64_t)call->timeout_ms * 1000;
     }
@@ -144,7 +144,7 @@ static bool is_rejected_by_full_leader(const struct partition_change *change, in
 void decisions_check_election(const struct partition_change *change,
                               const struct image_partition *after)
 {
-    if (observed == NULL || after->leader == NO_BROKER ||
+    if (!simulation_observes(observed) || after->leader == NO_BROKER ||
         after->leader == change->partition->leader || !is_marked(change, after->leader) ||
         (change->election == ELECT_PREFERRED && after->leader == after->replicas.ids[0])) {
         return;
@@ -172,7 +172,8 @@ void __wrap_replica_begin_leading(struct replica *replica)
 {
     const struct leader_recovery *recovery = replica->recovery;
     const struct replica_manager *manager = replica->manager;
-    bool gives_up = observed != NULL && recovery != NULL && replica->role == REPLICA_COMPARING;
+    bool gives_up =
+        simulation_observes(observed) && recovery != NULL && replica->role == REPLICA_COMPARING;
     for (int32_t i = 0; gives_up && i < recovery->peer_count; i++) {
         const struct recovery_peer *peer = &recovery->peers[i];
         int64_t waited_ms = decisions_waited_ms(recovery, peer);

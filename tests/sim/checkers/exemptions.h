@@ -219,6 +219,8 @@
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
     LIMIT(EMPTY_DESCRIPTION, EXCUSED, "limits.md#limit-empty-description",                         \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
+    LIMIT(SILENT_ORIGINAL, EXCUSED, "limits.md#limit-silent-original",                             \
+          "A copy with the same addresses takes the lease that its original has not renewed.")     \
     LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "limits.md#limit-no-space-to-rejoin",                       \
           "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
     LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "limits.md#limit-full-without-backlog",                   \

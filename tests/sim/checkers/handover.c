@@ -149,6 +149,9 @@ static struct partition_history *history_of(struct replica_key key, const char *
 /* Returns the broker's latest leadership of the partition, or NULL. */
 static struct leadership *leadership_of(const struct replica *replica)
 {
+    if (!simulation_observes(self.run)) {
+        return NULL;
+    }
     const struct partition_history *partition =
         HASH_GET(self.partitions, &replica->key, sizeof replica->key);
     struct leadership *leadership = partition != NULL ? partition->latest : NULL;
@@ -263,7 +266,7 @@ static void begin_leadership(const struct replica *replica)
 
 void __wrap_followers_rebuild(struct replica *replica, bool is_same_epoch)
 {
-    if (self.run != NULL && !is_same_epoch) {
+    if (simulation_observes(self.run) && !is_same_epoch) {
         begin_leadership(replica);
     }
     __real_followers_rebuild(replica, is_same_epoch);
@@ -271,7 +274,7 @@ void __wrap_followers_rebuild(struct replica *replica, bool is_same_epoch)
 
 void __wrap_handover_report(struct replica *replica, const struct image_partition *partition)
 {
-    if (replica->handover == NULL) {
+    if (replica->handover == NULL || !simulation_observes(self.run)) {
         __real_handover_report(replica, partition);
         return;
     }
@@ -442,6 +445,10 @@ static void on_released(struct replica_watch *watch)
 void __wrap_replica_defer_write(struct replica *replica, struct replica_watch *watch,
                                 bool goes_first)
 {
+    if (!simulation_observes(self.run)) {
+        __real_replica_defer_write(replica, watch, goes_first);
+        return;
+    }
     struct pending_write *pending = arena_alloc(&self.arena, sizeof *pending);
     *pending = (struct pending_write){.leadership = leadership_of(replica),
                                       .watch = watch,
@@ -485,7 +492,8 @@ void __wrap_isr_propose_removal(struct replica *replica, int32_t id)
         count = ARRAY_SUM(int32_t, member, replica->isr.ids, replica->isr.count,
                           !ids_contain(partition->removing, *member));
     }
-    forbid(leadership_of(replica), count <= replica_min_isr(replica),
+    forbid(leadership_of(replica),
+           simulation_observes(self.run) && count <= replica_min_isr(replica),
            "removes a slow follower that min.insync.replicas needs");
     __real_isr_propose_removal(replica, id);
 }
@@ -523,7 +531,8 @@ static void check_followers(const struct leadership *leadership, const struct re
 
 void __wrap_isr_propose_unchanged(struct replica *replica, enum isr_change change)
 {
-    if (change == ISR_ENDING_HANDOVER && replica->handover->outcome == HANDOVER_READY) {
+    if (simulation_observes(self.run) && change == ISR_ENDING_HANDOVER &&
+        replica->handover->outcome == HANDOVER_READY) {
         struct leadership *leadership = leadership_of(replica);
         note_pause(leadership, replica);
         if (leadership->first_asked_ms < 0) {
@@ -674,7 +683,7 @@ bool __wrap_partition_change_add(struct partition_change *change, struct record_
     const struct image_partition *before = change->partition;
     bool is_changed = __real_partition_change_add(change, records, after);
     decisions_check_election(change, after);
-    if (self.run == NULL || before->leader == NO_BROKER) {
+    if (!simulation_observes(self.run) || before->leader == NO_BROKER) {
         return is_changed;
     }
     if (after->leader != before->leader) {

@@ -62,7 +62,7 @@ static bool has_records_in_flight(const struct replica *replica)
 
 void __wrap_follower_stop(struct replica *replica)
 {
-    if (observed != NULL && has_records_in_flight(replica)) {
+    if (simulation_observes(observed) && has_records_in_flight(replica)) {
         observed->stats->pipelining.leader_changes +=
             replica->leader_id != replica->following->source;
     }

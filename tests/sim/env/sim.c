@@ -463,6 +463,21 @@ struct sim_node *sim_node_new(struct sim *sim, const char *name, const char *hos
     return node;
 }
 
+void sim_node_set_network(struct sim_node *node, int network)
+{
+    node->network = network;
+}
+
+int sim_node_network(const struct sim_node *node)
+{
+    return node->network;
+}
+
+int sim_current_network(const struct sim *sim)
+{
+    return sim->in_event && sim->current_node != NULL ? sim->current_node->network : 0;
+}
+
 struct env *sim_node_env(struct sim_node *node)
 {
     return &node->env;

@@ -72,6 +72,12 @@ enum { SIM_NODES_MAX = 64 };
 /* Creates a running node, owned by `sim`, with an empty /data directory. `host` is its IP address,
  * and `name` resolves to that address. */
 struct sim_node *sim_node_new(struct sim *sim, const char *name, const char *host);
+/* Moves the node from network 0 to another. A node reaches only those of its own network, so two
+ * networks can have the same addresses. All of them share the object store. */
+void sim_node_set_network(struct sim_node *node, int network);
+int sim_node_network(const struct sim_node *node);
+/* Returns the network of the node whose event is running, or 0. */
+int sim_current_network(const struct sim *sim);
 struct env *sim_node_env(struct sim_node *node);
 const char *sim_node_host(const struct sim_node *node);
 bool sim_node_up(const struct sim_node *node);

@@ -329,6 +329,7 @@ struct sim_node {
     int id;
     char name[32];
     char host[64];
+    int network;
     bool up;      /* The process is running. */
     bool host_up; /* The machine is reachable on the network. */
     int64_t stalled_until_us;

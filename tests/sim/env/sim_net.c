@@ -37,7 +37,8 @@ static struct sim_node *resolve(struct sim_node *from, const char *host)
         return from;
     }
     for (int i = 0; i < from->sim->node_count; i++) {
-        if (names_node(from->sim->nodes[i], host)) {
+        if (from->sim->nodes[i]->network == from->network &&
+            names_node(from->sim->nodes[i], host)) {
             return from->sim->nodes[i];
         }
     }

@@ -222,6 +222,7 @@ static struct sim_store_fault choose_fault(const struct sim_node *node, enum sim
 {
     struct sim_store_fault fault = node->sim->bucket->fault;
     bool matches = (fault.op_mask & 1U << op) != 0 && (fault.node == NULL || fault.node == node) &&
+                   (!fault.spares_other_networks || node->network == 0) &&
                    (fault.key_part == NULL || strstr(key, fault.key_part) != NULL) &&
                    (fault.one_in == 0 || sim_chance(node->sim, fault.one_in));
     return matches ? fault : (struct sim_store_fault){0};

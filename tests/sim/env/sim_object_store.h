@@ -21,11 +21,12 @@ enum sim_store_op {
 
 /* For example, {.op_mask = SIM_STORE_ANY_OP, .error = ERR_UNREACHABLE} is an outage. */
 struct sim_store_fault {
-    /* A request is affected if it meets all four conditions. */
+    /* A request is affected if it meets all five conditions. */
     unsigned op_mask;
     const struct sim_node *node; /* NULL matches all nodes. */
     const char *key_part;        /* Borrowed; NULL matches all keys. */
     uint32_t one_in;             /* The request is chosen with probability 1/one_in; 0 means 1. */
+    bool spares_other_networks;  /* Only the nodes of network 0 match. */
     /* The effects. */
     bool hangs; /* The request waits until the fault is replaced or its call is cancelled. */
     int64_t delay_max_us; /* The request takes up to this much longer. */

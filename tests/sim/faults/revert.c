@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/kept_backups.h"
+#include "tests/sim/checkers/lease.h"
 
 enum { BEFORE_MAX_MS = 10000, LOST_MAX_MS = 15000, AFTER_MAX_MS = 35000, POLL_MS = 100 };
 enum { CLEAN_STOP_PERCENT = 25, IDLE_PERCENT = 20 };
@@ -79,6 +80,7 @@ static void revert(struct simulation *run, const struct lost_branch *lost,
     run->stats->tiering.reverts++;
     replace_bucket(run, lost);
     kept_backups_on_revert(run, lost);
+    lease_checker_on_revert(run);
     keep_all_down(run, sim_now_us(run->sim) + 1);
     run->scenario->is_idle = random_chance(run, IDLE_PERCENT);
     sim_run_until(run->sim, check_invariants, run, random_below(run, AFTER_MAX_MS), 0);

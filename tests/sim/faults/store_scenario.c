@@ -2,6 +2,7 @@
 
 #include "common/base/mem.h"
 #include "tests/sim/checkers/kept_backups.h"
+#include "tests/sim/checkers/lease.h"
 #include "tests/sim/faults/object_store.h"
 
 enum { STORE_FAULT_MAX_US = 4000000, STORE_FAULT_PERCENT = 35 };
@@ -9,6 +10,10 @@ enum { STORE_FAULT_MAX_US = 4000000, STORE_FAULT_PERCENT = 35 };
 static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key)
 {
     struct simulation *run = ctx;
+    lease_checker_on_object(run, node, op, key);
+    if (starts_with(key, FORK_KEY_PART)) {
+        return;
+    }
     kept_backups_on_object(run, op, key);
     FOR_EACH(server, run->servers, run->broker_count) {
         if (server->node == node) {
@@ -54,7 +59,7 @@ static void change_store_fault(void *ctx)
 void store_scenario_begin_faults(struct simulation *run)
 {
     faults_begin(run);
-    /* Both scenarios need a cluster that mostly works. */
+    /* The scenarios need a cluster that mostly works. */
     run->fault_gap_ms = 3 * run->fault_gap_ms + 500;
     if (run->fault_kinds != 0) {
         change_store_fault(run);

@@ -1,5 +1,5 @@
-/* Two faults that affect all nodes and the object store at once. Each runs in a cluster of its own,
- * with one workload (workloads/stored_topics.c) and the ordinary faults that lose no records.
+/* Three faults that affect all nodes and the object store at once. Each runs in a cluster of its
+ * own, with one workload (workloads/stored_topics.c) and the ordinary faults that lose no records.
  * simulation.tiering is NULL there, because its checkers assume that nothing is reverted. */
 #pragma once
 
@@ -46,6 +46,14 @@ struct store_scenario {
         size_t capacity;
     } sent;
     struct kept_backups *backups;
+    /* What checkers/lease.c knows of the lease in the store. */
+    struct {
+        int64_t sequence;       /* The highest that a broker has written. */
+        int64_t renewed_us;     /* When that was. */
+        int64_t silence_end_us; /* The last time at which it had not changed for a whole watch. */
+        bool is_reverted;       /* The cluster may have lost it. */
+        bool is_newer;          /* It is certainly lost, and the operator has not claimed it yet. */
+    } lease;
 };
 
 /* Sets run->scenario. Call this before the servers are configured. */
@@ -61,6 +69,13 @@ struct actor *stored_topics_workload_new(struct simulation *run);
 bool revert_run(struct simulation *run, struct lost_branch *lost,
                 bool (*check_invariants)(void *run));
 void lost_branch_free(struct lost_branch *lost);
+
+/* The network of the copy's nodes, and a part of the keys that it may write after a fork. */
+enum { COPY_NETWORK = 1 };
+#define FORK_KEY_PART "fork-"
+
+/* Runs the fault phase of --copy in the same way. */
+void copy_run(struct simulation *run, bool (*check_invariants)(void *run));
 
 /* Runs the fault phase of --full-disks in the same way. */
 void full_disks_run(struct simulation *run, bool (*check_invariants)(void *run));

@@ -1,7 +1,9 @@
 /* Creates, writes and deletes the topics of faults/store_scenario.h. No record is retried. After
  * the last fault, every partition must acknowledge another record, and its backup must catch up. */
 #include "broker/metadata/image.h"
+#include "broker/metadata/store_lease.h"
 #include "common/base/assert.h"
+#include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/produce.h"
@@ -10,7 +12,7 @@
 
 enum { THINK_MS = 200, OUTAGE_THINK_MS = 40, IN_FLIGHT_MAX = 4 };
 enum { SMALL_VALUE_BYTES = 8, SEGMENT_BYTES = 64 << 10 };
-enum { CREATE_PERCENT = 2, DELETE_ONE_IN = 200, LOWER_HISTORY_PERCENT = 3 };
+enum { CREATE_PERCENT = 2, DELETE_ONE_IN = 200, LOWER_HISTORY_PERCENT = 3, CLAIM_PERCENT = 5 };
 
 struct stored_topics {
     struct actor actor;
@@ -52,7 +54,7 @@ static void send(struct stored_topics *self, struct call *call, struct cluster_t
 /* A week's backup history keeps deleted records beyond the end of the run. */
 static bool may_delete(const struct store_scenario *scenario)
 {
-    return scenario->kind == SCENARIO_REVERT && scenario->history_ms == WEEK_HISTORY_MS;
+    return scenario->kind != SCENARIO_FULL_DISKS && scenario->history_ms == WEEK_HISTORY_MS;
 }
 
 static void create_topic(struct stored_topics *self)
@@ -169,7 +171,7 @@ static void act(struct stored_topics *self)
 {
     struct simulation *run = self->actor.simulation;
     const struct image_topic *topic = find_topic(run, random_below(run, self->topic_count));
-    if (run->scenario->kind == SCENARIO_REVERT && self->topic_count < STORED_TOPICS_MAX &&
+    if (run->scenario->kind != SCENARIO_FULL_DISKS && self->topic_count < STORED_TOPICS_MAX &&
         random_chance(run, CREATE_PERCENT)) {
         create_topic(self);
     } else if (may_delete(run->scenario) && random_below(run, DELETE_ONE_IN) == 0) {
@@ -200,6 +202,25 @@ static bool write_final_records(struct stored_topics *self)
     return true;
 }
 
+/* After a revert, the operator knows that no other cluster runs. Returns true if it has acted. */
+static bool claim_lost_lease(struct stored_topics *self)
+{
+    struct simulation *run = self->actor.simulation;
+    LOCAL_ARENA(arena);
+    struct stored_lease row;
+    if (!store_lease_read(checker_committed_image(run->checker), &arena, &row) ||
+        !store_lease_is_lost(row.status) || self->in_flight == IN_FLIGHT_MAX ||
+        !(run->recovering ? self->in_flight == 0 : random_chance(run, CLAIM_PERCENT))) {
+        return false;
+    }
+    sim_note(run->sim, "the operator claims the lease");
+    run->stats->tiering.claims++;
+    run->scenario->lease.is_newer = false;
+    send(self, call_new(self->actor.client, WIRE_CLAIM_PREFIX, 1, on_response, self),
+         cluster_any());
+    return true;
+}
+
 static void step(struct actor *actor)
 {
     struct stored_topics *self = CONTAINER_OF(actor, struct stored_topics, actor);
@@ -207,6 +228,9 @@ static void step(struct actor *actor)
     actor_within(actor, run->scenario->is_in_outage ? OUTAGE_THINK_MS : THINK_MS);
     self->topic_count +=
         self->topic_count < STORED_TOPICS_MAX && find_topic(run, self->topic_count) != NULL;
+    if (claim_lost_lease(self)) {
+        return;
+    }
     if (run->recovering ? self->in_flight > 0
                         : self->in_flight == IN_FLIGHT_MAX || run->scenario->is_idle) {
         return;
