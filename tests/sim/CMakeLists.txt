@@ -6,7 +6,7 @@ program(sim
     faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/old_disks.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
     checkers/erasure.c checkers/pipelining.c checkers/decisions.c checkers/metadata_responses.c
-    checkers/idle_fetches.c
+    checkers/idle_fetches.c checkers/remote_reads.c
     checkers/compaction.c workloads/undelete.c workloads/key_deleter.c checkers/link_faults.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
     checkers/capacity.c checkers/metadata.c checkers/isr.c checkers/strays.c workloads/client.c workloads/workload_process.c workloads/admin.c
@@ -33,7 +33,8 @@ target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=api_produce,--wrap=elect_leaders_handle,--wrap=followers_rebuild,--wrap=handover_advance,--wrap=handover_report
   -Wl,--wrap=isr_propose_removal,--wrap=isr_propose_unchanged,--wrap=partition_change_add,--wrap=replica_append
   -Wl,--wrap=replica_fail_appends,--wrap=replica_defer_write,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten
-  -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start)
+  -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start
+  -Wl,--wrap=download_end,--wrap=reader_report_damage)
 
 unit_tests(sim_tests SOURCES checkers/remote_loss.c USES base)
 

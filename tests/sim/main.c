@@ -44,6 +44,7 @@ struct arguments {
     bool clock_jumps;
     bool missing_disks;
     bool damage;
+    bool end_at_loss;
     bool stop;
     bool phases;
     bool exemptions;
@@ -118,6 +119,8 @@ static int usage(void)
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --old-disks    restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
+          "  --end-at-loss  end a run at its first excused loss, and check what recovers without\n"
+          "                 an operator (default: only after a loss in __remote_log_metadata)\n"
           "  --clock-jumps  make every third fault a jump of a wall clock\n"
           "  --missing-disks  boot servers without their disks (default: 7 of every 37 seeds)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
@@ -153,6 +156,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--hung-disk", &a->hung_disk},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
+        {"--end-at-loss", &a->end_at_loss},
         {"--clock-jumps", &a->clock_jumps},
         {"--missing-disks", &a->missing_disks},
         {"--epoch-jumps", &a->epoch_jumps},
@@ -335,6 +339,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.healing = a->healing;
     options.handovers = a->handovers;
     options.damage = a->damage;
+    options.end_at_loss = a->end_at_loss;
     options.disaster = a->disaster;
     options.scenario =
         a->revert ? SCENARIO_REVERT : (a->full_disks ? SCENARIO_FULL_DISKS : SCENARIO_NONE);

@@ -29,6 +29,7 @@
 #include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/transactions.h"
+#include "tests/sim/checkers/remote_reads.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
@@ -434,6 +435,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
+    run->ends_at_loss = options->end_at_loss;
     run->clock_jumps = options->clock_jumps;
     run->misses_disks =
         options->missing_disks || options->seed % MISSING_DISKS_PERIOD_SEEDS < MISSING_DISKS_SEEDS;
@@ -784,6 +786,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     decisions_observe(run);
     metadata_responses_observe(run);
     idle_fetches_observe(run);
+    remote_reads_observe(run);
     handover_checker_observe(run);
     struct disaster *next = run_phases(run, lost);
     bool has_ended_early = has_ended(run);
@@ -814,6 +817,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     decisions_observe(NULL);
     metadata_responses_observe(NULL);
     idle_fetches_observe(NULL);
+    remote_reads_observe(NULL);
     handover_checker_observe(NULL);
     simulation_fini(run);
     mem_free(run);

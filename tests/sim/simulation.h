@@ -317,6 +317,7 @@ struct simulation {
     int flip_count;
     int64_t flips_ended_us;
     bool always_damages;
+    bool ends_at_loss;
     struct checkpoint_copies *checkpoint_copies;
     struct segment_backup *segment_backup; /* NULL until __remote_log_metadata is damaged. */
     struct loss_checker *losses;
@@ -360,6 +361,7 @@ struct simulation_options {
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool damage;                               /* Damage batches with every seed. */
+    bool end_at_loss;                          /* No operator acts on an excused loss. */
     bool clock_jumps;                          /* Make wall clocks jump often. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool missing_disks;                        /* Boot without disks with every seed. */

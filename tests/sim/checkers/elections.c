@@ -31,6 +31,8 @@
 #include "tests/sim/checkers/store_recovery.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
+#include "broker/log/cleaner/removal.h"
+#include "broker/replica/follower/compaction_copy.h"
 
 enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
 
@@ -482,6 +484,33 @@ int64_t election_checker_shared_end(const struct simulation *run, int tracked,
     return held_end(&run->elections->logs[tracked], log);
 }
 
+/* Returns true if the leader's damage keeps this follower from catching up. With the offsets 40 to
+ * 49 damaged, a follower whose log ends at 40 is blocked. One at 30 must still fetch up to 40, and
+ * one at 50 must rejoin the ISR. */
+static bool damage_blocks_follower(const struct log *leader_log, const struct replica *follower)
+{
+    const struct log *log = replica_log(follower);
+    if (log == NULL || log_damage_count(leader_log) == 0) {
+        return false;
+    }
+    const struct log_damage *range = log_damage_from(leader_log, log_end(log));
+    if (range != NULL && range->first_offset <= log_end(log)) {
+        return range->state != LOG_DAMAGE_REPAIRING;
+    }
+    /* The leader cannot compare the logs if the damage hides where the follower's epoch ends. */
+    int32_t last_epoch = log_position_last_epoch(log);
+    int32_t epoch = -1;
+    int64_t epoch_end = -1;
+    if (last_epoch >= 0) {
+        log_end_of_epoch(leader_log, last_epoch, &epoch, &epoch_end);
+    }
+    if (epoch_end >= 0 && epoch < last_epoch && log_damage_hides_epochs(leader_log, epoch_end)) {
+        return true;
+    }
+    /* A follower that has missed a compaction needs a copy of the whole log. */
+    return log_end(log) < log_removed_offset(leader_log) || compaction_needs_copy(follower);
+}
+
 static void check_recovered(void *ctx, struct replica *replica)
 {
     struct election_checker *self = ctx;
@@ -497,7 +526,7 @@ static void check_recovered(void *ctx, struct replica *replica)
     if (leader == NULL || leader->role != REPLICA_LEADER ||
         (!isr_has(leader, id) &&
          !exempt(EXEMPT_CONFLICTING_FOLLOWER, replica_statistics(replica).conflict_offset >= 0) &&
-         !exempt(EXEMPT_DAMAGED_LEADER, log_damage_count(leader->log) > 0) &&
+         !exempt(EXEMPT_DAMAGED_LEADER, damage_blocks_follower(leader->log, replica)) &&
          !exempt(EXEMPT_LOST_REMOTE_STATE,
                  remote_history_blocks_follower(self->run, replica, leader)))) {
         err_set(&self->pending, "server %d is not in sync with the leader %d of %s-%d", id,
@@ -530,6 +559,7 @@ static bool has_recovered(void *ctx)
 void election_checker_finish(struct simulation *run)
 {
     struct election_checker *self = run->elections;
+    self->has_final_loss |= run->ends_at_loss && excused_losses_end_run(run);
     if (self->has_final_loss && !run->status.failed) {
         if (!run->recovering) {
             run->recovering = true;

@@ -105,7 +105,10 @@ void excused_losses_add(struct simulation *run, int tracked, int64_t first, int6
     }
     sim_note(run->sim, "the loss of the offsets [%lld, %lld) of %s is excused", (long long)first,
              (long long)next, log->name);
-    excused_losses_start_operator(run);
+    run->has_excused_loss = true;
+    if (!run->ends_at_loss) {
+        excused_losses_start_operator(run);
+    }
     *MEM_PUSH(self->items, self->count, self->capacity) =
         (struct lost_range){log->topic, log->partition, first, next};
     checker_on_loss(run->checker, tracked);
@@ -120,7 +123,8 @@ void excused_losses_add(struct simulation *run, int tracked, int64_t first, int6
 
 bool excused_losses_end_run(const struct simulation *run)
 {
-    return excused_losses_affect_topic(run, REMOTE_LOG_METADATA_TOPIC);
+    return run->ends_at_loss ? run->excused->count > 0
+                             : excused_losses_affect_topic(run, REMOTE_LOG_METADATA_TOPIC);
 }
 
 bool excused_losses_affect(const struct simulation *run, const char *topic, int32_t partition)

@@ -19,7 +19,7 @@ void excused_losses_start_operator(struct simulation *run);
 /* Excuses the loss of the offsets [first, next) of a tracked log, and starts the operator. */
 void excused_losses_add(struct simulation *run, int tracked, int64_t first, int64_t next);
 /* Returns true after a loss in __remote_log_metadata. Any tiered partition may depend on the lost
- * records, so the run ends without its final checks. */
+ * records, so the run ends without its final checks. With --end-at-loss, any loss ends it. */
 bool excused_losses_end_run(const struct simulation *run);
 
 bool excused_losses_affect(const struct simulation *run, const char *topic, int32_t partition);

@@ -38,7 +38,8 @@
     X(SUCCESSOR_LOST_DATA, EXCUSED,                                                                \
       "A successor may lose its disk, a segment or unsynced writes after it has caught up.")       \
     X(REELECTED_TO_RECOVER, EXCUSED,                                                               \
-      "A leader that must first recover its log in the new epoch fails its waiting writes.")       \
+      "A leader fails its waiting writes if its log is unconfirmed, or must be loaded from the "   \
+      "store, in the new epoch.")                                                                  \
     LIMIT(CANCELLED_LEADER, EXCUSED, "limits.md#limit-cancelled-leader",                           \
           "A cancellation removes a new replica that leads at once if an original one is not in "  \
           "sync.")                                                                                 \
@@ -73,7 +74,8 @@
     X(LAST_PLACEHOLDER, EXCUSED,                                                                   \
       "A consumer needs a placeholder batch to reach the last stable offset if no batch follows.") \
     X(OBJECT_STORE_ERROR, EXCUSED,                                                                 \
-      "Once faults of the object store have begun, a read may fail with UNKNOWN_SERVER_ERROR.")    \
+      "A read fails with UNKNOWN_SERVER_ERROR if a fault has just failed a download of its "       \
+      "partition.")                                                                                \
     X(READ_OF_DELETED_OBJECT, EXCUSED,                                                             \
       "A leader refers to an object until it reads that another broker has deleted it.")           \
     /* Replication and compaction */                                                               \
@@ -113,7 +115,8 @@
     /* Servers and the quorum */                                                                   \
     X(EXIT_AFTER_IO_ERROR, EXCUSED, "A server may exit after an I/O error.")                       \
     X(EXIT_WITH_HUNG_JOBS, EXCUSED, "A shutdown fails if it has to abandon jobs that hang.")       \
-    X(EXIT_WITH_FULL_DISK, EXCUSED, "A start or a shutdown may fail on a full disk.")              \
+    LIMIT(EXIT_WITH_FULL_DISK, EXCUSED, "limits.md#limit-exit-with-full-disk",                     \
+          "A start or a shutdown may fail on a full disk.")                                        \
     X(ABSTENTION, EXCUSED,                                                                         \
       "A node that has forgotten its vote gives it up by recording it for itself.")                \
     X(WIPED_QUORUM_STATE, SKIPPED,                                                                 \
@@ -139,7 +142,9 @@
       "A leader cannot recover while the replica that it copies has irreparable damage.")          \
     X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \
       "A follower that reports a conflict keeps its records and stays out of the ISR.")            \
-    X(DAMAGED_LEADER, EXCUSED, "A follower cannot fetch past damage in the log of its leader.")    \
+    X(DAMAGED_LEADER, EXCUSED,                                                                     \
+      "A follower cannot catch up while it needs offsets that are damaged in the log of its "      \
+      "leader.")                                                                                   \
     LIMIT(BLOCKED_RESTORE, EXCUSED, "limits.md#limit-blocked-restore",                             \
           "A restore waits while remote log metadata is reported as lost.")                        \
     LIMIT(                                                                                         \
@@ -152,8 +157,8 @@
     LIMIT(LATE_REPLICAS, EXCUSED, "limits.md#limit-late-replicas",                                 \
           "A leader whose old disk looks intact waits only for leader.recovery.timeout.ms.")       \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
-    X(RESTORED_SEGMENT, EXCUSED,                                                                   \
-      "The simulator undoes damage in __remote_log_metadata that no replica can repair.")          \
+    LIMIT(RESTORED_SEGMENT, EXCUSED, "limits.md#limit-restored-segment",                           \
+          "The simulator undoes damage in __remote_log_metadata that no replica can repair.")      \
     X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
       "A replica whose segments were all removed has not given up its records by choice.")         \
     X(LOST_COMMITTED_SEGMENTS, SKIPPED,                                                            \
@@ -194,8 +199,8 @@
       "After its leader epoch, a broker need not keep the records of its damaged upload.")         \
     X(BORROWED_SEGMENT, EXCUSED,                                                                   \
       "The objects of a restored segment belong to the source cluster.")                           \
-    X(OVERLAPPING_SEGMENTS, EXCUSED,                                                               \
-      "Retention by size does not count a segment that overlaps one of another leader.")           \
+    LIMIT(OVERLAPPING_SEGMENTS, EXCUSED, "limits.md#limit-overlapping-segments",                   \
+          "Retention by size does not count a segment that overlaps one of another leader.")       \
     X(UPLOAD_OF_DEAD_BROKER, SKIPPED,                                                              \
       "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
     X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
@@ -212,8 +217,8 @@
       "Clusters with one prefix share the owner object and the keys that test the store.")         \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
-    X(UNRECORDED_DELETION, EXCUSED,                                                                \
-      "Segments whose deletion reached neither the disk nor the store are reported as lost.")      \
+    LIMIT(UNRECORDED_DELETION, EXCUSED, "limits.md#limit-unrecorded-deletion",                     \
+          "Segments whose deletion reached neither the disk nor the store are reported as lost.")  \
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up restore points before they expire.")                \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \

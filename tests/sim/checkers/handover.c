@@ -23,6 +23,7 @@
 #include "tests/sim/checkers/decisions.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/handover.h"
+#include "broker/metadata/restores.h"
 
 /* The documented bounds, and the time that a running leader may take to notice their end. */
 enum { DRAIN_MAX_MS = 2000, COMMIT_MAX_MS = 3000, REACTION_MS = 200 };
@@ -393,12 +394,26 @@ bool handover_checker_has_failed_write(int32_t broker_id, const struct uuid *top
     return at != NULL;
 }
 
+/* A leader compares its log only if it has not been in sync with another replica since it opened
+ * the log. It loads from the object store only after an unclean election or for a restore. */
+static bool needs_recovery(const struct replica *replica, const struct image_partition *partition,
+                           bool was_confirmed)
+{
+    if (replica->role == REPLICA_COMPARING) {
+        return !was_confirmed && partition->isr.count == 1 && partition->replicas.count > 1;
+    }
+    return replica->role == REPLICA_LOADING &&
+           (partition->recovery == IMAGE_RECOVERING ||
+            restores_is_pending(replica->manager->image, &replica->key.topic_id));
+}
+
 void __wrap_replicas_apply_partition(struct replica_manager *manager,
                                      const struct image_topic *topic,
                                      const struct image_partition *partition,
                                      struct config_cache *cache)
 {
     const struct replica *replica = replicas_find(manager, &topic->id, partition->partition);
+    bool was_confirmed = replica != NULL && replica->log_confirmed;
     if (replica != NULL && replica->role == REPLICA_LEADER &&
         partition->leader == replica->leader_id &&
         partition->leader_epoch > replica->leader_epoch) {
@@ -408,8 +423,8 @@ void __wrap_replicas_apply_partition(struct replica_manager *manager,
     }
     __real_replicas_apply_partition(manager, topic, partition, cache);
     forbid(self.reelected,
-           self.has_refused_write &&
-               !exempt(EXEMPT_REELECTED_TO_RECOVER, replica_of(self.reelected) == NULL),
+           self.has_refused_write && !exempt(EXEMPT_REELECTED_TO_RECOVER,
+                                             needs_recovery(replica, partition, was_confirmed)),
            "stays the leader in a new epoch, but fails a waiting or held write");
     self.reelected = NULL;
     self.has_refused_write = false;

@@ -271,7 +271,7 @@ static enum err request(const struct object_call *call, enum sim_store_op op, co
     if (fault.error != ERR_NONE) {
         sim->bucket->totals.injected_errors++;
         report_fault(node, key, false);
-        err_set(text, "%s (injected)", err_name(fault.error));
+        err_set(text, "%s " SIM_STORE_INJECTED, err_name(fault.error));
     }
     return fault.error;
 }

@@ -18,6 +18,8 @@ enum sim_store_op {
     SIM_STORE_OPS
 };
 #define SIM_STORE_ANY_OP ((1U << SIM_STORE_OPS) - 1)
+/* The message of every injected error ends with this. */
+#define SIM_STORE_INJECTED "(injected)"
 
 /* For example, {.op_mask = SIM_STORE_ANY_OP, .error = ERR_UNREACHABLE} is an outage. */
 struct sim_store_fault {

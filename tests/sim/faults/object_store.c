@@ -4,7 +4,6 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/support/replica_access.h"
@@ -224,11 +223,4 @@ void faults_store_on_change(struct simulation *run, const struct server *server)
     if (random_chance(run, UPLOADER_FAULT_PERCENT)) {
         faults_on_coordinator_write(run, server->id);
     }
-}
-
-bool faults_store_explains(const struct simulation *run, int16_t error)
-{
-    return exempt(EXEMPT_OBJECT_STORE_ERROR, run->tiering != NULL &&
-                                                 run->tiering->store.has_begun &&
-                                                 error == KAFKA_UNKNOWN_SERVER_ERROR);
 }

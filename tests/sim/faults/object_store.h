@@ -21,6 +21,3 @@ void faults_store_outage(struct simulation *run);
 /* Call this when the server has stored or deleted an object. This may crash, isolate or pause the
  * server a moment later. */
 void faults_store_on_change(struct simulation *run, const struct server *server);
-/* Returns true if an earlier fault of the store explains this error of a read. Accepts a run
- * without tiering. */
-bool faults_store_explains(const struct simulation *run, int16_t error);

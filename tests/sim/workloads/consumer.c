@@ -17,7 +17,7 @@
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
-#include "tests/sim/faults/object_store.h"
+#include "tests/sim/checkers/remote_reads.h"
 
 /* RACK_SINCE is the first Fetch version that carries the consumer's rack (KIP-392). */
 enum { NO_REPLICA = -1, RACK_SINCE = 11 };
@@ -201,7 +201,7 @@ static void check_watermarks(struct consumer *consumer, int part,
     watermarks->max_high = high > watermarks->max_high ? high : watermarks->max_high;
 }
 
-static void process_part(struct consumer *consumer, int part,
+static void process_part(struct consumer *consumer, int part, int64_t sent_us,
                          const struct fetch_response_partition *result)
 {
     struct simulation *run = consumer->actor.simulation;
@@ -220,7 +220,7 @@ static void process_part(struct consumer *consumer, int part,
          * behind the replica that the consumer read from before. */
         bool behind = from_follower && result->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
         if (!kafka_error_retriable(result->error_code) && !exempt(EXEMPT_LAGGING_REPLICA, behind) &&
-            !faults_store_explains(run, result->error_code)) {
+            !remote_reads_explain_error(topic, partition, sent_us, result->error_code)) {
             report_violation(&run->status, "Fetch for %s at offset %lld failed with %s",
                              client_history_part_name(run->history, part),
                              (long long)consumer->position[part],
@@ -308,7 +308,7 @@ static void on_response(struct call *call, const struct client_result *result)
                 report_violation(status_of(consumer),
                                  "Fetch response contains a partition that was not requested");
             } else {
-                process_part(consumer, part, partition);
+                process_part(consumer, part, call->sent_us, partition);
             }
         }
     }
@@ -462,7 +462,7 @@ static void on_offset(struct call *call, const struct client_result *result)
     int32_t partition = 0;
     const char *topic = simulation_topic_of(run, consumer->lookup_part, &partition)->name;
     if (!kafka_error_retriable(found->error_code) &&
-        !faults_store_explains(run, found->error_code) &&
+        !remote_reads_explain_error(topic, partition, call->sent_us, found->error_code) &&
         !excused_losses_explain_error(run, topic, partition, 0, found->error_code)) {
         report_violation(&run->status, "ListOffsets for %s failed with %s",
                          client_history_part_name(run->history, consumer->lookup_part),

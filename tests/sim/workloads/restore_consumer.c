@@ -14,6 +14,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/remote_reads.h"
 
 enum { THINK_MS = 40, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 22 };
 
@@ -174,7 +175,7 @@ static void on_fetched(struct call *call, const struct client_result *result)
         bool lags = in->error_code == KAFKA_OFFSET_OUT_OF_RANGE && run->broker_count > 1;
         sim_client_refresh_metadata(self->actor.client);
         if (!kafka_error_retriable(in->error_code) && !exempt(EXEMPT_LAGGING_REPLICA, lags) &&
-            !faults_store_explains(run, in->error_code)) {
+            !remote_reads_explain_error(name, self->partition, call->sent_us, in->error_code)) {
             fail_at(self, self->position,
                     arena_printf(&call->arena, "returns %s", kafka_error_name(in->error_code)));
         }

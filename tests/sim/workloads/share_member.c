@@ -13,8 +13,8 @@
 #include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
-#include "tests/sim/faults/object_store.h"
 #include "tests/sim/workloads/share_group.h"
+#include "tests/sim/checkers/remote_reads.h"
 
 enum { THINK_MS = 200, HEARTBEAT_MS = 500, CLOSE_EPOCH = -1, BATCH_MAX_BYTES = 1 << 20 };
 /* These extend enum share_ack, for a record that a request does not acknowledge. */
@@ -79,7 +79,6 @@ static bool succeeded(struct share_member *member, const char *api, int16_t erro
 {
     if (error != KAFKA_NONE && !kafka_error_retriable(error) &&
         error != KAFKA_INVALID_RECORD_STATE && error != KAFKA_FENCED_STATE_EPOCH &&
-        !faults_store_explains(member->actor.simulation, error) &&
         !exempt(EXEMPT_LOST_SHARE_STATE,
                 error == KAFKA_UNKNOWN_SERVER_ERROR &&
                     excused_losses_affect_topic(member->actor.simulation, SHARE_STATE_TOPIC))) {
@@ -325,6 +324,19 @@ static bool complete_request(struct session *session, const struct call *call, i
     return true;
 }
 
+static bool has_fetched(struct session *session, const struct call *call,
+                        const struct txn_part *data, int16_t error)
+{
+    if (excused_losses_explain_error(run_of(session), data->topic, data->partition, 0, error)) {
+        return false;
+    }
+    if (remote_reads_explain_error(data->topic, data->partition, call->sent_us, error)) {
+        sim_client_refresh_metadata(session->member->actor.client);
+        return false;
+    }
+    return succeeded(session->member, "ShareFetch", error);
+}
+
 static void on_fetched(struct call *call, const struct client_result *result)
 {
     struct session *session = call->ctx;
@@ -342,9 +354,7 @@ static void on_fetched(struct call *call, const struct client_result *result)
                 session, call, find_part(session->member, &topic->topic_id, in->partition_index));
             complete_acks(session, &exchange, in->acknowledge_error_code);
             const struct txn_part *data = &run_of(session)->shares->parts[exchange.part];
-            if (!excused_losses_explain_error(run_of(session), data->topic, data->partition, 0,
-                                              in->error_code) &&
-                succeeded(session->member, "ShareFetch", in->error_code)) {
+            if (has_fetched(session, call, data, in->error_code)) {
                 receive_records(session, &exchange, in, &call->arena);
             } else {
                 fetched &= ~(1U << exchange.part);

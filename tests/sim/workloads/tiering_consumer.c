@@ -11,6 +11,7 @@
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
+#include "tests/sim/checkers/remote_reads.h"
 
 enum { THINK_MS = 200, REREAD_THINK_MS = 5, WAIT_MS = 300 };
 
@@ -85,7 +86,7 @@ static void read_batches(struct tiering_consumer *consumer, struct wire_records 
     }
 }
 
-static void check_error(struct tiering_consumer *consumer, int16_t error)
+static void check_error(struct tiering_consumer *consumer, int64_t sent_us, int16_t error)
 {
     struct simulation *run = consumer->actor.simulation;
     const struct log *log = leader_log(consumer);
@@ -97,11 +98,13 @@ static void check_error(struct tiering_consumer *consumer, int16_t error)
                                                                       partition_of(consumer));
     may_be_deleted |= excused_losses_overlap(run, topic_of(consumer), partition_of(consumer),
                                              consumer->offset, consumer->offset + 1);
-    bool is_expected = kafka_error_retriable(error) || faults_store_explains(run, error) ||
-                       (error == KAFKA_UNKNOWN_SERVER_ERROR &&
-                        exempt(EXEMPT_READ_OF_DELETED_OBJECT, may_be_deleted)) ||
-                       (error == KAFKA_OFFSET_OUT_OF_RANGE &&
-                        (may_be_deleted || exempt(EXEMPT_LAGGING_REPLICA, log == NULL)));
+    bool is_expected =
+        kafka_error_retriable(error) ||
+        remote_reads_explain_error(topic_of(consumer), partition_of(consumer), sent_us, error) ||
+        (error == KAFKA_UNKNOWN_SERVER_ERROR &&
+         exempt(EXEMPT_READ_OF_DELETED_OBJECT, may_be_deleted)) ||
+        (error == KAFKA_OFFSET_OUT_OF_RANGE &&
+         (may_be_deleted || exempt(EXEMPT_LAGGING_REPLICA, log == NULL)));
     if (!is_expected) {
         fail(consumer, "failed with ", kafka_error_name(error));
     }
@@ -120,7 +123,7 @@ static void on_fetched(struct call *call, const struct client_result *result)
     const struct fetch_response_partition *in = response->responses.items->partitions.items;
     consumer->last_error = in->error_code;
     if (in->error_code != KAFKA_NONE) {
-        check_error(consumer, in->error_code);
+        check_error(consumer, call->sent_us, in->error_code);
     } else if (in->preferred_read_replica < 0) {
         read_batches(consumer, in->records);
     }

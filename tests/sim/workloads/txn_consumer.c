@@ -14,6 +14,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/record_iterator.h"
+#include "tests/sim/checkers/remote_reads.h"
 
 enum { THINK_MS = 150, REREAD_THINK_MS = 50, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 20 };
 
@@ -57,7 +58,7 @@ static bool succeeded(struct txn_consumer *c, const char *api, int16_t error)
 {
     if (error != KAFKA_NONE && error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
         sim_client_refresh_metadata(c->actor.client);
-        if (!kafka_error_retriable(error) && !faults_store_explains(c->actor.simulation, error)) {
+        if (!kafka_error_retriable(error)) {
             report_violation(&c->actor.simulation->status, "%s: %s failed with %s", c->actor.name,
                              api, kafka_error_name(error));
         }
@@ -179,6 +180,10 @@ static void on_fetched(struct call *call, const struct client_result *result)
     }
     /* A follower or a former leader may not have the offset yet. */
     bool lags = in->error_code == KAFKA_OFFSET_OUT_OF_RANGE && run->broker_count > 1;
+    if (remote_reads_explain_error(data->topic, data->partition, call->sent_us, in->error_code)) {
+        sim_client_refresh_metadata(c->actor.client);
+        return;
+    }
     if (!succeeded(c, "Fetch", lags ? KAFKA_OFFSET_NOT_AVAILABLE : in->error_code)) {
         return;
     }
