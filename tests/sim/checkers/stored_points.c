@@ -94,6 +94,9 @@ struct chain_part {
 };
 
 struct stored_chain {
+    const struct simulation *run;
+    const char *topic;
+    int32_t partition;
     struct chain_part *parts;
     int32_t part_count;
     struct stored_record *items;
@@ -131,6 +134,13 @@ static void add_point(struct stored_points *points, const struct stored_chain *c
     point.record_count = BISECT(i, chain->count, chain->items[i].offset < point.end_offset) - first;
     int64_t offset = point.start_offset;
     FOR_EACH(part, chain->parts, chain->part_count) {
+        /* No point can have the offsets that every replica lost before their upload. A point with
+         * the offsets [0, 6) still lacks the lost 0 to 4 when a later one starts at 5. */
+        if (offset < point.end_offset &&
+            excused_losses_explain_gap(chain->run, chain->topic, chain->partition, offset,
+                                       part->start_offset)) {
+            offset = part->start_offset;
+        }
         if (part->start_offset <= offset && offset < MIN(part->end_offset, point.end_offset)) {
             offset = part->is_complete ? part->end_offset : offset;
         }
@@ -143,21 +153,15 @@ static void add_points(const struct simulation *run, int32_t index, struct store
                        const struct stored_segments *segments,
                        const struct backup_partition *description)
 {
-    struct stored_chain chain = {.parts = arena_array(&points->arena,
+    struct stored_chain chain = {.run = run,
+                                 .topic = wire_str_dup(&points->arena, description->topic),
+                                 .partition = index,
+                                 .parts = arena_array(&points->arena,
                                                       (size_t)description->segments.count + 1,
                                                       sizeof *chain.parts)};
     FOR_EACH_ITEM(named, description->segments) {
         *MEM_PUSH(points->segment_ids, points->segment_count, points->segment_capacity) = named->id;
         add_part(&chain, named, find_segment(segments, &named->id));
-    }
-    /* No point can have the offsets that every replica lost before their upload. */
-    const char *topic = wire_str_dup(&points->arena, description->topic);
-    int64_t end = description->log_start_offset;
-    FOR_EACH_MUTABLE(part, chain.parts, chain.part_count) {
-        if (excused_losses_explain_gap(run, topic, index, end, part->start_offset)) {
-            part->start_offset = end;
-        }
-        end = part->end_offset;
     }
     /* This entry keeps the array from being empty, and is in no point. */
     *MEM_PUSH(chain.items, chain.count, chain.capacity) =
