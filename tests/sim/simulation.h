@@ -236,7 +236,8 @@ struct flipped_bytes {
     int tracked;          /* The partition, as an index from checker_find_log. */
     int64_t first_offset; /* The damage lies within the offsets [first_offset, next_offset). */
     int64_t next_offset;
-    bool is_lost; /* The file was cut or removed, which may affect other offsets too. */
+    bool is_lost;        /* The file was cut or removed, which may affect other offsets too. */
+    int64_t lost_offset; /* If is_lost, the first offset that the file has lost. */
     char path[256];
     int64_t at;        /* The file position of the first damaged byte. */
     int64_t stored_at; /* The same, or the end of the batch's CRC if that is later. */

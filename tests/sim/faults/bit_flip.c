@@ -139,8 +139,10 @@ static void lose_segment(struct simulation *run, const struct batch_choice *choi
         sim_disk_put(node, flip.path, content.data, (size_t)flip.at);
         (void)sim_disk_evict(node, flip.path);
         bytes_free(&content);
+        flip.lost_offset = flip.first_offset;
     } else {
         sim_disk_remove(node, flip.path);
+        flip.lost_offset = base_offset;
     }
     for (size_t i = 0; how == REMOVE_ALL && i < segment_file_kind_count; i++) {
         char *path = segment_path(log->path, base_offset, segment_file_kinds[i].suffix);
@@ -307,9 +309,14 @@ static void compare_file_sizes(void *ctx, struct replica *replica)
                          replica_partition(replica)) != search->flip->tracked) {
         return;
     }
+    /* A removed first segment can return in two steps. With the offsets 0 to 82 lost and a producer
+     * snapshot at 23, the broker repairs 23 to 82 at once. It lists 0 to 22 only when it knows
+     * that they are not remote. */
+    const struct flipped_bytes *flip = search->flip;
+    int64_t first_offset = flip->is_lost ? flip->lost_offset : flip->first_offset;
     search->lacks_bytes =
         log == NULL || (search->counts_listed && log_damage_count(log) > 0) ||
-        (server->simulation->tiering != NULL && search->flip->first_offset < log_local_start(log) &&
+        (server->simulation->tiering != NULL && first_offset < log_local_start(log) &&
          remote_history_missing_offset(server->simulation, replica) >= 0);
     for (size_t i = 0; log != NULL && i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
