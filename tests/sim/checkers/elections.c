@@ -184,9 +184,14 @@ bool election_checker_reported_after(const struct simulation *run, const struct 
                           uuid_equal(&item->topic_id, topic_id)) != NULL;
 }
 
-/* A controller that has a successor can commit nothing, so its elections never take effect. */
+/* A controller that has a successor can commit nothing, so its elections never take effect. That
+ * stays true after the successor has resigned or crashed: a controller of epoch 6 that resumes from
+ * a pause may repeat the election that was committed, and reported, in epoch 7. */
 static bool has_successor(const struct simulation *run, const struct server *server)
 {
+    if (image_epoch(checker_committed_image(run->checker)) > quorum_epoch(server->broker->quorum)) {
+        return true;
+    }
     return ARRAY_ANY(other, run->servers, run->server_count,
                      other->broker != NULL && other->broker->controller != NULL &&
                          controller_active(other->broker->controller) &&
