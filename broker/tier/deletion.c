@@ -333,6 +333,14 @@ static bool may_be_paused(const struct tier *tier, const struct remote_segment *
            segment->event_timestamp_ms < env_latest_ms(tier->env) + PAUSE_MAX_MS;
 }
 
+int32_t deletion_awaited_uploader(const struct tier *tier, const struct remote_log *log)
+{
+    int at = FIND_INDEX(i, log->segment_count,
+                        log->segments[i]->state == REMOTE_COPY_STARTED &&
+                            may_be_paused(tier, log->segments[i]));
+    return at >= 0 ? log->segments[at]->broker_id : -1;
+}
+
 /* Another broker may be copying records again because it has found their segments damaged. Its copy
  * is not redundant until this broker has read those. */
 static void suspect_other_segments(const struct tiered_partition *partition,

@@ -50,6 +50,9 @@ void tier_purge_free(struct tier *tier);
 /* deletion.c */
 /* Updates partition->unfinished. A review that may delete segments calls it before it plans. */
 void deletion_track_unfinished(struct tiered_partition *partition);
+/* Returns the id of a fenced broker that may only be paused, and whose unfinished upload is
+ * therefore not deleted yet, or -1. */
+int32_t deletion_awaited_uploader(const struct tier *tier, const struct remote_log *log);
 /* Queues a deletion if the plan has obsolete segments. */
 void deletion_review(struct tiered_partition *partition, const struct deletion_plan *plan);
 /* Ends the deletions that were begun for topics which are tiered again. */

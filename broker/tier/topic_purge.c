@@ -73,6 +73,14 @@ static bool note_segments(struct tier *tier, struct purge_pass *pass, const stru
     }
     const char *failure = partition != NULL ? partition->delete_backoff.message : NULL;
     failure = failure != NULL ? failure : tier->check.backoff.message;
+    int32_t uploader = deletion_awaited_uploader(tier, log);
+    if (failure == NULL && uploader >= 0) {
+        PURGE_PASS_NOTE(pass,
+                        "fenced broker %d may still be uploading a segment of topic id %s; start "
+                        "that broker, or wait ten minutes",
+                        (int)uploader, UUID_TEXT(&log->topic_id));
+        return true;
+    }
     PURGE_PASS_NOTE(pass, "remote segments of topic id %s are not deleted yet%s%s",
                     UUID_TEXT(&log->topic_id), failure != NULL ? ": " : "",
                     failure != NULL ? failure : "");

@@ -269,6 +269,29 @@ static void the_store_is_awaited_and_searched(UNUSED void **state)
     assert_null(tiered_find_object(t, UUID_TEXT(&id), ""));
 }
 
+/* Seed 713370849: the purge waited for the upload of a dead broker, and did not say so. */
+static void the_upload_of_a_fenced_broker_is_named_and_awaited(UNUSED void **state)
+{
+    t = tiered_brokers_new(1, THREE_BROKERS,
+                           (const char *const[]){"deleted.topic.retention.ms=3600000", NULL});
+    id = tiered_create_topic(t, "t");
+    brokers_reassign(t, "t", (int32_t[]){3}, 1);
+    brokers_await_isr(t, 1, "t", 1);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                         .key_part = ".rsm-manifest",
+                                                         .hangs = true});
+    brokers_produce(t, "t", TIERED_SEGMENT_RECORDS + 1);
+    tiered_await_objects(t, OBJECTS_PER_SEGMENT - 1);
+    kill_third_broker();
+    tiered_set_outage(t, false);
+    delete_and_purge();
+    expect_status("fenced broker 3 may still be uploading");
+    assert_int_equal(tiered_object_count(t), OBJECTS_PER_SEGMENT - 1);
+    brokers_run(t, 660000);
+    assert_int_equal(tiered_object_count(t), 0);
+    expect_status("1 broker left; broker 3 is down");
+}
+
 /* Some S3 servers have one error code for a wrong secret and for a missing permission. */
 static void a_store_that_denies_everything_is_awaited(UNUSED void **state)
 {
@@ -366,6 +389,7 @@ TEST_MAIN()
         TEST(an_offline_directory_is_named),
         TEST(a_broker_of_other_software_is_named),
         TEST(the_store_is_awaited_and_searched),
+        SLOW_TEST(TEST(the_upload_of_a_fenced_broker_is_named_and_awaited)),
         TEST(a_store_that_denies_everything_is_awaited),
         TEST(objects_are_kept_until_the_metadata_is_read),
         TEST(a_full_table_gives_up_only_finished_purges),

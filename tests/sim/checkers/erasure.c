@@ -5,6 +5,8 @@
 #include "broker/metadata/held_topics.h"
 #include "common/wire/messages/stored_values.h"
 #include "tests/sim/env/sim_object_store.h"
+#include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/remote_segments.h"
 
 struct search {
     struct simulation *run;
@@ -77,7 +79,10 @@ const char *erasure_check_pending(struct simulation *run, const struct uuid *id)
         const char *remains = wire_str_dup(&arena, one->remains);
         const struct server *server = &run->servers[one->id - 1];
         if (!server_is_absent(server) && strstr(remains, "may have the records") == NULL &&
-            !(server->disk.has_lost_dir && strstr(remains, "is offline") != NULL)) {
+            !(server->disk.has_lost_dir && strstr(remains, "is offline") != NULL) &&
+            !exempt(EXEMPT_UPLOAD_OF_DEAD_BROKER,
+                    strstr(remains, "may still be uploading") != NULL &&
+                        remote_history_has_dead_upload(run, id))) {
             snprintf(text, sizeof text, "broker %d has not finished a purge: %s", (int)one->id,
                      remains);
             return text;

@@ -722,14 +722,26 @@ static bool has_expired(const struct simulation *run, const struct known_segment
                     later_bytes <= config->retention_bytes + uncounted_bytes));
 }
 
+/* For ten minutes, a dead broker counts as one that is paused and may continue its upload. */
+static bool is_dead_upload(const struct simulation *run, const struct known_segment *segment)
+{
+    return segment->state == REMOTE_COPY_STARTED &&
+           server_is_absent(&run->servers[segment->record.broker_id - 1]);
+}
+
+bool remote_history_has_dead_upload(const struct simulation *run, const struct uuid *topic_id)
+{
+    const struct remote_history *history = run->tiering != NULL ? run->tiering->remote : NULL;
+    return history != NULL &&
+           ARRAY_ANY(segment, history->segments, history->count,
+                     uuid_equal(&segment->topic_id, topic_id) && is_dead_upload(run, segment));
+}
+
 /* Returns why the segment should not exist any more, or NULL if it is needed. */
 static const char *reason_to_delete(struct simulation *run, const struct known_segment *segment)
 {
     const struct remote_log_segment_metadata_record *record = &segment->record;
-    /* For ten minutes, a dead broker counts as one that is paused and may continue its upload. */
-    if (segment->state == REMOTE_COPY_STARTED &&
-        exempt(EXEMPT_UPLOAD_OF_DEAD_BROKER,
-               server_is_absent(&run->servers[record->broker_id - 1]))) {
+    if (exempt(EXEMPT_UPLOAD_OF_DEAD_BROKER, is_dead_upload(run, segment))) {
         return NULL;
     }
     const struct image_topic *topic =

@@ -41,6 +41,9 @@ void remote_history_check(struct simulation *run);
 /* Returns true if the brokers have nothing left to copy or delete, and otherwise sets `why`. */
 bool remote_history_is_settled(struct simulation *run, char *why, size_t size);
 
+/* Returns true if the topic has an unfinished upload of a server that never returns. */
+bool remote_history_has_dead_upload(const struct simulation *run, const struct uuid *topic_id);
+
 enum object_state {
     OBJECT_INTACT,
     OBJECT_SILENTLY_DAMAGED, /* Only a read can notice it, or it is in a field that nothing uses. */
