@@ -10,6 +10,7 @@
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/faults/handover.h"
 #include "tests/sim/simulation.h"
+#include "tests/sim/faults/scripts.h"
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/common_interface_defs.h>
@@ -20,6 +21,7 @@ struct arguments {
     uint64_t count;
     uint64_t max_events;
     uint64_t servers;
+    const struct script *script;
     bool quorum;
     bool disk_loss;
     bool unsynced;
@@ -124,6 +126,7 @@ static int usage(void)
           "  --clock-jumps  make every third fault a jump of a wall clock\n"
           "  --missing-disks  boot servers without their disks (default: 7 of every 37 seeds)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
+          "  --script NAME  inject one sequence of faults/scripts.c in place of random faults\n"
           "  --stop         stop at the first failing seed\n"
           "  --exemptions   print every exemption of the checkers, with its count and reason\n",
           stderr);
@@ -190,6 +193,11 @@ static bool parse(int argc, char **argv, struct arguments *a)
         bool *flag = find_flag(a, argv[i]);
         if (flag != NULL) {
             *flag = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--script") == 0 && value != NULL && script_find(value) != NULL) {
+            a->script = script_find(argv[++i]);
+            a->servers = (uint64_t)a->script->servers;
             continue;
         }
         number = strcmp(argv[i], "--seed") == 0        ? &a->seed
@@ -331,6 +339,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     struct simulation_result result;
     struct simulation_options options = {
         .seed = seed, .max_events = a->max_events, .servers = a->servers, .quorum = a->quorum};
+    options.script = a->script;
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
     options.transactions = a->transactions;

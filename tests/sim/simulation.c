@@ -30,6 +30,7 @@
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/transactions.h"
 #include "tests/sim/checkers/remote_reads.h"
+#include "tests/sim/faults/scripts.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
@@ -325,6 +326,14 @@ static void add_tiering_actors(struct simulation *run)
     simulation_add_actor(run, operator_mistakes_new(run));
 }
 
+static void add_script_actors(struct simulation *run)
+{
+    simulation_add_actor(run, admin_new(run));
+    if (run->script->has_producer) {
+        simulation_add_actor(run, producer_new(run, 0));
+    }
+}
+
 static void make_actors(struct simulation *run)
 {
     if (run->quorum_only) {
@@ -398,7 +407,8 @@ static void make_actors(struct simulation *run)
 static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
-           !options->link_faults && !options->hung_disk && options->scenario == SCENARIO_NONE;
+           !options->link_faults && !options->hung_disk && options->scenario == SCENARIO_NONE &&
+           options->script == NULL;
 }
 
 static void choose_handover_faults(struct simulation *run, const struct simulation_options *options)
@@ -418,15 +428,9 @@ static void start_servers(struct simulation *run)
     }
 }
 
-static void simulation_init(struct simulation *run, const struct simulation_options *options,
-                            struct disaster *disaster, struct run_stats *stats)
+static void apply_options(struct simulation *run, const struct simulation_options *options)
 {
-    uint64_t generation = disaster != NULL ? (uint64_t)disaster->generation : 0;
-    struct sim_options sim = {.seed = options->seed ^ generation << 56, .sink = options->sink};
-    *run = (struct simulation){.seed = options->seed,
-                               .max_events = options->max_events,
-                               .stats = stats,
-                               .disaster = disaster};
+    run->script = options->script;
     run->blackouts = options->blackouts;
     run->favors_handovers = options->handovers;
     run->full_follower = options->full_follower;
@@ -441,6 +445,18 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         options->missing_disks || options->seed % MISSING_DISKS_PERIOD_SEEDS < MISSING_DISKS_SEEDS;
     run->epoch_jumps =
         options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
+}
+
+static void simulation_init(struct simulation *run, const struct simulation_options *options,
+                            struct disaster *disaster, struct run_stats *stats)
+{
+    uint64_t generation = disaster != NULL ? (uint64_t)disaster->generation : 0;
+    struct sim_options sim = {.seed = options->seed ^ generation << 56, .sink = options->sink};
+    *run = (struct simulation){.seed = options->seed,
+                               .max_events = options->max_events,
+                               .stats = stats,
+                               .disaster = disaster};
+    apply_options(run, options);
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
@@ -464,6 +480,10 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
                                 options->seed % TIERING_PERIOD_SEEDS < TIERING_SEEDS)) {
         run->tiering = tiering_new(run);
     }
+    if (run->script != NULL) {
+        run->tiering = tiering_new(run);
+        script_prepare(run);
+    }
     /* No other run draws a random number for this scenario. */
     if (has_ordinary_faults && options->servers == 0 && disaster == NULL &&
         (options->healing ||
@@ -484,7 +504,11 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     excused_losses_begin(run);
     election_checker_begin(run);
     run->checker = checker_new(run);
-    (generation > 0 ? add_restore_actors : make_actors)(run);
+    if (run->script != NULL) {
+        add_script_actors(run);
+    } else {
+        (generation > 0 ? add_restore_actors : make_actors)(run);
+    }
     choose_handover_faults(run, options);
     start_servers(run);
 }
@@ -756,6 +780,10 @@ static void run_recovery_phase(struct simulation *run)
 /* Returns the next cluster's part of the disaster, or NULL. */
 static struct disaster *run_phases(struct simulation *run, struct lost_branch *lost)
 {
+    if (run->script != NULL) {
+        script_run(run, check_invariants);
+        return NULL;
+    }
     if (lost == NULL) {
         run_fault_phase(run);
     } else if (revert_run(run, lost, check_invariants)) {

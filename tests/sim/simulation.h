@@ -258,6 +258,7 @@ struct simulation {
     struct healing_scenario *healing; /* NULL if the run does not provoke self-healing. */
     struct disaster *disaster;        /* NULL if the seed destroys no cluster. */
     struct store_scenario *scenario;  /* NULL with SCENARIO_NONE. */
+    const struct script *script;      /* NULL if the faults are random. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -351,6 +352,7 @@ struct simulation_options {
     uint64_t max_events;                       /* Stop after this many events; 0 for never. */
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
     enum store_scenario_kind scenario;         /* Run only this one. Ignores the following flags. */
+    const struct script *script;               /* Replaces the random faults; may be NULL. */
     bool transactions;                         /* Run transactions with every seed. */
     bool share_groups;                         /* Run a share group with every seed. */
     bool tiering;                              /* Use tiered storage with every seed. */
@@ -482,6 +484,10 @@ void faults_wipe(struct simulation *run);
 void faults_reconnect(struct simulation *run); /* Restores all blocked and slow network paths. */
 /* Starts damaging batches that all replicas have, if the seed has enabled that fault. */
 void faults_flip_begin(struct simulation *run);
+/* Removes all files of the segment that has a batch in [first_offset, next_offset). The server must
+ * be down. */
+void faults_remove_segment(struct server *server, const char *topic, int32_t partition,
+                           int64_t first_offset, int64_t next_offset);
 /* Returns true if all such damage has been repaired. */
 bool faults_flip_resolved(struct simulation *run);
 void faults_flip_end(struct simulation *run);

@@ -114,21 +114,16 @@ static void protect_commit_points(struct server *server, const char *log_dir)
     mem_free(path);
 }
 
+enum segment_loss { CUT_AT_BATCH, CUT_IN_BATCH, REMOVE_FILE, REMOVE_ALL, SEGMENT_LOSSES };
+
 /* Cuts the segment at or in the chosen batch, or removes it with or without its other files. */
 static void lose_segment(struct simulation *run, const struct batch_choice *choice,
-                         const struct log *log)
+                         const char *log_path, enum segment_loss how)
 {
     struct flipped_bytes flip = choice->flip;
     struct sim_node *node = flip.server->node;
     struct bytes content = {0};
     int64_t base_offset = 0;
-    enum {
-        CUT_AT_BATCH,
-        CUT_IN_BATCH,
-        REMOVE_FILE,
-        REMOVE_ALL,
-        WAYS
-    } how = (unsigned)random_below(run, WAYS);
     if (!segment_name_parse(strrchr(flip.path, '/') + 1, ".log", &base_offset)) {
         return;
     }
@@ -145,7 +140,7 @@ static void lose_segment(struct simulation *run, const struct batch_choice *choi
         flip.lost_offset = base_offset;
     }
     for (size_t i = 0; how == REMOVE_ALL && i < segment_file_kind_count; i++) {
-        char *path = segment_path(log->path, base_offset, segment_file_kinds[i].suffix);
+        char *path = segment_path(log_path, base_offset, segment_file_kinds[i].suffix);
         sim_disk_remove(node, path);
         mem_free(path);
     }
@@ -223,11 +218,31 @@ static void damage_replica(struct simulation *run, struct server *server,
         protect_commit_points(server, server_replica_dir(server, replica));
         segment_backup_save(server, replica);
         if (random_chance(run, LOST_SEGMENT_PERCENT)) {
-            lose_segment(run, &batch, replica_log(replica));
+            lose_segment(run, &batch, replica_log(replica)->path,
+                         (enum segment_loss)random_below(run, SEGMENT_LOSSES));
         } else {
             damage(run, &batch);
         }
     }
+}
+
+void faults_remove_segment(struct server *server, const char *topic, int32_t partition,
+                           int64_t first_offset, int64_t next_offset)
+{
+    struct simulation *run = server->simulation;
+    struct batch_choice batch = {
+        .run = run,
+        .start_offset = first_offset,
+        .end_offset = next_offset,
+        .flip = {.server = server, .tracked = checker_find_log(run->checker, topic, partition)}};
+    const char *const dirs[] = {SERVER_METADATA_DIR, SERVER_SECOND_DIR};
+    char path[256];
+    for (size_t i = 0; i < ARRAY_LENGTH(dirs) && batch.seen == 0; i++) {
+        snprintf(path, sizeof path, "%s/%s-%d", dirs[i], topic, partition);
+        sim_disk_walk(server->node, path, consider_file, &batch);
+    }
+    ASSERT(server->broker == NULL && batch.seen > 0 && run->flip_count < FLIPS_MAX);
+    lose_segment(run, &batch, path, REMOVE_ALL);
 }
 
 static void flip_some_batches(struct simulation *run)

@@ -11,6 +11,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/sim/faults/scripts.h"
 
 enum { THINK_MS = 1000, SETUP_THINK_MS = 100, SEGMENT_MAX_MS = 3000 };
 enum { LOCAL_RETENTION_MAX_MS = 1500, LOCAL_RETENTION_MAX_BYTES = 500 };
@@ -166,6 +167,13 @@ void tiering_add_configs(struct simulation *run, struct arena *arena,
                          struct create_topics_request_topic *topic)
 {
     if (run->tiering == NULL) {
+        return;
+    }
+    if (run->script != NULL) {
+        for (int i = 0; i < SCRIPT_CONFIGS_MAX && run->script->topic_configs[i][0] != NULL; i++) {
+            const char *const *config = run->script->topic_configs[i];
+            tiering_add_config(arena, topic, config[0], config[1]);
+        }
         return;
     }
     if (wire_str_is(topic->name, UNCLEAN_TOPIC) || random_chance(run, 75)) {
