@@ -333,6 +333,11 @@ void log_append_as_coordinator(struct log *log, struct buf *buf, size_t offset, 
  * ERR_NO_SPACE, ERR_CLOSED, or the error that took the log offline. */
 enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset, size_t size,
                                 int64_t *next_offset, struct err_text *text);
+/* Does the same for batches from a replica whose log_expired_producers_offset() is
+ * `expired_offset`, and keeps no state for the producers that have expired there. */
+enum err log_append_from_replica(struct log *log, struct buf *buf, size_t offset, size_t size,
+                                 int64_t expired_offset, int64_t *next_offset,
+                                 struct err_text *text);
 
 /* Returns true if the log has state for the producer, or is rebuilding its producer state. */
 bool log_has_producer(const struct log *log, int64_t producer_id);
@@ -413,7 +418,7 @@ struct log_producer {
     int64_t last_timestamp;
     int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
     int64_t txn_first_offset;  /* first offset of the open transaction, or -1 */
-    int64_t marker_offset;     /* offset of the last marker; -1 if none, INT64_MAX if unknown */
+    int64_t marker_offset;     /* offset of the last marker, or an upper bound; -1 if none */
 };
 
 /* Returns a producer's state, including queued batches. For an unknown producer, all fields are -1.
@@ -473,9 +478,29 @@ void log_roll(struct log *log);
 /* Applies retention.ms and retention.bytes below `high_watermark`, rolls the active segment after
  * segment.ms and expires idle producers. The owner calls this periodically. */
 void log_apply_retention(struct log *log, int64_t high_watermark);
-/* Removes the producers that have been idle for producer.id.expiration.ms. If there are many, the
- * work continues in the background. */
+/* Removes the producers that have been idle for producer.id.expiration.ms, including the time
+ * before the log was opened or copied. If there are many, the work continues in the background. */
 void log_expire_producers(struct log *log);
+
+/* States that the records below `end_offset` were committed at least `age_ms` ago. Replicas
+ * exchange ages, so that a difference between their clocks has no effect. */
+struct log_append_age {
+    int64_t end_offset;
+    int64_t age_ms;
+};
+enum { LOG_APPEND_AGES_MAX = 24 };
+
+/* A producer has expired if it has no open transaction and no record at or above this offset. */
+int64_t log_expired_producers_offset(const struct log *log);
+/* Stores the ages of the later records in `out`, which has room for LOG_APPEND_AGES_MAX, oldest
+ * first. Returns their number. */
+size_t log_append_ages(const struct log *log, struct log_append_age *out);
+/* Returns the end offset of the last of those ages, or 0. */
+int64_t log_dated_end(const struct log *log);
+/* Takes over those facts from a replica whose log begins with all of this log's records, and
+ * removes the producers that have expired there. Any values are accepted. */
+void log_adopt_append_ages(struct log *log, int64_t expired_offset,
+                           const struct log_append_age *ages, size_t count);
 
 /* Returns the number of logs that are still opening, and that are loaded last because they were
  * idle at the time of the crash. */

@@ -246,6 +246,7 @@ struct log {
     struct log_removal removal;
     struct log_discarded discarded;
     struct damage_list *damage; /* NULL until the log needs it (repair/damage_list.h) */
+    struct append_time_tracker *append_times; /* NULL until the log has had a producer */
     /* The log has ended at `end_offset` since the Unix time `since_ms`, or longer. */
     struct {
         int64_t end_offset;

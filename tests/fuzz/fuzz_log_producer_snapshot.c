@@ -79,7 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         append_next(&p);
         (void)producers_truncate(&p, (int64_t)data[1] << (data[0] >> 3));
         check_round_trip(&p);
-        (void)producers_expire(&p, data[1], 100, 0, &(int64_t){0}, &(size_t){SIZE_MAX});
+        struct producer_expiry expiry = {.now_ms = data[1], .keep_ms = 100};
+        (void)producers_expire(&p, &expiry, &(int64_t){0}, &(size_t){SIZE_MAX});
     }
     producers_free(&p);
     mem_free(file);

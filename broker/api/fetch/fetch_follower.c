@@ -94,6 +94,38 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->clock = part->set->pulse;
 }
 
+/* A follower that is up to date notes by itself when records arrive. One that copies old records
+ * needs their ages. So may one that begins to fetch: it may have loaded producers from remote
+ * storage, or have crashed before it saved the ages. */
+static void describe_producer_expiry(struct fetch_part *part, const struct log *log)
+{
+    struct fetch_result *result = part->result;
+    result->out.expired_producers_offset = log_expired_producers_offset(log);
+    int64_t dated_end = log_dated_end(log);
+    /* If all records are remote, this fetch can complete a move. The leader would then be gone
+     * before the end of a long poll. */
+    if (log_configuration(log)->tiered && part->sent_high_watermark < 0 &&
+        part->set->session != NULL && MAX(dated_end, result->out.expired_producers_offset) > 0) {
+        fetch_respond_now(part);
+    }
+    bool needs_ages = result->follower.sent_offset < dated_end || part->sent_high_watermark < 0;
+    if (dated_end == 0 || !needs_ages) {
+        return;
+    }
+    if (result->append_ages == NULL) {
+        result->append_ages = arena_array(&fetch_part_request(part)->arena, LOG_APPEND_AGES_MAX,
+                                          sizeof *result->append_ages);
+    }
+    struct log_append_age ages[LOG_APPEND_AGES_MAX];
+    size_t count = log_append_ages(log, ages);
+    for (size_t i = 0; i < count; i++) {
+        result->append_ages[i] = (struct fetch_response_append_age){
+            .end_offset = ages[i].end_offset, .age_ms = ages[i].age_ms};
+    }
+    result->out.append_ages.items = result->append_ages;
+    result->out.append_ages.count = (int32_t)count;
+}
+
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
 {
     struct replica_fetch *fetch = &part->result->follower;
@@ -120,6 +152,7 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
     compaction_describe(replica_log(replica), out);
+    describe_producer_expiry(part, replica_log(replica));
     part->result->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
     if (more && part->set->is_pipelined) {

@@ -235,8 +235,34 @@ static enum err check_follower_batch(const struct log *log, const uint8_t *data,
     return ERR_NONE;
 }
 
+static void append_follower_batch(struct log *log, struct buf *buf, size_t at, struct batch *batch,
+                                  int64_t expired_offset)
+{
+    if (!batch_derive_max_timestamp(buf->data + at, batch, INLINE_DECOMPRESS_MAX_BYTES) &&
+        batch->max_timestamp < env_retention_start_ms(log->env)) {
+        /* The batch header has no maximum timestamp, and decoding the records to find it failed or
+         * was too expensive. Use the current time instead. A timestamp that is too high only delays
+         * retention. */
+        batch->max_timestamp = env_retention_start_ms(log->env);
+    }
+    append_batch(log, buf, at, batch, NULL);
+    /* One response can hold more expired producers than the memory budget. The batch is applied
+     * first, because it may begin or end a transaction. */
+    if (batch->producer_id >= 0 && batch_last_offset(batch) < expired_offset) {
+        producers_remove_unless_open(log_edit_producers(log), batch->producer_id);
+        producer_memory_recount(log);
+    }
+}
+
 enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset, size_t size,
                                 int64_t *next_offset, struct err_text *text)
+{
+    return log_append_from_replica(log, buf, offset, size, 0, next_offset, text);
+}
+
+enum err log_append_from_replica(struct log *log, struct buf *buf, size_t offset, size_t size,
+                                 int64_t expired_offset, int64_t *next_offset,
+                                 struct err_text *text)
 {
     ASSERT(offset <= buf->size && size <= buf->size - offset);
     *next_offset = log->assigned;
@@ -264,14 +290,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
                                      text);
         }
         if (e == ERR_NONE) {
-            if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&
-                batch.max_timestamp < env_retention_start_ms(log->env)) {
-                /* The batch header has no maximum timestamp, and decoding the records to find it
-                 * failed or was too expensive. Use the current time instead. A timestamp that is
-                 * too high only delays retention. */
-                batch.max_timestamp = env_retention_start_ms(log->env);
-            }
-            append_batch(log, buf, at, &batch, NULL);
+            append_follower_batch(log, buf, at, &batch, expired_offset);
             at += batch.size;
         }
     }

@@ -282,15 +282,29 @@ struct producer *producers_update(struct producers *p, const struct producer_app
  * batches do not reach back far enough, or if too many producers are affected to do this on the
  * event loop. The caller must then rebuild the state from the log. */
 bool producers_truncate(struct producers *p, int64_t end_offset);
-/* Removes the producers that have not appended for `keep_ms` by the broker's clock. The timer
- * restarts when the log is opened. Kafka uses record timestamps instead, which can expire an active
- * producer that sends old records. An owner at its memory limit loses idle producers sooner.
- * A client's producer is not idle until its batches are below `high_watermark`.
+
+struct producer_expiry {
+    int64_t now_ms;  /* monotonic time */
+    int64_t keep_ms; /* producer.id.expiration.ms */
+    int64_t high_watermark;
+    int64_t expired_offset; /* See struct append_times. */
+};
+
+/* Removes the producers without an open transaction whose records are all below the expired offset,
+ * or that this process has seen idle for `keep_ms`. The latter raise the expired offset past their
+ * last record. Kafka uses record timestamps instead, which can expire an active producer that sends
+ * old records. An owner at its memory limit loses idle producers sooner. A client's producer is not
+ * idle until its batches are below the high watermark.
  *
  * Visits at most *pages pages, starting at the producer *next_id, and advances both. Returns true
  * once it has passed the last producer. */
-bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t high_watermark,
-                      int64_t *next_id, size_t *pages);
+bool producers_expire(struct producers *p, struct producer_expiry *expiry, int64_t *next_id,
+                      size_t *pages);
+/* Removes the producers below `expired_offset` from the state that was just rebuilt for a log that
+ * ends at `end_offset`. A transaction marker whose offset is unknown counts as the last record. */
+void producers_remove_expired(struct producers *p, int64_t expired_offset, int64_t end_offset);
+/* Removes the producer if it has no open transaction. */
+void producers_remove_unless_open(struct producers *p, int64_t id);
 /* Forgets the completed transactions whose markers are below the high watermark. */
 void producers_on_high_watermark(struct producers *p, int64_t high_watermark);
 /* Returns the first offset of the oldest transaction that is open or whose marker is not yet

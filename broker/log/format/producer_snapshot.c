@@ -2,7 +2,10 @@
  *
  * Kafka stores only each producer's last batch, so it cannot detect retries of earlier in-flight
  * batches after a restart. Barnabas stores every retained batch, oldest first. Kafka can read such
- * a file, because a producer's later entries replace the earlier ones. */
+ * a file, because a producer's later entries replace the earlier ones.
+ *
+ * A producer expires by the offset of its last record, which may be a transaction marker. An entry
+ * without a batch carries that offset as a negative last offset, which Kafka ignores. */
 
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
@@ -22,10 +25,34 @@ static void put_entry(const struct producer *producer, const struct producer_bat
     wire_put_i64(out, newest ? producer->txn_first_offset : -1);
 }
 
+/* Converts a marker's offset to the last offset of an entry without a batch, and back. */
+static int64_t flip_marker_offset(int64_t offset)
+{
+    return -2 - offset;
+}
+
+/* Returns the number of entries. */
+static uint32_t put_producer(const struct producer *producer, struct wire_out *out)
+{
+    bool ends_with_marker = producer->txn_first_offset < 0 && producer->marker_offset >= 0 &&
+                            producer->marker_offset < INT64_MAX;
+    bool has_empty_entry = ends_with_marker || producer->count == 0;
+    if (has_empty_entry) {
+        int64_t offset = ends_with_marker ? flip_marker_offset(producer->marker_offset) : -1;
+        const struct producer_batch none = {.last_sequence = -1,
+                                            .first_offset = offset,
+                                            .last_offset = offset,
+                                            .timestamp = producer->last_timestamp};
+        put_entry(producer, &none, producer->count == 0, out);
+    }
+    for (int i = 0; i < producer->count; i++) {
+        put_entry(producer, &producer->batches[i], i == producer->count - 1, out);
+    }
+    return (uint32_t)(producer->count + has_empty_entry);
+}
+
 static void encode(const struct producer_table *table, struct bytes *out)
 {
-    static const struct producer_batch none = {
-        .last_sequence = -1, .first_offset = -1, .last_offset = -1};
     size_t start = out->size;
     uint32_t count = 0;
     struct wire_out writer = {.bytes = *out};
@@ -34,14 +61,7 @@ static void encode(const struct producer_table *table, struct bytes *out)
     wire_put_i32(&writer, 0);
     struct producer_iterator iterator = {0};
     for (const struct producer *producer; (producer = producer_table_next(table, &iterator));) {
-        for (int i = 0; i < producer->count; i++) {
-            put_entry(producer, &producer->batches[i], i == producer->count - 1, &writer);
-        }
-        if (producer->count == 0) {
-            put_entry(producer, &none, true, &writer);
-        }
-        int entries = producer->count > 0 ? producer->count : 1;
-        count += (uint32_t)entries;
+        count += put_producer(producer, &writer);
     }
     *out = writer.bytes;
     uint8_t *head = out->data + start;
@@ -71,7 +91,7 @@ enum err producer_table_write(const struct producer_table *table, struct env_fs 
 
 int64_t producers_snapshot_max_bytes(const struct producers *p)
 {
-    return ENTRIES_AT + (int64_t)p->table.count * PRODUCER_BATCHES * ENTRY_BYTES;
+    return ENTRIES_AT + (int64_t)p->table.count * (PRODUCER_BATCHES + 1) * ENTRY_BYTES;
 }
 
 static void restore_entry(struct producers *p, struct wire_in *in)
@@ -89,7 +109,11 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     producer->last_timestamp = wire_get_i64(in);
     producer->active = true;
     producer->coordinator_epoch = wire_get_i32(in);
-    producer->marker_offset = producer->coordinator_epoch >= 0 ? INT64_MAX : -1;
+    if (last_offset < -1) {
+        producer->marker_offset = flip_marker_offset(last_offset);
+    } else if (producer->marker_offset < 0 && producer->coordinator_epoch >= 0) {
+        producer->marker_offset = INT64_MAX;
+    }
     producer->txn_first_offset = wire_get_i64(in);
     producer->has_older_batches = true;
     if (producer->count == PRODUCER_BATCHES) {

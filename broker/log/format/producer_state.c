@@ -320,57 +320,106 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
     return t.complete;
 }
 
-struct expiry {
+static int64_t last_offset_of(const struct producer *producer)
+{
+    int64_t last = producer->count > 0 ? producer->batches[producer->count - 1].last_offset : -1;
+    return MAX(last, producer->marker_offset);
+}
+
+struct expiry_pass {
     struct producers *producers;
-    int64_t now_ms;
-    int64_t keep_ms;
-    int64_t high_watermark;
+    struct producer_expiry *expiry;
 };
 
 /* Returns true, and reduces the owner's charge, if the producer must be removed before it expires.
  */
-static bool claim_eviction(const struct expiry *expiry, const struct producer *producer)
+static bool claim_eviction(const struct expiry_pass *pass, const struct producer *producer)
 {
+    const struct producer_expiry *expiry = pass->expiry;
     if (producer->owner == 0 || expiry->now_ms - producer->last_active_ms < EVICTION_IDLE_MS) {
         return false;
     }
-    struct memory_charge *charge = &expiry->producers->owners[producer->owner - 1].charge;
+    struct memory_charge *charge = &pass->producers->owners[producer->owner - 1].charge;
     if (!memory_claim_eviction(charge->account, PRODUCER_BYTES, expiry->keep_ms)) {
         return false;
     }
     memory_charge_add(charge, -PRODUCER_BYTES);
-    expiry->producers->owned_bytes -= PRODUCER_BYTES;
+    pass->producers->owned_bytes -= PRODUCER_BYTES;
     return true;
 }
 
 static bool is_unexpired(void *ctx, struct producer *producer)
 {
-    const struct expiry *expiry = ctx;
+    const struct expiry_pass *pass = ctx;
+    struct producer_expiry *expiry = pass->expiry;
     producer->last_active_ms = producer->active ? expiry->now_ms : producer->last_active_ms;
     /* Kafka Connect and Streams can retry an unacknowledged batch throughout an outage. */
     producer->active = producer->owner != 0 && producer->count > 0 &&
                        producer->batches[producer->count - 1].last_offset >= expiry->high_watermark;
-    if (producer->txn_first_offset >= 0 ||
-        (expiry->now_ms - producer->last_active_ms < expiry->keep_ms &&
-         !claim_eviction(expiry, producer))) {
+    if (producer->txn_first_offset >= 0) {
         return true;
     }
-    forget(expiry->producers, producer);
+    int64_t last_offset = last_offset_of(producer);
+    if (expiry->now_ms - producer->last_active_ms >= expiry->keep_ms) {
+        /* The earlier records are at least as old. No replay or copy must revive this producer. */
+        if (last_offset < expiry->high_watermark) {
+            expiry->expired_offset = MAX(expiry->expired_offset, last_offset + 1);
+        }
+    } else if (last_offset >= expiry->expired_offset && !claim_eviction(pass, producer)) {
+        return true;
+    }
+    forget(pass->producers, producer);
     return false;
 }
 
-bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t high_watermark,
-                      int64_t *next_id, size_t *pages)
+bool producers_expire(struct producers *p, struct producer_expiry *expiry, int64_t *next_id,
+                      size_t *pages)
 {
-    struct expiry expiry = {p, now_ms, keep_ms, high_watermark};
+    struct expiry_pass pass = {p, expiry};
     size_t i = producer_table_page_of(&p->table, *next_id);
     for (; i<p->table.page_count && * pages> 0; (*pages)--) {
-        i = producer_table_filter_page(&p->table, i, is_unexpired, &expiry);
+        i = producer_table_filter_page(&p->table, i, is_unexpired, &pass);
     }
     if (i < p->table.page_count) {
         *next_id = p->table.pages[i].first_id;
     }
     return i == p->table.page_count;
+}
+
+struct rebuilt_log {
+    int64_t expired_offset;
+    int64_t end_offset;
+};
+
+static bool survives_rebuild(void *ctx, struct producer *producer)
+{
+    const struct rebuilt_log *log = ctx;
+    ASSERT(producer->owner == 0);
+    producer->marker_offset = MIN(producer->marker_offset, log->end_offset - 1);
+    return producer->txn_first_offset >= 0 || last_offset_of(producer) >= log->expired_offset;
+}
+
+void producers_remove_expired(struct producers *p, int64_t expired_offset, int64_t end_offset)
+{
+    struct rebuilt_log log = {expired_offset, end_offset};
+    for (size_t i = 0; i < p->table.page_count;) {
+        i = producer_table_filter_page(&p->table, i, survives_rebuild, &log);
+    }
+}
+
+static bool has_other_id(void *id, struct producer *producer)
+{
+    return producer->id != *(const int64_t *)id;
+}
+
+void producers_remove_unless_open(struct producers *p, int64_t id)
+{
+    struct producer *producer = producer_table_edit(&p->table, id, -1);
+    if (producer->txn_first_offset < 0) {
+        forget(p, producer);
+        (void)producer_table_filter_page(&p->table, producer_table_page_of(&p->table, id),
+                                         has_other_id, &id);
+    }
 }
 
 /* Parses an EndTransactionMarker. The key holds the type (commit or abort); the value holds an

@@ -30,7 +30,8 @@ struct producer {
     int16_t epoch;
     int16_t count;
     int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
-    /* The offset of the producer's last transaction marker; -1 if none, INT64_MAX if unknown. */
+    /* The offset of the producer's last transaction marker, or -1 if it has none. If a snapshot has
+     * not given the offset, this is an upper bound, which may be INT64_MAX. */
     int64_t marker_offset;
     int64_t txn_first_offset; /* -1 if no transaction is open */
     int64_t last_timestamp;

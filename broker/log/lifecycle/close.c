@@ -4,6 +4,7 @@
 #include "broker/log/files/delayed_delete.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/lifecycle/segment_manifest.h"
+#include "broker/log/producers/append_time_tracker.h"
 
 struct flush_file {
     int64_t base_offset;
@@ -20,6 +21,7 @@ struct flush_task {
     size_t file_capacity;
     bool writes_snapshot;
     struct producer_table producers;
+    struct bytes append_times; /* empty if their file is up to date */
     struct bytes epochs; /* new content of leader-epoch-checkpoint; empty if it is up to date */
     /* True to fsync each file. If false, one syncfs covers all logs when the log directory
      * closes. */
@@ -39,6 +41,7 @@ static void flush_release(struct task *task)
     }
     mem_free(t->files);
     producer_table_free(&t->producers);
+    bytes_free(&t->append_times);
     bytes_free(&t->epochs);
 }
 
@@ -62,7 +65,10 @@ static enum err flush_files(struct flush_task *t, struct env_fs *fs)
         RETURN_IF_ERROR(checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs,
                                              &t->task.text));
     }
-    return ERR_NONE;
+    enum err e = t->append_times.size > 0
+                     ? append_times_write(fs, t->task.path, &t->append_times, false, &t->task.text)
+                     : ERR_NONE;
+    return e == ERR_NO_SPACE ? ERR_NONE : e; /* Producers then only expire later. */
 }
 
 static void flush_run(struct task *task, struct env_fs *fs)
@@ -120,6 +126,8 @@ static void submit_final_flush(struct log *log)
     }
     task->writes_snapshot = !log->producers->damage.found;
     task->producers = producer_table_share(&log->producers->table);
+    append_time_tracker_advance(log);
+    append_time_tracker_take_changes(log, &task->append_times);
     /* Rewrite leader-epoch-checkpoint only if it lacks an epoch. Extra entries outside the log's
      * offset range are harmless, because they are dropped when the log is opened. */
     if (log_has_unsaved_epoch(log, log->assigned)) {

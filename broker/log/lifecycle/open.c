@@ -3,6 +3,7 @@
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/load/load.h"
+#include "broker/log/producers/append_time_tracker.h"
 #include "broker/log/repair/derived_files.h"
 #include "broker/log/write/segment_checkpointer.h"
 
@@ -121,6 +122,7 @@ static void apply_load(struct log *log, struct load *load)
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
+    append_time_tracker_init(log, &load->append_times);
     /* Unlike in Kafka, the local log start offset is no lower bound: the segments below it may have
      * been lost before they were committed. */
     int64_t high_watermark = MAX(facts->checkpoints.high_watermark, log->start);
@@ -418,6 +420,7 @@ void log_destroy(struct log *log)
     position_cache_free(&log->positions);
     epochs_free(&log->epochs);
     log_clear_producers(log);
+    mem_free(log->append_times);
     log_clear_truncation(log);
     removal_destroy(log);
     log_activity_free(log);

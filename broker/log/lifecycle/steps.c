@@ -1,5 +1,6 @@
 /* The deferred steps of an open log, which start the jobs that are due. The lower layers request
  * them with write_queue_schedule() and damage_schedule(). */
+#include "broker/log/producers/append_time_tracker.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/repair/local_start.h"
 #include "broker/log/write/segment_checkpointer.h"
@@ -49,6 +50,7 @@ void write_queue_run(struct env_post *post)
     }
     submit_rolls(log);
     retention_step(log);
+    append_time_tracker_save(log); /* A new replica had no directory when it learned the times. */
 }
 
 /* Rebuilds producer state that was replayed across damage, once that can give a better result.

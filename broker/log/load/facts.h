@@ -55,6 +55,7 @@ struct log_files {
     struct name_list leftovers; /* temporary files */
     bool has_set_aside;
     bool has_removal_file;
+    bool has_append_times;
     int64_t local_start; /* the base offset in LOCAL_START_FILE, or -1 */
     uint64_t name_checksum;
 };

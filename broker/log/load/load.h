@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/format/append_times.h"
 #include "broker/log/load/judge.h"
 #include "broker/log/load/topic_id_file.h"
 #include "broker/log/repair/damage_list.h"
@@ -34,6 +35,7 @@ struct load {
     size_t segment_capacity;
     bool epoch_file_current; /* leader-epoch-checkpoint already matches facts.epochs */
     struct producers producers;
+    struct append_times append_times;
     struct rebuilt_files rebuilt;
     struct removal_record removal;
     struct damage_findings damage;

@@ -112,6 +112,17 @@ static struct segment_checkpoint *newest_checkpoint(const struct load *load)
                : NULL;
 }
 
+static void remove_expired_producers(struct load *load, struct env_fs *fs)
+{
+    const struct log_open_result *opened = &load->opened;
+    if (load->facts.files.has_append_times) {
+        load->append_times = append_times_read(fs, load->task.path, &load->facts.epochs,
+                                               opened->start_offset, opened->end_offset);
+    }
+    producers_remove_expired(&load->producers, load->append_times.expired_offset,
+                             opened->end_offset);
+}
+
 enum err load_derived_producers(struct load *load, struct env_fs *fs)
 {
     const struct log_files *files = &load->facts.files;
@@ -150,6 +161,7 @@ enum err load_derived_producers(struct load *load, struct env_fs *fs)
                               &load->rebuilt, &load->task.text);
         mem_free(bases);
         mark_hidden_segments(load);
+        remove_expired_producers(load, fs);
     }
     return e;
 }

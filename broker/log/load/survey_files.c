@@ -1,5 +1,6 @@
 /* Lists a partition directory, and reads its leader epochs. */
 #include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/format/append_times.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/format/set_aside_name.h"
@@ -75,6 +76,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         files->has_set_aside = true;
     } else if (strcmp(name, REMOVAL_FILE) == 0) {
         files->has_removal_file = true;
+    } else if (strcmp(name, APPEND_TIMES_FILE) == 0) {
+        files->has_append_times = true;
     } else if (strcmp(name, LOCAL_START_FILE) == 0) {
         listing->has_local_start = true;
     } else if (strcmp(name, listing->tag_name) == 0) {

@@ -6,6 +6,7 @@
 
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/files_internal.h"
+#include "broker/log/format/append_times.h"
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
@@ -215,7 +216,8 @@ enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
         }
     }
     mem_free(offsets.items);
-    static const char *const names[] = {REMOVAL_FILE, LOCAL_START_FILE, UNDELETED_FILE};
+    static const char *const names[] = {REMOVAL_FILE, LOCAL_START_FILE, UNDELETED_FILE,
+                                        APPEND_TIMES_FILE};
     for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(names); i++) {
         e = copy_file(files, fs, path_join(files->source, names[i]),
                       path_join(files->future, names[i]), text);

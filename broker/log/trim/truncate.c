@@ -14,6 +14,7 @@
 #include "broker/log/files/dir_commits.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
+#include "broker/log/producers/append_time_tracker.h"
 #include "broker/log/repair/segment_reader.h"
 
 struct truncate_task {
@@ -42,6 +43,7 @@ struct truncate_task {
     bool keeps_damage;
     bool rebuild_producers;
     bool saves_txns;
+    int64_t expired_producers_offset;
     int64_t log_start_offset;
     int64_t start_offset;
     int64_t *kept_bases; /* base offsets of the remaining segments */
@@ -271,6 +273,7 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
         t->log_start_offset, t->start_offset, t->offset, NULL, &t->task.text);
     segment_checkpoint_free(&checkpoint);
     RETURN_IF_ERROR(e);
+    producers_remove_expired(&t->producers, t->expired_producers_offset, t->offset);
     return t->saves_txns ? save_replayed_txns(t, fs, best) : ERR_NONE;
 }
 
@@ -443,6 +446,7 @@ static void adopt_file_end(struct log *log, const struct segment *segment)
         log->written = MIN(log->written, end);
         log->durable = MIN(log->durable, end);
         epoch_checkpoint_truncate(log, end);
+        append_time_tracker_truncate(log, end);
         log_notify_owner(log, LOG_EVENT_WRITTEN);
     }
 }
@@ -576,6 +580,7 @@ static void truncate_submit(struct log *log)
     task->start_offset = log->local_start;
     task->rebuild_producers = !log->producers_loaded;
     task->saves_txns = log->producers->damage.found;
+    task->expired_producers_offset = log_expired_producers_offset(log);
     if (task->fully) {
         struct epochs earlier = log->epochs;
         (void)epochs_truncate_end(&earlier, task->offset);
@@ -719,6 +724,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     }
     log->epoch_file.end_offset = MIN(log->epoch_file.end_offset, fully ? 0 : offset);
     removal_on_truncate(log, offset);
+    append_time_tracker_truncate(log, fully ? 0 : offset);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
         /* Move the cleaner's first dirty offset back to the truncation offset. If the whole log is
          * being discarded, use 0 rather than -1 (never compacted). Until the old segments are gone,

@@ -579,7 +579,8 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
     }
     struct buf *buf = records_buffer(records, has_slow_write(replica) ? NULL : frame, &offset);
     log_set_has_followers(replica->log, false);
-    enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
+    enum err error = log_append_from_replica(replica->log, buf, offset, size,
+                                             part->expired_producers_offset, &next, &text);
     buf_unref(buf);
     log_adopt_epochs(replica->log, &replica->following->source_epochs, before);
     counters_add(replica->manager->env->counters, METRIC_REPLICATION_BYTES_IN, (int64_t)size);
@@ -596,6 +597,17 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
         replica->recovery->divergence = next;
     }
     return error == ERR_NONE ? (int32_t)size : 0;
+}
+
+static void adopt_append_ages(struct replica *replica, const struct fetch_response_partition *part)
+{
+    struct log_append_age ages[LOG_APPEND_AGES_MAX];
+    size_t count = 0;
+    for (int32_t i = 0; i < part->append_ages.count && count < ARRAY_LENGTH(ages); i++) {
+        ages[count++] = (struct log_append_age){part->append_ages.items[i].end_offset,
+                                                part->append_ages.items[i].age_ms};
+    }
+    log_adopt_append_ages(replica->log, part->expired_producers_offset, ages, count);
 }
 
 static void handle_error(struct replica *replica, enum kafka_error error)
@@ -818,6 +830,7 @@ int32_t follower_handle_response(struct replica *replica,
     int32_t appended_bytes = part->records.size > 0 && take_budget(replica, part->records.size)
                                  ? append_records(replica, part, frame)
                                  : 0;
+    adopt_append_ages(replica, part);
     if (following->failures == failures_before) {
         following->failures = 0;
     }

@@ -69,6 +69,10 @@ response fetch_response versions 4-18 flexible 12- key 1
       lowest_clean_offset int64 12- tag 10012 12- ignorable
       lowest_in_sync_clean_offset int64 12- tag 10013 12- ignorable
       remaining_bytes int64 12- tag 10210 12- ignorable  # for a follower that is behind, the size of the local log after these records
+      expired_producers_offset int64 12- tag 10211 12- ignorable  # for a follower; the producers without later records or an open transaction have expired
+      append_ages []append_age 12- tag 10212 12- ignorable  # for a follower that is behind or begins to fetch; the records below each offset are at least this old
+        end_offset int64 12-
+        age_ms int64 12-
       start_offset int64 15- tag 10400 15- ignorable  # in a pipelined session, the offset at which the records were read
       previous_epoch int32 15- tag 10401 15- ignorable  # likewise, the leader epoch of the offset before that one
   node_endpoints []node_endpoint 16- tag 0 16-

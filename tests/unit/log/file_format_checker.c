@@ -131,7 +131,8 @@ static void on_file(void *ctx, const char *path, const uint8_t *data, size_t siz
                strcmp(dot, ".snapshot") != 0 && strcmp(dot, ".discarded") != 0 &&
                strstr(name, "partition.metadata") != name &&
                strstr(name, "leader-epoch-checkpoint") != name &&
-               strcmp(name, ".barnabas-compaction") != 0) {
+               strcmp(name, ".barnabas-compaction") != 0 &&
+               strcmp(name, ".barnabas-append-times") != 0) {
         fail_msg("unexpected file in the partition directory: %s", path);
     }
 }

@@ -209,7 +209,8 @@ static int16_t check(struct producers *p, struct producer_append a, bool *duplic
 
 static void expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
 {
-    assert_true(producers_expire(p, now_ms, keep_ms, 0, &(int64_t){0}, &(size_t){1}));
+    struct producer_expiry expiry = {.now_ms = now_ms, .keep_ms = keep_ms};
+    assert_true(producers_expire(p, &expiry, &(int64_t){0}, &(size_t){1}));
 }
 
 static void update(struct producers *p, struct producer_append a)

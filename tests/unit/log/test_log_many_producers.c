@@ -58,7 +58,8 @@ static void test_shared_table_ignores_later_changes(void **state)
             add_producer(&p, id, offset);
         }
         int64_t next_id = 0;
-        while (!producers_expire(&p, round * 10, 10, 0, &next_id, &(size_t){3})) {
+        struct producer_expiry expiry = {.now_ms = round * 10, .keep_ms = 10};
+        while (!producers_expire(&p, &expiry, &next_id, &(size_t){3})) {
         }
         assert_table_holds(&p.table, offsets, IDS);
         assert_table_holds(&shared, shared_offsets, IDS);
