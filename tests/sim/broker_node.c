@@ -11,6 +11,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/pipelining.h"
+#include "tests/sim/checkers/producer_expiry.h"
 #include "tests/sim/checkers/segment_checkpoint_bytes.h"
 #include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/faults/clocks.h"
@@ -417,6 +418,20 @@ static void set_log_internals(struct server *server)
                random_chance(run, 40) ? 60000 : 5000 >> random_below(run, 5));
 }
 
+static void set_producer_expiry(struct server *server)
+{
+    const struct simulation *run = server->simulation;
+    /* In other runs too, saving the append times then overlaps with truncations, moves and faults.
+     */
+    if (run->producer_expiry || run->clock_jumps || (run->seed + (uint64_t)server->id) % 2 == 0) {
+        set_number(server, "producer.id.expiration.check.interval.ms", PRODUCER_CHECK_INTERVAL_MS);
+    }
+    if (run->producer_expiry) {
+        set_number(server, "producer.id.expiration.ms", PRODUCER_EXPIRATION_MS);
+        set(server, "transaction.partition.verification.enable", "false");
+    }
+}
+
 void server_speed_up_scrubber(struct server *server)
 {
     set_number(server, "log.scrubber.io.max.bytes.per.second", 4 << 20);
@@ -461,6 +476,7 @@ void server_configure(struct server *server, const char *voters)
     set_memory(server);
     set_group_writes(server);
     set_log_internals(server);
+    set_producer_expiry(server);
     set_snapshots(server);
     if (run->transactions != NULL || run->disaster != NULL) {
         set_transactions(server);

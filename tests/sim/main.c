@@ -41,6 +41,7 @@ struct arguments {
     bool full_follower;
     bool link_faults;
     bool hung_disk;
+    bool producer_expiry;
     bool old_disks;
     bool epoch_jumps;
     bool clock_jumps;
@@ -119,6 +120,8 @@ static int usage(void)
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
+          "  --producer-expiry  let producers expire while servers restart and replicas move\n"
+          "                 (default: in a further cluster with every 41st seed)\n"
           "  --old-disks    restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
           "  --end-at-loss  end a run at its first excused loss, and check what recovers without\n"
@@ -157,6 +160,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--link-faults", &a->link_faults},
         {"--full-follower", &a->full_follower},
         {"--hung-disk", &a->hung_disk},
+        {"--producer-expiry", &a->producer_expiry},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
         {"--end-at-loss", &a->end_at_loss},
@@ -364,6 +368,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.full_follower = a->full_follower;
     options.link_faults = a->link_faults;
     options.hung_disk = a->hung_disk;
+    options.producer_expiry = a->producer_expiry;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
              (unsigned long long)seed);
     simulation_run(&options, stats, &result);

@@ -16,6 +16,7 @@
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/metadata_responses.h"
 #include "tests/sim/checkers/pipelining.h"
+#include "tests/sim/checkers/producer_expiry.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/handover.h"
@@ -252,6 +253,7 @@ static void make_servers(struct simulation *run, const struct simulation_options
     bool dedicated = run->broker_count < run->server_count;
     run->has_old_disks = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
                          !options->link_faults && !options->hung_disk && run->scenario == NULL &&
+                         !run->producer_expiry &&
                          (options->old_disks || options->seed % OLD_DISKS_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
@@ -334,6 +336,20 @@ static void add_script_actors(struct simulation *run)
     }
 }
 
+static void add_producer_expiry_actors(struct simulation *run)
+{
+    simulation_add_actor(run, admin_new(run));
+    simulation_add_actor(run, producer_expiry_workload_new(run));
+    if (run->broker_count > 1) {
+        run->reassigns = true;
+        simulation_add_actor(run, reassignment_workload_new(run));
+        simulation_add_actor(run, preferred_election_new(run));
+    }
+    if (run->dir_moves) {
+        simulation_add_actor(run, dir_move_workload_new(run));
+    }
+}
+
 static void make_actors(struct simulation *run)
 {
     if (run->quorum_only) {
@@ -407,8 +423,8 @@ static void make_actors(struct simulation *run)
 static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
-           !options->link_faults && !options->hung_disk && options->scenario == SCENARIO_NONE &&
-           options->script == NULL;
+           !options->link_faults && !options->hung_disk && !options->producer_expiry &&
+           options->scenario == SCENARIO_NONE && options->script == NULL;
 }
 
 static void choose_handover_faults(struct simulation *run, const struct simulation_options *options)
@@ -436,6 +452,7 @@ static void apply_options(struct simulation *run, const struct simulation_option
     run->full_follower = options->full_follower;
     run->link_faults = options->link_faults;
     run->hung_disk = options->hung_disk;
+    run->producer_expiry = options->producer_expiry;
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
@@ -463,8 +480,8 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     if (options->scenario != SCENARIO_NONE) {
         store_scenario_init(run, options->scenario);
     }
-    bool has_all_workloads =
-        generation == 0 && !options->quorum && !options->link_faults && run->scenario == NULL;
+    bool has_all_workloads = generation == 0 && !options->quorum && !options->link_faults &&
+                             run->scenario == NULL && !run->producer_expiry;
     if (has_all_workloads && (options->transactions || disaster != NULL ||
                               options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
         run->transactions = txn_history_new(&run->status);
@@ -506,6 +523,8 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->checker = checker_new(run);
     if (run->script != NULL) {
         add_script_actors(run);
+    } else if (run->producer_expiry) {
+        add_producer_expiry_actors(run);
     } else {
         (generation > 0 ? add_restore_actors : make_actors)(run);
     }
@@ -563,6 +582,7 @@ static bool check_invariants(void *ctx)
         return true;
     }
     clocks_step(run);
+    producer_expiry_step(run);
     tiering_step(run);
     healing_moves_step(run);
     checker_step(run->checker);
@@ -720,6 +740,8 @@ static void run_fault_phase(struct simulation *run)
         link_faults_run(run, check_invariants);
     } else if (run->hung_disk) {
         hung_disk_run(run, check_invariants);
+    } else if (run->producer_expiry) {
+        producer_expiry_run(run, check_invariants);
     } else {
         /* A share group starts in many steps. Under faults, it would often not get any further. */
         if (run->shares != NULL && random_chance(run, 80)) {
@@ -902,15 +924,32 @@ static void run_ordinary_clusters(const struct simulation_options *options, stru
     } while (disaster != NULL);
 }
 
+static void run_producer_expiry(const struct simulation_options *given, struct run_stats *stats,
+                                struct simulation_result *result)
+{
+    struct simulation_options options = {.seed = given->seed,
+                                         .max_events = given->max_events,
+                                         .servers = given->servers,
+                                         .producer_expiry = true,
+                                         .sink = given->sink};
+    if (given->producer_expiry || (has_usual_faults(given) && given->seed % SCENARIO_PERIOD_SEEDS ==
+                                                                  SCENARIO_PERIOD_SEEDS / 2)) {
+        (void)run_cluster(&options, NULL, NULL, stats, result);
+    }
+}
+
 void simulation_run(const struct simulation_options *options, struct run_stats *stats,
                     struct simulation_result *result)
 {
     *result = (struct simulation_result){0};
-    if (options->scenario == SCENARIO_NONE) {
+    if (options->scenario == SCENARIO_NONE && !options->producer_expiry) {
         run_ordinary_clusters(options, stats, result);
     }
     if (!result->failed && !result->has_ended_early) {
         run_scenario(options, stats, result);
+    }
+    if (!result->failed && !result->has_ended_early) {
+        run_producer_expiry(options, stats, result);
     }
     stats->seeds++;
     stats->excused_seeds += result->has_excused_loss;

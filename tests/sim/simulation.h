@@ -276,6 +276,8 @@ struct simulation {
     bool clock_jumps;   /* Wall clocks jump often. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     bool misses_disks;  /* Servers boot without their disks. */
+    /* The run is that of checkers/producer_expiry.c. */
+    bool producer_expiry;
     int servers_without_disks;
     struct old_disks *old_disks;
     struct handover_faults *handover_faults; /* NULL unless faults are aimed at handovers. */
@@ -363,6 +365,7 @@ struct simulation_options {
     bool disaster;                             /* Destroy the cluster with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
+    bool producer_expiry;                      /* Run only checkers/producer_expiry.c. */
     bool damage;                               /* Damage batches with every seed. */
     bool end_at_loss;                          /* No operator acts on an excused loss. */
     bool clock_jumps;                          /* Make wall clocks jump often. */

@@ -1,0 +1,15 @@
+/* Checks when the replicas forget producers. */
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+/* The settings of --producer-expiry. Few processes run for this period. */
+enum { PRODUCER_EXPIRATION_MS = 30000, PRODUCER_CHECK_INTERVAL_MS = 500 };
+
+/* Returns the workload of --producer-expiry, which also checks each replica's producers. */
+struct actor *producer_expiry_workload_new(struct simulation *run);
+/* Runs the fault phase of --producer-expiry, and calls `check_invariants` after every event. */
+void producer_expiry_run(struct simulation *run, bool (*check_invariants)(void *run));
+/* Fails any other run if a producer has expired. Such a run is much shorter than the default
+ * period, and so are the clock errors that a cluster may adopt. Call this after every event. */
+void producer_expiry_step(struct simulation *run);
