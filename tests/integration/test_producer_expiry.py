@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from tests.interop.mixed_cluster import kafka_in_place_of
 from tests.support.admin_requests import reassign
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.record_batch_builder import batch_of
@@ -33,12 +34,17 @@ def produce(node, producer_id):
     return offset
 
 
-def producers(node):
-    """Returns the ids on the node's replica, or None if it has none yet."""
+def describe_producers(node):
+    """Returns None if the node has no replica yet."""
     with node.connect() as conn:
         response = conn.call('DescribeProducers', 0, Topics=[dict(Name=TOPIC, PartitionIndexes=[0])])
     partition = response['Topics'][0]['Partitions'][0]
-    return {producer['ProducerId'] for producer in partition['ActiveProducers']} if partition['ErrorCode'] == 0 else None
+    return partition['ActiveProducers'] if partition['ErrorCode'] == 0 else None
+
+
+def producers(node):
+    described = describe_producers(node)
+    return None if described is None else {producer['ProducerId'] for producer in described}
 
 
 def saved_times(node):
@@ -115,3 +121,26 @@ def test_the_period_continues_on_a_new_replica(is_tiered, tmp_path):
     assert produce(new, LATE) == offset
     restart_at(cluster, 60)
     wait_for('the expiry', lambda: producers(new) == set())
+
+
+@pytest.mark.long
+@pytest.mark.needs('kcat')
+@pytest.mark.parametrize('get_software', [pytest.param(lambda: KAFKA, marks=pytest.mark.interop, id='kafka'),
+                                          pytest.param(older_release, marks=pytest.mark.upgrade, id='older')])
+def test_other_brokers_read_the_producers(get_software):
+    """A snapshot has an entry for a producer's last marker, and the directory has the append times."""
+    cluster = Cluster(1, 'transaction.state.log.num.partitions=1').start()
+    node = cluster.broker(1)
+    cluster.command('topic', 'create', TOPIC, '1', '1')
+    node.kcat('-P', '-t', TOPIC, '-X', 'transactional.id=once', data=b'paid\n')
+    wait_for('the marker', lambda: all(producer['CoordinatorEpoch'] >= 0 for producer in describe_producers(node)))
+    before = describe_producers(node)
+    assert len(before) == 1 and node.stop() == 0 and saved_times(node)
+    software = get_software()
+    other = kafka_in_place_of(node) if software.is_kafka else node
+    other.software = software
+    for broker in other, node:
+        broker.start()
+        assert wait_for('the producers', lambda: describe_producers(broker)) == before
+        broker.stop()
+        node.software = THIS_BUILD
