@@ -75,24 +75,24 @@ static void end_opening(struct log *log)
 /* The last segment file has either received the last append or was created after it. */
 static void restore_idle_time(struct log *log, const struct load *load)
 {
-    int64_t now_ms = env_retention_start_ms(log->env);
     log->idle.end_offset = log->assigned;
-    log->idle.since_ms = now_ms;
+    log->idle.since_ms = env_retention_start_ms(log->env);
     if (load->segment_count == 0 || load->opened.truncated_bytes > 0) {
         return;
     }
     const struct segment_summary *last = &load->segments[load->segment_count - 1];
-    int64_t file_ms = MAX(last->modified_ms, load->facts.last_modified_ms);
-    if (file_ms > 0 && last->end_offset == log->assigned) {
-        /* File times come from the wall clock, which may be behind the cluster's time. */
-        log->idle.since_ms = file_ms + MAX(now_ms - env_wall_ms(log->env), 0);
+    if (last->modified_ms > 0 && last->end_offset == log->assigned) {
+        log->idle.since_ms = last->modified_ms;
     }
 }
 
 static void apply_load(struct log *log, struct load *load)
 {
     struct log_facts *facts = &load->facts;
+    /* File times come from the wall clock, which may be behind the cluster's time. */
+    int64_t wall_lag_ms = MAX(env_retention_start_ms(log->env) - env_wall_ms(log->env), 0);
     for (size_t i = 0; i < load->segment_count; i++) {
+        load->segments[i].modified_ms += load->segments[i].modified_ms > 0 ? wall_lag_ms : 0;
         struct segment *segment =
             segment_from_summary(&load->segments[i], env_timestamp_ms(log->env));
         segment->exists = true;

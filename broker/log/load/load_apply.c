@@ -304,6 +304,27 @@ static enum err adopt_segments(struct load *load, struct env_fs *fs)
     return ERR_NONE;
 }
 
+/* A segment whose modification time is not read counts as written now, so a broker that restarts
+ * every night would never roll or delete it by that time. The time matters for the active segment,
+ * for one without timestamps, and from the first one with future timestamps on. */
+static enum err read_modification_times(struct load *load, struct env_fs *fs)
+{
+    bool follows_future = false;
+    for (size_t i = 0; i < load->segment_count; i++) {
+        struct segment_summary *segment = &load->segments[i];
+        LOCAL_FILE(file);
+        follows_future |= segment->max_timestamp > load->now_ms;
+        if (i + 1 == load->segment_count) {
+            segment->modified_ms = MAX(segment->modified_ms, load->facts.last_modified_ms);
+        } else if (segment->modified_ms == 0 && (follows_future || segment->max_timestamp < 0)) {
+            RETURN_IF_ERROR(segment_open_file(fs, load->task.path, segment->base_offset, ".log",
+                                              ENV_OPEN_READ, &file, &load->task.text));
+            RETURN_IF_ERROR(env_fs_modified(fs, file, &segment->modified_ms, &load->task.text));
+        }
+    }
+    return ERR_NONE;
+}
+
 /* Removes the listed files below `end_offset` that belong to no segment. Sets *removed if any. */
 static enum err remove_orphans(struct load *load, struct env_fs *fs,
                                const struct offset_list *files, const char *suffix,
@@ -425,8 +446,9 @@ static bool names_are_synced(const struct load *load, struct env_fs *fs)
 enum err load_apply(struct load *load, struct env_fs *fs)
 {
     static enum err (*const steps[])(struct load *, struct env_fs *) = {
-        repair_epoch_file, list_damage,    settle_checkpoints,
-        truncate_tail,     adopt_segments, remove_obsolete_files};
+        repair_epoch_file,    list_damage,    settle_checkpoints,
+        truncate_tail,        adopt_segments, read_modification_times,
+        remove_obsolete_files};
     const struct log_facts *facts = &load->facts;
     load->from_manifest =
         facts->segment_count > 0 && facts->segments[0].reading == SEGMENT_FROM_MANIFEST;

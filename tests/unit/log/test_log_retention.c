@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/log_internal.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
@@ -83,6 +84,67 @@ static void test_records_without_time(void **state)
     assert_true(fixture_run(fx, 100));
     assert_int_equal(log_start(fx->log), 2);
     fixture_free(fx);
+}
+
+/* Runs the log for that many hours, with a clean restart and a retention check after each. */
+static void restart_hourly(struct log_fixture *fx, int hours)
+{
+    assert_true(fixture_wait_durable(fx));
+    for (int i = 0; i < hours; i++) {
+        assert_true(fixture_run(fx, HOUR_MS) && fixture_close(fx) && fixture_open(fx));
+        log_apply_retention(fx->log, log_end(fx->log));
+        assert_true(fixture_run(fx, 100));
+    }
+}
+
+static struct log_fixture *open_log_with_limits(int64_t segment_hours, int64_t retention_hours)
+{
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.segment_ms = segment_hours * HOUR_MS;
+    fx->config.retention_ms = retention_hours * HOUR_MS;
+    fx->config.timestamp_after_max_ms = HOUR_MS;
+    log_configure(fx->log, &fx->config);
+    return fx;
+}
+
+/* The next three tests follow "Periods and restarts" in broker/ARCHITECTURE.md. Release 0.12.0
+ * counted these periods from the last clean start. */
+static void test_idle_segment_rolls_despite_restarts(UNUSED void **state)
+{
+    struct log_fixture *fx = open_log_with_limits(3, 1000);
+    assert_int_equal(put_at(fx, "a", env_wall_ms(fx->env)), 0);
+    restart_hourly(fx, 2);
+    assert_int_equal(log_active_segment(fx->log)->base_offset, 0);
+    restart_hourly(fx, 1);
+    assert_int_equal(log_active_segment(fx->log)->base_offset, 1);
+    fixture_free(fx);
+}
+
+static void check_first_segment_expires_despite_restarts(int64_t timestamp_ms)
+{
+    struct log_fixture *fx = open_log_with_limits(1000, 3);
+    assert_int_equal(put_at(fx, "a", timestamp_ms), 0);
+    for (int i = 0; i < 2; i++) {
+        assert_true(fixture_wait_durable(fx));
+        log_roll(fx->log);
+        assert_int_equal(put_at(fx, "b", env_wall_ms(fx->env)), 0);
+    }
+    restart_hourly(fx, 2);
+    assert_int_equal(log_start(fx->log), 0);
+    assert_int_equal(put_at(fx, "c", env_wall_ms(fx->env)), 0);
+    restart_hourly(fx, 2);
+    assert_int_equal(log_start(fx->log), 2);
+    fixture_free(fx);
+}
+
+static void test_records_without_time_expire_despite_restarts(UNUSED void **state)
+{
+    check_first_segment_expires_despite_restarts(-1);
+}
+
+static void test_misdated_records_expire_despite_restarts(UNUSED void **state)
+{
+    check_first_segment_expires_despite_restarts(INT64_C(1) << 50);
 }
 
 /* Retention must continue past a segment that compaction has emptied, unless it is the last one. As
@@ -237,6 +299,9 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_roll_by_time),
         cmocka_unit_test(test_records_without_time),
+        cmocka_unit_test(test_idle_segment_rolls_despite_restarts),
+        cmocka_unit_test(test_records_without_time_expire_despite_restarts),
+        cmocka_unit_test(test_misdated_records_expire_despite_restarts),
         cmocka_unit_test(test_retention_of_compacted),
         cmocka_unit_test(test_zero_retention_bytes),
         cmocka_unit_test(test_checkpoint_intervals),
