@@ -16,7 +16,9 @@
 
 enum {
     /* Copies also overlap for harmless reasons, which a follower cannot recognize. */
-    OVERLAP_WAIT_MAX_MS = 86400000
+    OVERLAP_WAIT_MAX_MS = 86400000,
+    /* Tiering may just have begun. The leader gets this long to upload its first new copies. */
+    OVERLAP_WAIT_MIN_MS = 3600000
 };
 
 static void add_link(struct chain *chain, const struct remote_segment *segment, int64_t valid_end)
@@ -130,6 +132,21 @@ static void keep_stored_links(const struct tier_view *view, struct chain *chain)
     }
 }
 
+/* Returns true while the leader may still be replacing the copies of the compacted records. A
+ * restart does not begin that wait again, or a follower that restarts every night would keep its
+ * local segments until its disk is full. */
+static bool may_await_new_copies(const struct tier_view *view)
+{
+    int64_t waited_ms = view->now_ms - view->attached_ms;
+    if (view->log.is_disk_full || waited_ms >= OVERLAP_WAIT_MAX_MS) {
+        return false;
+    }
+    size_t count = remote_log_count_up_to(view->remote, view->log.mapped_offset - 1);
+    return waited_ms < OVERLAP_WAIT_MIN_MS ||
+           ARRAY_ANY(segment, view->remote->segments, count,
+                     (*segment)->event_timestamp_ms > view->expiry_ms - OVERLAP_WAIT_MAX_MS);
+}
+
 static bool must_mirror_log(const struct tier_view *view)
 {
     int64_t mapped_offset = view->log.mapped_offset;
@@ -140,8 +157,7 @@ static bool must_mirror_log(const struct tier_view *view)
      * that has seen tiering begin compares them with its segments, which differ between replicas.
      */
     bool is_leader = view->description.is_tracked;
-    bool may_wait = is_leader || (!view->log.is_disk_full &&
-                                  view->now_ms - view->attached_ms < OVERLAP_WAIT_MAX_MS);
+    bool may_wait = is_leader || may_await_new_copies(view);
     int64_t previous_end = -1;
     for (size_t i = 0, count = remote_log_count_up_to(view->remote, mapped_offset - 1);
          may_wait && i < count; i++) {

@@ -14,7 +14,7 @@
 /* The log has the closed segments 0, 10 and 20, and the active one 30. Each has SIZE bytes, and all
  * records have EPOCH and are AGE_MS old. */
 enum { SPAN = 10, ACTIVE = 30, END = 35, SIZE = 100, EPOCH = 5, AGE_MS = 1000 };
-enum { NOW_MS = 100000000, BROKER = 1, REMOTE_MAX = 6 };
+enum { HOUR_MS = 3600000, NOW_MS = 100000000, BROKER = 1, REMOTE_MAX = 6 };
 
 enum {
     UNFINISHED = 1 << 0, /* The state is COPY_STARTED. */
@@ -59,6 +59,8 @@ struct situation {
     int64_t upload_offset;
     int64_t min_end_offset;
     int64_t undescribed_ms; /* For how long the description has lacked the log start offset. */
+    int64_t attached_for_ms;
+    int64_t copy_age_ms; /* The time since the last change of any remote segment. */
     struct log_damage damage;
     bool is_unread;
     bool is_unlisted;
@@ -142,6 +144,7 @@ static void add_remote_segment(const struct situation *in, const struct remote_r
                                                               : REMOTE_PRESENT,
                                 .upload_epoch = flags & FOREIGN ? -1 : EPOCH,
                                 .upload_clean_offset = flags & OUTDATED ? 0 : in->compacted_end};
+    segment->event_timestamp_ms = in->copy_age_ms > 0 ? NOW_MS - in->copy_age_ms : 0;
     if (flags & BORROWED) {
         struct slice key =
             remote_objects_borrow("source/", &(struct remote_location){.topic = "t"}, &world.arena);
@@ -206,7 +209,7 @@ static void build_replica(const struct situation *in, struct tier_view *view)
     view->may_delete &= view->role == TIER_ROLE_LEADER;
     view->leader_epoch = EPOCH;
     view->reviewed_mode = view->mode;
-    view->attached_ms = NOW_MS;
+    view->attached_ms = NOW_MS - in->attached_for_ms;
     view->settings = (struct topic_settings){.copy_lag_ms = in->copy_lag_ms, .copy_lag_bytes = -1};
     view->description.has_target = in->has_target;
     view->log = build_log(in);
@@ -585,6 +588,27 @@ static const struct row MODES[] = {
      "tiered"},
     {"copies overlap",
      {.remote = {{0, 10, 0}, {0, 20, 0}}, .is_follower = true, .compacted_end = 20},
+     "overlapping"},
+    {"a follower waits while the copies are recent",
+     {.remote = {{0, 10, 0}, {0, 20, 0}},
+      .is_follower = true,
+      .compacted_end = 20,
+      .attached_for_ms = 2 * HOUR_MS,
+      .copy_age_ms = 23 * HOUR_MS},
+     "overlapping"},
+    {"a restart does not prolong that wait",
+     {.remote = {{0, 10, 0}, {0, 20, 0}},
+      .is_follower = true,
+      .compacted_end = 20,
+      .attached_for_ms = 2 * HOUR_MS,
+      .copy_age_ms = 25 * HOUR_MS},
+     "tiered"},
+    {"except by the first hour",
+     {.remote = {{0, 10, 0}, {0, 20, 0}},
+      .is_follower = true,
+      .compacted_end = 20,
+      .attached_for_ms = HOUR_MS - 1,
+      .copy_age_ms = 25 * HOUR_MS},
      "overlapping"},
     {"a full follower cannot wait",
      {.remote = {{0, 10, 0}, {0, 20, 0}},
