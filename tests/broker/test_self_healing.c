@@ -750,6 +750,20 @@ static void test_replaces_a_destination_that_dies_or_is_drained(void **state)
     assert_int_equal(decisions("the destination is being drained"), 1);
 }
 
+static void test_a_destination_in_maintenance_is_given_up_despite_failovers(void **state UNUSED)
+{
+    start("aaaaa", "12", "self.healing.max.bytes.per.second=1000");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count == 1);
+    alter(HEALING_BEGIN_MAINTENANCE, 0, destination(0));
+    kill_broker(destination(0));
+    for (int i = 0; i < 5 && started_count == 1; i++) {
+        run(DELAY_MS / 2);
+        restart(0);
+    }
+    assert_int_equal(started_count, 2);
+}
+
 static void test_never_fills_a_disk(void **state)
 {
     (void)state;
@@ -1300,6 +1314,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_rebuilds_the_fewest_copies_first, stop),
         cmocka_unit_test_teardown(test_absence_survives_a_failover_but_excludes_an_outage, stop),
         cmocka_unit_test_teardown(test_cancels_when_the_broker_returns, stop),
+        SLOW_TEST(cmocka_unit_test_teardown(
+            test_a_destination_in_maintenance_is_given_up_despite_failovers, stop)),
         cmocka_unit_test_teardown(test_a_return_between_two_steps_restarts_the_delay, stop),
         cmocka_unit_test_teardown(test_a_replaced_disk_needs_no_move, stop),
         cmocka_unit_test_teardown(test_rebuilds_only_the_failed_directory, stop),

@@ -106,6 +106,7 @@ static void load_goal(struct healing *healing, struct goal *goal)
     row->cause = cause;
     if (goal->id.trigger == HEALING_REBUILD && cause != CAUSE_NONE && cause == broker->absence) {
         broker->absent_ms = MAX(broker->absent_ms, row->absent_ms);
+        broker->down_ms = MAX(broker->down_ms, row->absent_ms);
     }
     if (goal->id.trigger == HEALING_DRAIN && goal->is_stored &&
         (row->status != GOAL_DONE || broker->replica_count > 0)) {

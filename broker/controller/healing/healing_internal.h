@@ -55,7 +55,7 @@ struct healing_broker {
     bool was_down_when_counted;
     enum cause absence;
     int64_t absent_ms;  /* for how long controllers have observed `absence` */
-    int64_t down_ms;    /* for how long this controller has seen it down, even while halted */
+    int64_t down_ms;    /* the same, but this controller also counts while it is halted */
     bool is_usable;     /* It may receive replicas. */
     bool is_relieving;  /* A disk has been above the threshold since the current relief began. */
     int32_t move_count; /* the running moves for which it sends or receives */
