@@ -385,8 +385,23 @@ static void set_leader_rebalance(struct server *server)
     }
 }
 
+static void set_producer_expiry(struct server *server)
+{
+    const struct simulation *run = server->simulation;
+    /* In other runs too, saving the append times then overlaps with truncations, moves and faults.
+     */
+    if (run->producer_expiry || run->clock_jumps || (run->seed + (uint64_t)server->id) % 2 == 0) {
+        set_number(server, "producer.id.expiration.check.interval.ms", PRODUCER_CHECK_INTERVAL_MS);
+    }
+    if (run->producer_expiry) {
+        set_number(server, "producer.id.expiration.ms", PRODUCER_EXPIRATION_MS);
+        set(server, "transaction.partition.verification.enable", "false");
+    }
+}
+
 static void set_log_internals(struct server *server)
 {
+    set_producer_expiry(server);
     if (!server->simulation->undeletes) {
         set(server, "deleted.topic.retention.ms", "0");
     }
@@ -416,20 +431,6 @@ static void set_log_internals(struct server *server)
     /* This also limits the time between the journal's checkpoints. */
     set_number(server, "log.flush.offset.checkpoint.interval.ms",
                random_chance(run, 40) ? 60000 : 5000 >> random_below(run, 5));
-}
-
-static void set_producer_expiry(struct server *server)
-{
-    const struct simulation *run = server->simulation;
-    /* In other runs too, saving the append times then overlaps with truncations, moves and faults.
-     */
-    if (run->producer_expiry || run->clock_jumps || (run->seed + (uint64_t)server->id) % 2 == 0) {
-        set_number(server, "producer.id.expiration.check.interval.ms", PRODUCER_CHECK_INTERVAL_MS);
-    }
-    if (run->producer_expiry) {
-        set_number(server, "producer.id.expiration.ms", PRODUCER_EXPIRATION_MS);
-        set(server, "transaction.partition.verification.enable", "false");
-    }
 }
 
 void server_speed_up_scrubber(struct server *server)
@@ -476,7 +477,6 @@ void server_configure(struct server *server, const char *voters)
     set_memory(server);
     set_group_writes(server);
     set_log_internals(server);
-    set_producer_expiry(server);
     set_snapshots(server);
     if (run->transactions != NULL || run->disaster != NULL) {
         set_transactions(server);

@@ -420,6 +420,17 @@ static void make_actors(struct simulation *run)
     }
 }
 
+static void add_actors(struct simulation *run, bool is_restoring)
+{
+    if (run->script != NULL) {
+        add_script_actors(run);
+    } else if (run->producer_expiry) {
+        add_producer_expiry_actors(run);
+    } else {
+        (is_restoring ? add_restore_actors : make_actors)(run);
+    }
+}
+
 static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
@@ -521,13 +532,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     excused_losses_begin(run);
     election_checker_begin(run);
     run->checker = checker_new(run);
-    if (run->script != NULL) {
-        add_script_actors(run);
-    } else if (run->producer_expiry) {
-        add_producer_expiry_actors(run);
-    } else {
-        (generation > 0 ? add_restore_actors : make_actors)(run);
-    }
+    add_actors(run, generation > 0);
     choose_handover_faults(run, options);
     start_servers(run);
 }

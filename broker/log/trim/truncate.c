@@ -724,7 +724,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     }
     log->epoch_file.end_offset = MIN(log->epoch_file.end_offset, fully ? 0 : offset);
     removal_on_truncate(log, offset);
-    append_time_tracker_truncate(log, fully ? 0 : offset);
+    append_time_tracker_truncate(log, offset);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
         /* Move the cleaner's first dirty offset back to the truncation offset. If the whole log is
          * being discarded, use 0 rather than -1 (never compacted). Until the old segments are gone,
@@ -827,6 +827,7 @@ void truncation_restart(struct log *log, int64_t start_offset, int64_t offset, s
     log->epoch_file.dirty = log->epochs.count > 0 || log->epoch_file.dirty;
     epochs_free(&log->epochs);
     log_clear_producers(log);
+    append_time_tracker_truncate(log, 0);
     log->producers_loaded = snapshot == NULL; /* The job loads the snapshot. */
     set_snapshot(log, snapshot);
     request_truncation(log, offset, true);
