@@ -491,6 +491,7 @@ struct new_replicas {
     int32_t partition_count;
     int32_t replication_factor;
     int32_t leader_epoch; /* The first one of each partition. */
+    bool is_recovered;    /* The topic is adopted or restored, so lower epochs are its own. */
 };
 /* The disk space that a restored topic needs. Other topics pass NULL. */
 struct restore_demand {

@@ -55,6 +55,10 @@ struct image_partition {
     /* No election after this leader epoch was allowed to lose committed records. It is the epoch of
      * the last unclean election, or the current one in a snapshot that Apache Kafka wrote. */
     int32_t clean_since_epoch;
+    /* The leader epoch in which the partition was created empty. Lower epochs belong to deleted
+     * topics of the same name. It is 0 if the partition was undeleted, adopted or restored, and so
+     * has older records, and after a snapshot of Apache Kafka or 0.12.0, which drop it. */
+    int32_t creation_epoch;
     enum image_recovery recovery;
     enum handover_cause handover; /* The controller has asked the leader to hand over. */
     struct image_ids replicas;    /* The first replica is the preferred leader. */

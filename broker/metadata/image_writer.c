@@ -131,6 +131,7 @@ static enum err put_partition(struct writer *w, const struct uuid *topic_id,
     record.handover = (int8_t)partition->handover;
     record.leader_epoch = partition->leader_epoch;
     record.partition_epoch = partition->partition_epoch;
+    record.creation_epoch = partition->creation_epoch;
     if (partition->clean_since_epoch != partition->leader_epoch) {
         record.clean_since_epoch = partition->clean_since_epoch;
     }

@@ -549,7 +549,7 @@ static void test_topics_are_counted_once(void **state)
         memcpy(topic.topic_id.bytes, &i, sizeof i);
         record_list_add(&records, RECORD_TOPIC, 0, &topic);
         add_placed_partitions(active(), &topic.topic_id, 0,
-                              &(struct new_replicas){&broker_id, 1, 1, 0}, &arena, &records);
+                              &(struct new_replicas){&broker_id, 1, 1, 0, false}, &arena, &records);
     }
     assert_int_equal(controller_append(active(), &records, false), ERR_NONE);
     record_list_free(&records);

@@ -484,6 +484,17 @@ static int16_t send_report(const topic_status *topic, int32_t epoch, restored_pa
     return send_update(&report);
 }
 
+/* Otherwise the coordinator would discard the commits of consumers that read restored records. */
+static void a_restored_topic_has_no_creation_epoch(void **state UNUSED)
+{
+    replace_cluster(ONE_BROKER);
+    const topic_status *status = restore();
+    const struct image_partition *partition =
+        image_partition_of(brokers_get(f.cluster, 1)->broker->image, &status->topic_id, 0);
+    assert_true(partition->leader_epoch > 0);
+    assert_int_equal(partition->creation_epoch, 0);
+}
+
 static void a_replaced_leader_cannot_report(void **state)
 {
     (void)state;
@@ -1662,6 +1673,7 @@ TEST_MAIN()
         RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
         RESTORE_TEST(a_gap_is_refused_unless_one_side_is_chosen),
         RESTORE_TEST(either_side_of_a_damaged_batch_can_be_downloaded),
+        RESTORE_TEST(a_restored_topic_has_no_creation_epoch),
         RESTORE_TEST(a_replaced_leader_cannot_report),
         RESTORE_TEST(a_known_outcome_holds_and_a_live_producer_may_have_the_same_id),
         RESTORE_TEST(a_transaction_that_is_cut_is_aborted_and_reported),

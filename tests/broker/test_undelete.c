@@ -93,6 +93,7 @@ static void commit(int64_t offset)
     request->group_id = wire_str("g");
     ITEMS_NEW(&f->arena, request->topics, 1)->name = wire_str("t");
     ITEMS_NEW(&f->arena, request->topics.items->partitions, 1)->committed_offset = offset;
+    request->topics.items->partitions.items->committed_leader_epoch = -1;
     const struct offset_commit_response *response = call(WIRE_OFFSET_COMMIT, 8, request);
     assert_int_equal(response->topics.items->partitions.items->error_code, 0);
 }

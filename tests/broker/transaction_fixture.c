@@ -149,7 +149,8 @@ int16_t commit_offset(struct txn_fixture *f, int16_t version, int epoch, int32_t
                       int64_t offset)
 {
     struct replica *replica = brokers_replica(f->cluster, brokers_leader(f->cluster, "t"), "t");
-    struct txn_offset_commit_request_partition partition = {.committed_offset = offset};
+    struct txn_offset_commit_request_partition partition = {.committed_offset = offset,
+                                                            .committed_leader_epoch = -1};
     struct txn_offset_commit_request_topic topic = {
         wire_str("t"), *replica_topic_id(replica), {&partition, 1}};
     struct txn_offset_commit_request r = {.transactional_id = wire_str("x"),

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support import downloads
 from tests.support.cluster import Cluster, wait_for
+from tests.support.downloads import confluent_kafka
 from tests.support.java import java_client
 
 pytestmark = pytest.mark.interop
@@ -38,3 +39,30 @@ def test_running_clients_miss_no_record(client, tmp_path):
             cluster.kcat('-P', '-t', name, data=b'first\nsecond\n')
         await_consumed(['first', 'second'])
         echo('third')
+
+
+def test_a_closing_consumer_does_not_commit_its_old_position():
+    """librdkafka commits when it closes, and does not validate that offset later. With Apache Kafka 4.4.0, its successor begins at 2."""
+    cluster = Cluster(1, 'auto.create.topics.enable=false', 'group.initial.rebalance.delay.ms=0').start()
+    settings = {'bootstrap.servers': cluster.bootstrap, 'group.id': 'billing', 'auto.offset.reset': 'earliest',
+                'auto.commit.interval.ms': 3600000}
+
+    def consume(consumer):
+        message = wait_for('a record', lambda: next((m for m in consumer.consume(1, 0.1) if not m.error()), None))
+        return message.value()
+    with cluster.broker(1).connect() as conn:
+        conn.create_topic('orders', 1, 1)
+        cluster.kcat('-P', '-t', 'orders', data=b'old-0\nold-1\n')
+        first = confluent_kafka.Consumer(settings)
+        first.subscribe(['orders'])
+        assert [consume(first), consume(first)] == [b'old-0', b'old-1']
+        first.pause(first.assignment())
+        conn.delete_topic('orders')
+        conn.create_topic('orders', 1, 1)
+    cluster.kcat('-P', '-t', 'orders', data=b'new-0\nnew-1\nnew-2\n')
+    first.close()
+    second = confluent_kafka.Consumer(settings)
+    assert second.committed([confluent_kafka.TopicPartition('orders', 0)], 60)[0].offset == 0
+    second.subscribe(['orders'])
+    assert consume(second) == b'new-0'
+    second.close()

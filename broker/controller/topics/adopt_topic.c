@@ -212,6 +212,7 @@ static enum kafka_error add_topic(struct adoption *self)
     record_list_add(self->records, RECORD_TOPIC, 0,
                     &(struct topic_record){.name = request->name, .topic_id = request->topic_id});
     add_configs(self, &planned);
+    spare.is_recovered = true;
     spare.leader_epoch =
         MAX(request->last_epoch + EPOCH_GAP, name_epochs_first(self->controller, self->name));
     spare.partition_count = 1;

@@ -54,7 +54,7 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
  * the best of them is the leader. Returns false if no replica is on an active broker. */
 static bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
                                  int32_t partition, const int32_t *replicas, int32_t count,
-                                 int32_t leader_epoch, struct arena *arena,
+                                 int32_t leader_epoch, bool is_recovered, struct arena *arena,
                                  struct record_list *records)
 {
     ASSERT(count > 0 && partition >= 0);
@@ -80,6 +80,7 @@ static bool add_partition_record(struct controller *controller, const struct uui
     record.isr.count = isr_count;
     record.leader = election_choose(controller, NULL, (struct image_ids){isr, isr_count});
     record.leader_epoch = leader_epoch;
+    record.creation_epoch = is_recovered ? 0 : leader_epoch;
     record.partition_epoch = 0;
     int16_t version = image_partition_record_version(controller->image);
     if (version >= PARTITION_VERSION_DIRECTORIES) {
@@ -100,7 +101,7 @@ bool add_manual_partition(struct controller *controller, const struct uuid *topi
         return false;
     }
     if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count,
-                              leader_epoch, arena, records)) {
+                              leader_epoch, false, arena, records)) {
         return ERR_FAIL(text, false,
                         "every broker assigned to partition %" PRId32
                         " is fenced or in controlled shutdown",
@@ -116,8 +117,9 @@ void add_placed_partitions(struct controller *controller, const struct uuid *top
     int32_t factor = placement->replication_factor;
     for (int32_t i = 0; i < placement->partition_count; i++) {
         const int32_t *ids = &placement->replicas[(size_t)i * (size_t)factor];
-        bool added = add_partition_record(controller, topic_id, first + i, ids, factor,
-                                          placement->leader_epoch, arena, records);
+        bool added =
+            add_partition_record(controller, topic_id, first + i, ids, factor,
+                                 placement->leader_epoch, placement->is_recovered, arena, records);
         ASSERT(added); /* Placement always picks an active broker as the leader. */
     }
 }

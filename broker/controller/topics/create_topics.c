@@ -27,6 +27,7 @@ struct creation {
     const char *name;
     struct uuid id;
     int32_t leader_epoch;
+    bool is_restore;
     struct restore_demand *demand;
     enum capacity_class class;
     struct policy_topic planned;
@@ -122,6 +123,7 @@ static enum kafka_error assign_by_placement(struct creation *creation)
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     placement.leader_epoch = creation->leader_epoch;
+    placement.is_recovered = creation->is_restore;
     add_placed_partitions(controller, &creation->id, 0, &placement, creation->call->arena,
                           creation->records);
     creation->result->num_partitions = count;
@@ -278,6 +280,7 @@ enum kafka_error create_topics_add(struct controller *controller, struct api_cal
                                    struct record_list *records, struct uuid *id,
                                    struct err_text *text)
 {
+    ASSERT(requested->assignments.count <= 0);
     struct create_topics_response_topic result;
     struct creation creation = {controller,
                                 call,
@@ -286,6 +289,7 @@ enum kafka_error create_topics_add(struct controller *controller, struct api_cal
                                 .records = records,
                                 .first_record = records->count,
                                 .leader_epoch = leader_epoch,
+                                .is_restore = true,
                                 .demand = demand,
                                 .class = CAPACITY_RECOVERY};
     enum kafka_error error = create(&creation);

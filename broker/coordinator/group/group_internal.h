@@ -70,6 +70,7 @@ struct groups {
     struct logger_limit refusal_warnings;
     int64_t refused_write_count;
     struct logger_limit share_state_warnings;
+    struct logger_limit deleted_position_warnings;
     uint64_t last_serial;   /* See mark_visited. */
     int64_t rename_version; /* Changes when a topic may have been undeleted under another name. */
     struct group_changes changes;

@@ -29,6 +29,8 @@ enum {
     RECORD_OVERHEAD_MIN_BYTES = 40,
     RECORD_OVERHEAD_MAX_BYTES = 128,
     INITIAL_RECORDS = 16,
+    PLACEHOLDER_EPOCH_DELAY_MS = 60000,
+    WARNING_INTERVAL_MS = 30000,
 };
 
 void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
@@ -245,6 +247,54 @@ static void add_record(struct commit *commit, const struct offset_record *record
     }
 }
 
+/* Some clients send leader epoch 0 for "unknown", as Sarama does in AddMessageToTxn. If all their
+ * commits were replaced, they would never make progress. A consumer of the deleted topic soon stops
+ * committing its position there, so epoch 0 is accepted once the group has stayed at the start of
+ * the log for a while, and from then on. */
+static bool is_placeholder_epoch(int32_t leader_epoch, const struct committed_offset *old,
+                                 const struct image_topic *topic, int64_t now_ms)
+{
+    if (leader_epoch != 0 || old == NULL || !old->has_value ||
+        !uuid_equal(&old->value.topic_id, &topic->id)) {
+        return false;
+    }
+    return old->value.leader_epoch == 0 ||
+           (old->value.offset == 0 && now_ms - old->advanced_ms >= PLACEHOLDER_EPOCH_DELAY_MS);
+}
+
+/* Clients keep their positions by topic name. A consumer has read offsets 0 to 99 in leader epoch 3
+ * when its topic is deleted, and the next topic of that name begins in epoch 4. The consumer
+ * closes, and commits offset 100 with epoch 3. If that were stored, its group would skip the first
+ * 100 new records, because librdkafka does not validate the epoch of a committed offset.
+ *
+ * An error would make the group apply auto.offset.reset, and could abort a transaction. The commit
+ * therefore stores offset 0, at which the log began. An admin tool is obeyed, because it may be
+ * importing offsets with the epochs of another cluster. */
+static void discard_deleted_position(const struct commit *commit, const struct image_topic *topic,
+                                     int32_t partition, const struct committed_offset *old,
+                                     struct offset_commit_value *value)
+{
+    const struct image_partition *state = topic->partitions[partition];
+    if (state == NULL || value->offset <= 0 || value->leader_epoch < 0 ||
+        value->leader_epoch >= state->creation_epoch || commit->is_from_tool ||
+        is_placeholder_epoch(value->leader_epoch, old, topic, value->commit_timestamp)) {
+        return;
+    }
+    struct groups *service = commit->service;
+    if (logger_limit_is_first(&service->deleted_position_warnings, env_now_ms(service->env),
+                              WARNING_INTERVAL_MS)) {
+        env_warn(service->env,
+                 "group %.*s committed offset %" PRId64 " of %s-%d with leader epoch %d, but the "
+                 "partition was created in epoch %d. That position belongs to a deleted topic, so "
+                 "offset 0 is stored instead; to choose another, run 'barnabas group reset'",
+                 MIN(commit->group_id.size, 255), commit->group_id.data, value->offset, topic->name,
+                 partition, value->leader_epoch, state->creation_epoch);
+    }
+    value->offset = 0;
+    value->leader_epoch = -1;
+    value->metadata = wire_str("");
+}
+
 /* Adds one partition's offset to the commit, and returns the partition's own error. */
 static enum kafka_error add_offset(struct commit *commit, const struct image_topic *topic,
                                    int32_t partition, int64_t offset, int32_t leader_epoch,
@@ -278,9 +328,6 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         commit->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* The other error is fatal to Java. */
     }
     save_held_offset(commit, topic, partition);
-    if (commit->may_reset) {
-        note_reset(commit, &key, old, offset);
-    }
     struct offset_commit_value value = {
         .offset = offset,
         .leader_epoch = leader_epoch,
@@ -289,6 +336,10 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         .expire_timestamp =
             commit->retention_ms >= 0 ? env_deadline_ms(now_ms, commit->retention_ms) : -1,
         .topic_id = topic->id};
+    discard_deleted_position(commit, topic, partition, old, &value);
+    if (commit->may_reset) {
+        note_reset(commit, &key, old, value.offset);
+    }
     add_record(commit, &(struct offset_record){key, value}, old);
     return KAFKA_NONE;
 }

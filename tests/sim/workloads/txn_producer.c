@@ -383,6 +383,7 @@ static void commit_offset(struct txn_producer *p)
     struct txn_offset_commit_request_topic *topic = ALLOC_ITEMS(&call->arena, body->topics, 1);
     topic->name = wire_str(txn_parts[0].topic);
     ALLOC_ITEMS(&call->arena, topic->partitions, 1)->committed_offset = p->txn;
+    topic->partitions.items->committed_leader_epoch = -1;
     restored_offsets_on_commit(p->actor.simulation, WIRE_TXN_OFFSET_COMMIT, body);
     send_to(p, call, OFFSET_TARGET, TXN_OFFSETS_TOPIC,
             coordinator_partition_for(body->group_id, OFFSETS_PARTITIONS));

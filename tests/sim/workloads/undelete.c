@@ -380,6 +380,7 @@ static void commit(struct undelete_workload *w, struct generation *g)
     ITEMS_NEW(&call->arena, body->topics, 1)->topic_id = g->id;
     ITEMS_NEW(&call->arena, body->topics.items->partitions, 1)->committed_offset =
         (g - w->generations) * OFFSETS_PER_GENERATION + ++w->serial;
+    body->topics.items->partitions.items->committed_leader_epoch = -1;
     send_to(call, cluster_coordinator(name));
 }
 
