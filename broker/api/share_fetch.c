@@ -240,7 +240,9 @@ static struct replica *find_leader(struct request *request, const struct share_p
     }
     if (replica != NULL) {
         replica_prioritize(replica);
-        *error = replica_check(replica, -1, true);
+        /* A successor may have had records 0 to 9 accepted that are still available here. */
+        *error = replica_is_isolated(replica) ? KAFKA_NOT_LEADER_OR_FOLLOWER
+                                              : replica_check(replica, -1, true);
     }
     return *error == KAFKA_NONE ? replica : NULL;
 }

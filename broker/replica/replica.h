@@ -234,6 +234,9 @@ void replicas_resign_all(struct replica_manager *manager);
  * least as recent as the local metadata. */
 void replicas_resign_unlisted(struct replica_manager *manager,
                               const struct broker_heartbeat_response *response);
+/* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
+ * may have been replaced without knowing. */
+bool replica_is_isolated(const struct replica *replica);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
  * over. Such a partition rejects acks=all (see stale_leader_detection.c). */
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,

@@ -392,9 +392,6 @@ void stale_leader_init(struct replica_manager *manager);
 bool isolation_session_expired(struct isolation *isolation, int64_t now);
 /* Returns when the follower was last caught up, counting incremental fetches of its session. */
 int64_t follower_caught_up_ms(const struct follower *follower);
-/* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
- * may have been replaced without knowing. */
-bool replica_is_isolated(const struct replica *replica);
 /* Returns true for the first few seconds after this leader loses contact with the controller and
  * its followers. It rejects client requests during that time, so that clients look for a new
  * leader. */

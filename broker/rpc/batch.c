@@ -149,6 +149,7 @@ static struct batch_queue *queue_for(const struct rpc_entry *entry)
             return queue;
         }
     }
+    int32_t timeout_ms = type->timeout_ms > 0 ? type->timeout_ms : REQUEST_TIMEOUT_MS;
     struct batch_queue *queue = mem_alloc(sizeof *queue);
     *queue = (struct batch_queue){.batcher = batcher,
                                   .type = type,
@@ -158,7 +159,7 @@ static struct batch_queue *queue_for(const struct rpc_entry *entry)
                                            .api_key = type->api_key,
                                            .min_version = type->min_version,
                                            .max_version = type->max_version,
-                                           .timeout_ms = REQUEST_TIMEOUT_MS,
+                                           .timeout_ms = timeout_ms,
                                            .done = on_response}};
     list_init(&queue->node);
     list_init(&queue->waiting);

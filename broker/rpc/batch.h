@@ -36,6 +36,7 @@ struct rpc_entry_type {
     /* Receives the result of the last attempt: the whole response, or else NULL and a reason.
      * ERR_UNREACHABLE includes an unknown destination. The entry is freed afterwards. */
     void (*done)(struct rpc_entry *entry, const struct client_result *result);
+    int32_t timeout_ms; /* For one request; 0 means 10 seconds. */
 };
 
 struct rpc_entry {

@@ -28,6 +28,7 @@ enum rpc_channel {
     RPC_CHANNEL_DEAD_LETTERS, /* Produce, from share partitions. */
     RPC_CHANNEL_TIER_READS,   /* Fetch and ListOffsets for __remote_log_metadata. */
     RPC_CHANNEL_TIER_WRITES,  /* Produce to __remote_log_metadata. */
+    RPC_CHANNEL_LEADERSHIP,   /* OffsetForLeaderEpoch, from a leader to its followers. */
 };
 enum { RPC_CONTROLLER = -1 };
 

@@ -304,12 +304,12 @@ struct groups_config module_config_groups(struct broker *broker)
     config.linger_ms = settings_int(values, "group.coordinator.append.linger.ms");
     config.codec = (enum batch_codec)settings_int(values, "offsets.topic.compression.codec");
     config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
+    config.batcher = broker->batcher;
     config.consumer = consumer_groups_config(broker);
     config.share = (struct share_groups_config){
         .max_size = settings_int(values, "group.share.max.size"),
         .change_timeout_ms = settings_int(values, "group.share.initialize.retry.interval.ms"),
-        .persister = broker->persister,
-        .batcher = broker->batcher};
+        .persister = broker->persister};
     config.streams = (struct streams_groups_config){
         .enabled = is_protocol_enabled(values, "streams"),
         .keeps_descriptions =

@@ -411,7 +411,7 @@ static void advance(struct share_partition *p)
             choose_start(p, replica);
         }
         is_busy = p->phase == PARTITION_ACTIVE && advance_active(p, replica);
-        if (replica_check(replica, -1, true) != KAFKA_NONE) {
+        if (replica_check(replica, -1, true) != KAFKA_NONE || replica_is_isolated(replica)) {
             wake_all(p); /* The members must look for another leader. */
         }
     }

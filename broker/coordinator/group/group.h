@@ -32,9 +32,8 @@ struct consumer_groups_config {
 struct share_groups_config {
     int32_t max_size;
     int32_t change_timeout_ms; /* group.share.initialize.retry.interval.ms */
-    /* Both must outlive the coordinator. They may be NULL if no share group has a request. */
+    /* It must outlive the coordinator. It may be NULL if no share group has a request. */
     struct persister *persister;
-    struct rpc_batcher *batcher;
 };
 
 /* The group.streams.* settings (KIP-1071). */
@@ -60,6 +59,8 @@ struct groups_config {
     enum batch_codec codec;             /* offsets.topic.compression.codec */
     int32_t linger_ms;                  /* group.coordinator.append.linger.ms */
     int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost, for all protocols */
+    /* It must outlive the coordinator. It may be NULL if no other broker is ever asked. */
+    struct rpc_batcher *batcher;
     struct consumer_groups_config consumer;
     struct share_groups_config share;
     struct streams_groups_config streams;

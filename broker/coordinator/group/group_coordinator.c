@@ -126,6 +126,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
     groups->coordinator = (struct coordinator){.env = env,
                                                .machine = &machine,
                                                .ctx = groups,
+                                               .batcher = config->batcher,
                                                .commit_timeout_ms = config->commit_timeout_ms,
                                                .codec = config->codec,
                                                .linger_ms = config->linger_ms,

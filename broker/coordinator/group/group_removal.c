@@ -6,6 +6,7 @@
  * Failure modes: a coordinator that fails meanwhile leaves the remaining offsets to its successor.
  * The request then gets an error that makes the client repeat it. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/audit.h"
 
@@ -84,7 +85,13 @@ struct group *group_removal_find(struct groups *service, const struct coordinato
                                  struct wire_str id)
 {
     enum kafka_error error;
-    struct coordinator_shard *shard = coordinator_shard_for(&service->coordinator, id, &error);
+    struct coordinator *coordinator = &service->coordinator;
+    if (coordinator->partition_count == 0) {
+        return NULL;
+    }
+    /* The removal refers to the call, so it must also be found while its shard is isolated. */
+    struct coordinator_shard *shard = coordinator_shard_at(
+        coordinator, coordinator_partition_for(id, coordinator->partition_count), &error);
     struct group *group = shard != NULL ? group_find(group_shard_of(shard), id) : NULL;
     return group != NULL && group->removal != NULL && group->removal->call == call ? group : NULL;
 }

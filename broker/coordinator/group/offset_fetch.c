@@ -1,7 +1,11 @@
 /* OffsetFetch, for one group up to version 7 and for several from version 8 (KIP-709). As in Kafka,
  * the member ID and epoch (KIP-848) are not checked for classic groups, and an unknown group gives
  * offset -1 without an error. The response does not wait for pending writes. A large request runs
- * in slices, and reads each partition at a moment of its own. */
+ * in slices, and reads each partition at a moment of its own.
+ *
+ * With require_stable (KIP-447), the response also waits until the leadership is confirmed, which
+ * Kafka does not do. A transactional application that got offset 100 from a replaced coordinator,
+ * after it had committed 124, would process 24 records twice. */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
@@ -24,6 +28,7 @@ typedef struct offset_fetch_response_group_partition fetched_offset;
 /* The position within one group of the request. */
 struct group_position {
     bool started;
+    int32_t epoch;           /* The coordinator epoch of the first slice. */
     uint64_t id_hash;        /* 0 until it is needed. */
     int32_t requested_count; /* The number of requested topics, or -1 for all that have offsets. */
     int32_t next_topic;
@@ -36,6 +41,7 @@ struct fetch {
     struct group_position at;
     struct string_set sent_metadata; /* See is_first_metadata. */
     /* These are valid during one slice. Before version 2, each partition repeats `error`. */
+    struct group_shard *shard;
     struct group *group;
     enum kafka_error error;
 };
@@ -208,7 +214,15 @@ static void fetch_next_partition(struct coordinator_call *call)
 
 static void find_group(struct fetch *fetch, struct wire_str id, int32_t requested_count)
 {
-    fetch->group = group_find(groups_find_shard(fetch->loop.service, id, &fetch->error), id);
+    fetch->shard = groups_find_shard(fetch->loop.service, id, &fetch->error);
+    if (fetch->shard != NULL && !fetch->at.started) {
+        fetch->at.epoch = fetch->shard->base.epoch;
+    } else if (fetch->shard != NULL && fetch->shard->base.epoch != fetch->at.epoch) {
+        /* Another broker may have led while the earlier slices were read. */
+        fetch->shard = NULL;
+        fetch->error = KAFKA_NOT_COORDINATOR;
+    }
+    fetch->group = group_find(fetch->shard, id);
     fetch->at.requested_count = requested_count;
     if (fetch->group != NULL && !held_offsets_restore(fetch->group)) {
         fetch->group = NULL;
@@ -255,6 +269,37 @@ static bool open_group(struct coordinator_call *call)
     return fetch->error == KAFKA_NONE;
 }
 
+static void fail_response(void *part, enum kafka_error error)
+{
+    struct offset_fetch_response *response = part;
+    response->error_code = error;
+    response->topics.count = 0;
+}
+
+static void fail_group(void *part, enum kafka_error error)
+{
+    struct offset_fetch_response_group *group = part;
+    group->error_code = error;
+    group->topics.count = 0;
+}
+
+/* An unknown group needs the confirmation too, because a successor may have created it. */
+static void confirm_stable_read(struct coordinator_call *call)
+{
+    const struct offset_fetch_request *request = call->request;
+    struct offset_fetch_response *response = call->response;
+    struct fetch *fetch = call->state;
+    if (!request->require_stable || fetch->error != KAFKA_NONE) {
+        return;
+    }
+    if (call->api_version < 8) {
+        coordinator_call_await_leadership(call, &fetch->shard->base, fail_response, response);
+    } else {
+        coordinator_call_await_leadership(call, &fetch->shard->base, fail_group,
+                                          &response->groups.items[fetch->loop.index]);
+    }
+}
+
 static bool fetch_group(struct coordinator_call *call)
 {
     struct fetch *fetch = call->state;
@@ -271,6 +316,7 @@ static bool fetch_group(struct coordinator_call *call)
             has_more = begin_next_topic(call);
         }
     }
+    confirm_stable_read(call);
     *at = (struct group_position){0};
     return true;
 }

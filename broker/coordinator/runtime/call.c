@@ -136,6 +136,16 @@ void coordinator_call_await_part(struct coordinator_call *call, struct coordinat
     coordinator_await(shard, &wait->wait);
 }
 
+void coordinator_call_await_leadership(struct coordinator_call *call,
+                                       struct coordinator_shard *shard,
+                                       void (*fail)(void *part, enum kafka_error error), void *part)
+{
+    struct call_wait *wait = add_wait(call);
+    wait->fail_part = fail;
+    wait->part = part;
+    coordinator_await_leadership(shard, &wait->wait);
+}
+
 static void store_error(void *field, enum kafka_error error)
 {
     *(enum kafka_error *)field = error;

@@ -26,7 +26,15 @@ struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
         return NULL;
     }
     int32_t partition = coordinator_partition_for(key, coordinator->partition_count);
-    return coordinator_shard_at(coordinator, partition, error);
+    struct coordinator_shard *shard = coordinator_shard_at(coordinator, partition, error);
+    /* This shard may have offset 100 for a group whose new coordinator has stored 200. Unlike a
+     * consumer's records, such state becomes wrong and not merely incomplete, so the refusal lasts
+     * for as long as the isolation does. */
+    if (shard != NULL && replica_is_isolated(shard->replica)) {
+        *error = KAFKA_NOT_COORDINATOR;
+        return NULL;
+    }
+    return shard;
 }
 
 static void fire_expired_timers(struct turn *turn)
@@ -157,6 +165,7 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
     shard_load_free(shard);
     shard_drop_pending(shard);
     shard_fail_waits(shard, error);
+    shard_fail_reads(shard, error);
     shard_interrupt_scans(shard);
     scheduler_cancel_turn(&shard->timer_turn);
     while (!list_empty(&shard->turns)) {

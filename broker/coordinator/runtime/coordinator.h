@@ -11,7 +11,11 @@
  * discarding the shard. A write that times out therefore stays in effect. The exception is
  * coordinator_shared_batch, whose records are applied before the log has accepted them.
  *
- * Source: Kafka's CoordinatorRuntime. */
+ * A read involves no other broker, so a coordinator may answer it after a successor has taken over.
+ * One that knows itself isolated therefore refuses all requests (coordinator_shard_for). A read
+ * that must never be outdated also confirms the leadership (coordinator_await_leadership).
+ *
+ * Source: Kafka's CoordinatorRuntime, which has neither of these two rules. */
 #pragma once
 
 #include "broker/env/scheduler.h"
@@ -21,6 +25,7 @@
 
 struct client_job;
 struct coordinator_shard;
+struct rpc_batcher;
 
 /* A record that is being replayed. It and everything decoded from it are valid during the call. */
 struct coordinator_record {
@@ -74,6 +79,8 @@ struct coordinator {
     struct env *env;
     const struct coordinator_machine *machine;
     void *ctx;
+    /* May be NULL unless coordinator_await_leadership is used on a partition with followers. */
+    struct rpc_batcher *batcher;
     int32_t commit_timeout_ms;
     int32_t load_buffer_bytes;
     enum batch_codec codec;
@@ -84,7 +91,7 @@ struct coordinator {
     struct coordinator_shard *unloading; /* A list, linked by next_unloading. */
     struct turn unload_turn;
     struct env_timer linger; /* Appends the shared batches of all shards. */
-    int64_t wait_count;      /* The pending waits of all shards. */
+    int64_t wait_count;      /* The pending waits for a commit, in all shards. */
     int64_t lingering_count; /* The requests that have shared a batch since `linger` last fired. */
 };
 
@@ -106,6 +113,7 @@ struct coordinator_shard {
     struct shard_load *load;
     struct pending_batches *pending; /* NULL unless a handover defers records. */
     struct shared_batch *shared;     /* NULL unless records linger. */
+    struct shard_reads *reads;       /* NULL until the first wait for the leadership. */
     struct list rejected_waits; /* Their shared batch was rejected, and they are about to fail. */
     void (*reload)(struct coordinator *coordinator, struct replica *replica);
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
@@ -126,10 +134,12 @@ void coordinator_resign(struct coordinator *coordinator, int32_t partition);
 /* Unloads all partitions. Pending requests fail with COORDINATOR_NOT_AVAILABLE. */
 void coordinator_close(struct coordinator *coordinator);
 
-/* These return the active shard for a partition or key, and set *error to NONE. Otherwise they
- * return NULL with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
+/* Returns a partition's active shard, and sets *error to NONE. Otherwise it returns NULL with
+ * NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
                                                enum kafka_error *error);
+/* The same for the key of a request. It also fails with NOT_COORDINATOR while the partition's
+ * leader is isolated (replica_is_isolated), although the shard then stays loaded. */
 struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
                                                 struct wire_str key, enum kafka_error *error);
 
@@ -157,7 +167,7 @@ void shard_scans_skip(struct coordinator_shard *shard, const void *item);
 struct coordinator_listing {
     struct shard_scan scan;
     int32_t next_partition;
-    bool incomplete; /* A shard was loading, or was unloaded during its scan. */
+    bool incomplete; /* A shard was loading or isolated, or was unloaded during its scan. */
 };
 
 /* Returns the next item of an active shard, or NULL at the end. */
@@ -217,18 +227,24 @@ int64_t coordinator_end_offset(const struct coordinator_shard *shard);
  */
 void coordinator_replay_appended(struct coordinator_shard *shard, const struct buf *batch);
 
-/* A wait for the commit of a shard's records. The caller owns it, zeroes it and sets `done`. */
+/* A wait for the commit of a shard's records, or for the confirmation of its leadership. The caller
+ * owns it, zeroes it and sets `done`. */
 struct coordinator_wait {
     void (*done)(struct coordinator_wait *wait, enum kafka_error error);
     struct coordinator_shard *shard; /* NULL unless the wait is pending. */
     struct list node;
     struct replica_append append;
+    int64_t read_number; /* From leadership_check_begin(), or 0 in a wait for a commit. */
     struct env_timer timeout;
 };
 
 /* Calls wait->done once everything appended so far is committed, possibly before returning. Errors:
  * COORDINATOR_NOT_AVAILABLE after the commit timeout, and NOT_COORDINATOR. */
 void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait *wait);
+/* Calls wait->done once it is certain that no other coordinator had acknowledged a write to the
+ * partition before this call, possibly before returning. It writes nothing, and does not wait for
+ * the shard's own records. The errors are those of coordinator_await. */
+void coordinator_await_leadership(struct coordinator_shard *shard, struct coordinator_wait *wait);
 /* Does nothing unless the wait is pending. */
 void coordinator_wait_cancel(struct coordinator_wait *wait);
 
@@ -319,6 +335,11 @@ void coordinator_call_await(struct coordinator_call *call, struct coordinator_sh
 /* Like coordinator_call_await, but passes a failure to `fail`, with a part of the response. */
 void coordinator_call_await_part(struct coordinator_call *call, struct coordinator_shard *shard,
                                  void (*fail)(void *part, enum kafka_error error), void *part);
+/* Like coordinator_call_await_part, but waits as coordinator_await_leadership does. */
+void coordinator_call_await_leadership(struct coordinator_call *call,
+                                       struct coordinator_shard *shard,
+                                       void (*fail)(void *part, enum kafka_error error),
+                                       void *part);
 /* Sends the filled-in response once everything appended to the shard so far is committed. If that
  * fails, `fail` first turns the response into an error response. */
 void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,

@@ -15,7 +15,11 @@ void shard_load_free(struct coordinator_shard *shard);
 int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data, size_t size,
                            int64_t first_offset);
 void shard_interrupt_scans(struct coordinator_shard *shard);
-/* Fails all waits, and discards the shared batch. */
+/* Ends a pending wait, and runs its `done`. */
+void wait_complete(struct coordinator_wait *wait, enum kafka_error error);
+/* Fails all waits for the leadership, and frees shard->reads. */
+void shard_fail_reads(struct coordinator_shard *shard, enum kafka_error error);
+/* Fails all waits for a commit, and discards the shared batch. */
 void shard_fail_waits(struct coordinator_shard *shard, enum kafka_error error);
 /* Discards the records that a handover holds. */
 void shard_drop_pending(struct coordinator_shard *shard);

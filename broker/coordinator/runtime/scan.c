@@ -67,8 +67,9 @@ void *coordinator_listing_next(struct coordinator *coordinator, struct coordinat
         enum kafka_error error;
         struct coordinator_shard *shard =
             coordinator_shard_at(coordinator, listing->next_partition++, &error);
-        listing->incomplete |= error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-        if (shard != NULL) {
+        bool is_isolated = shard != NULL && replica_is_isolated(shard->replica);
+        listing->incomplete |= is_isolated || error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        if (shard != NULL && !is_isolated) {
             shard_scan_begin(shard, &listing->scan);
         }
     }

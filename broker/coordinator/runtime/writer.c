@@ -144,7 +144,7 @@ static enum kafka_error coordinator_error(enum kafka_error error)
     }
 }
 
-static void complete_wait(struct coordinator_wait *wait, enum kafka_error error)
+void wait_complete(struct coordinator_wait *wait, enum kafka_error error)
 {
     coordinator_wait_cancel(wait);
     wait->done(wait, error);
@@ -152,7 +152,7 @@ static void complete_wait(struct coordinator_wait *wait, enum kafka_error error)
 
 static void on_committed(struct replica_append *append)
 {
-    complete_wait(CONTAINER_OF(append, struct coordinator_wait, append),
+    wait_complete(CONTAINER_OF(append, struct coordinator_wait, append),
                   coordinator_error(append->error));
 }
 
@@ -386,7 +386,7 @@ enum kafka_error coordinator_append(struct coordinator_batch *batch)
 
 static void on_timeout(struct env_timer *timer)
 {
-    complete_wait(CONTAINER_OF(timer, struct coordinator_wait, timeout),
+    wait_complete(CONTAINER_OF(timer, struct coordinator_wait, timeout),
                   KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
@@ -416,7 +416,10 @@ void coordinator_wait_cancel(struct coordinator_wait *wait)
         replica_append_cancel(&wait->append);
         env_timer_cancel(wait->shard->coordinator->env, &wait->timeout);
         list_remove(&wait->node);
-        count_waits(wait->shard->coordinator, -1);
+        if (wait->read_number == 0) {
+            count_waits(wait->shard->coordinator, -1);
+        }
+        wait->read_number = 0;
         wait->shard = NULL;
     }
 }
@@ -428,6 +431,6 @@ void shard_fail_waits(struct coordinator_shard *shard, enum kafka_error error)
         free_shared(shard, &shard->waits);
     }
     while (!list_empty(&shard->waits)) {
-        complete_wait(CONTAINER_OF(shard->waits.next, struct coordinator_wait, node), error);
+        wait_complete(CONTAINER_OF(shard->waits.next, struct coordinator_wait, node), error);
     }
 }

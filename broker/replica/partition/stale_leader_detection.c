@@ -10,6 +10,7 @@
  * - For the first REDIRECT_MS, the broker rejects all client requests that need the leader and does
  *   not advertise itself as leader. It then serves again, as Kafka always does, because there may
  *   be no other leader.
+ * - Coordinators and share partitions refuse all requests for as long as the isolation lasts.
  *
  * The server also closes the connection of a rejected client, so that the client refreshes its
  * metadata from another broker. */

@@ -48,7 +48,7 @@ bool replica_is_isolated(const struct replica *replica)
     int64_t now = env_now_ms(replica->manager->env);
     if (!isolation_session_expired(isolation, now) || replica->role != REPLICA_LEADER ||
         replica->isr.count <= 1 || has_recent_isr_fetch(replica, now)) {
-        return false; /* A leader that is the only ISR member cannot have been replaced. */
+        return false; /* The only ISR member has no followers whose silence would tell. */
     }
     if (isolation->detected_ms < 0) {
         isolation->detected_ms = now;

@@ -48,6 +48,18 @@ static void set_leader(struct fixture *f, int32_t leader)
     fixture_apply(f, &list);
 }
 
+/* A stable OffsetFetch would show this too, but only after asking broker 2. */
+static bool has_pending_commit(struct fixture *f)
+{
+    enum kafka_error error;
+    struct group_shard *shard = groups_find_shard(f->groups, wire_str("g"), &error);
+    assert_int_equal(error, KAFKA_NONE);
+    const struct group *group = group_find(shard, wire_str("g"));
+    const struct committed_offset *offset =
+        group != NULL ? offsets_find(&group->offsets, wire_str("t"), 0) : NULL;
+    return offset != NULL && offset->pending != NULL;
+}
+
 /* Returns the group-level error of OffsetFetch. */
 static int16_t group_error(struct fixture *f)
 {
@@ -377,16 +389,17 @@ static void test_late_commit_deleted(void **state)
     int16_t error = 0;
     assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)),
                      KAFKA_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
-    assert_int_equal(error, KAFKA_UNSTABLE_OFFSET_COMMIT);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
+    assert_true(has_pending_commit(f));
     struct test_call *a = delete_offset(f, "g", "t");
     replicate_to_follower(f);
     assert_int_equal(await_offset_delete(a), KAFKA_NONE);
     set_leader(f, 2);
     set_leader(f, 1);
     replicate_to_follower(f);
-    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     assert_int_equal(error, KAFKA_NONE);
+    assert_false(has_pending_commit(f));
     fixture_free(f);
 }
 
@@ -474,8 +487,9 @@ static void finish_with_offset(struct fixture *f, int64_t offset)
     for (int loads = 0; loads < 2; loads++) {
         int16_t error = 0;
         replicate_to_follower(f);
-        assert_int_equal(fetch_offset(f, "g", "t", true, &error), offset);
+        assert_int_equal(fetch_offset(f, "g", "t", false, &error), offset);
         assert_int_equal(error, KAFKA_NONE);
+        assert_false(has_pending_commit(f));
         reload_coordinator(f);
     }
     fixture_free(f);

@@ -133,8 +133,7 @@ static void request_watermark(struct describe_operation *d, struct lookup *looku
                                                .should_retry = should_retry,
                                                .done = on_watermark};
     struct groups *service = d->loop.service;
-    struct watermark_entry *entry =
-        rpc_enqueue(service->config.share.batcher, &type, &d->watermarks);
+    struct watermark_entry *entry = rpc_enqueue(service->config.batcher, &type, &d->watermarks);
     entry->base.topic = wire_str_dup(&entry->base.arena, lookup->topic->topic_name);
     entry->base.partition = lookup->out->partition_index;
     entry->base.retry_ms = env_now_ms(service->env) < d->deadline_ms ? LEADER_RETRY_MS : 0;
