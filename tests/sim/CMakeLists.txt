@@ -13,7 +13,7 @@ program(sim
     workloads/rebalancer.c workloads/rebalancer_classic.c workloads/rebalancer_streams.c checkers/partition_ownership.c
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
-    workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
+    workloads/group_member.c workloads/offset_counter.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
     checkers/exemptions.c checkers/disk_account.c checkers/hung_disk.c checkers/elections.c checkers/store_recovery.c workloads/offline_partitions.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c

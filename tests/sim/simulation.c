@@ -369,6 +369,7 @@ static void make_actors(struct simulation *run)
     for (int i = 0; i < GROUP_MEMBERS; i++) {
         simulation_add_actor(run, member_new(run, i));
     }
+    simulation_add_actor(run, offset_counter_new(run));
     if (run->link_faults) {
         return; /* The checker attributes every change of a leader or an ISR to its fault. */
     }

@@ -15,7 +15,7 @@
 #include "tests/sim/stats.h"
 #include "tests/sim/workloads/client.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 37, TOPICS_MAX = 3, PARTS_MAX = CLIENT_HISTORY_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 38, TOPICS_MAX = 3, PARTS_MAX = CLIENT_HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define SERVER_SECOND_DIR   "/data/b"
@@ -171,6 +171,7 @@ void actor_fini(struct actor *actor);
 struct actor *producer_new(struct simulation *run, int index);
 struct actor *consumer_new(struct simulation *run, int index, bool audit);
 struct actor *member_new(struct simulation *run, int index);
+struct actor *offset_counter_new(struct simulation *run);
 /* The consumers of workloads/rebalancer.h, and their session and rebalance timeout. */
 enum { REBALANCERS = 4, CONSUMER_TIMEOUT_MS = 3000 };
 /* The consumers must be added to the run one after another. */
@@ -471,6 +472,9 @@ void faults_on_new_leader(struct simulation *run, struct server *server, int tra
 /* Call when a broker is about to write a record, as a transaction coordinator or for a remote
  * segment. This may crash, isolate or pause that broker meanwhile. */
 void faults_on_coordinator_write(struct simulation *run, int32_t broker_id);
+/* Call when a group coordinator has acknowledged a commit. This may cut it off from the active
+ * controller, so that it is replaced without knowing. */
+void faults_on_offset_commit(struct simulation *run, const struct server *coordinator);
 void faults_blackout(struct simulation *run); /* Cuts power to every server. */
 /* Enables a dynamic voter set (KIP-853) in half of the controller-only runs. */
 void voters_init(struct simulation *run);

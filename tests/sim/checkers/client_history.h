@@ -77,7 +77,7 @@ void client_history_commit_ended(struct client_history *history, int part, uint6
 /* Call when all servers are down: in-flight commits can no longer take effect. */
 void client_history_end_pending_commits(struct client_history *history, int64_t now_us);
 /* Checks that an OffsetFetch sent at `sent_us` returned the latest committed offset (-1 for none).
- * If `replaced` is true, a former coordinator may have responded, so older commits are accepted
- * too. */
+ * `may_be_stale` means that the request lacked require_stable and that a former coordinator may
+ * have responded, so older commits are accepted too. */
 void client_history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
-                                         int64_t sent_us, bool replaced);
+                                         int64_t sent_us, bool may_be_stale);

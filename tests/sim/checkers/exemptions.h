@@ -20,8 +20,9 @@
     X(ACKS_ONE_LOSS, EXCUSED, "A cluster may lose a record that was acknowledged with acks=1.")    \
     X(RETRY_OF_LOST_BATCH, SKIPPED,                                                                \
       "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
-    X(STALE_GROUP_COORDINATOR, EXCUSED,                                                            \
-      "A replaced coordinator returns superseded offsets until it learns of its successor.")       \
+    LIMIT(STALE_GROUP_COORDINATOR, EXCUSED, "limits.md#limit-unstable-reads",                      \
+          "Without require_stable, a replaced coordinator returns superseded offsets until it "    \
+          "notices.")                                                                              \
     X(EXPIRED_OWNER, EXCUSED,                                                                      \
       "A consumer without a recent heartbeat may not know that it has lost its partitions.")       \
     X(LOCK_OF_UNKNOWN_LEADER, SKIPPED,                                                             \

@@ -70,21 +70,21 @@ void client_history_end_pending_commits(struct client_history *history, int64_t 
 }
 
 void client_history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
-                                         int64_t sent_us, bool replaced)
+                                         int64_t sent_us, bool may_be_stale)
 {
     const struct client_history_part *p = &history->parts[part];
     int64_t acked = -1;
     bool is_superseded = false;
     for (size_t i = 0; i < p->commit_count; i++) {
         const struct client_history_commit *commit = &p->commits[i];
-        bool visible = replaced || commit->superseded_us >= sent_us;
+        bool visible = may_be_stale || commit->superseded_us >= sent_us;
         if (commit->offset == offset && commit->superseded_us >= sent_us) {
             return;
         }
         is_superseded |= commit->offset == offset;
         acked = visible && commit->acked ? commit->offset : acked;
     }
-    if (is_superseded && exempt(EXEMPT_STALE_GROUP_COORDINATOR, replaced)) {
+    if (is_superseded && exempt(EXEMPT_STALE_GROUP_COORDINATOR, may_be_stale)) {
         return;
     }
     report_violation(history->status,

@@ -10,7 +10,7 @@ enum { PARTITION_MAX_MS = 4000, PARTITION_LONG_MS = 15000, SLOW_MAX_US = 1 << 20
 enum { SLOW_MIN_BYTES_PER_MS = 20 };
 enum { LEADER_FAULT_MIN_MS = 1000, LEADER_FAULT_MORE_MS = 9000, LEADER_FAULT_DELAY_BITS = 20 };
 enum { WIPE_POLL_MS = 100, WIPE_IN_BLACKOUT_PERCENT = 30 };
-enum { COORDINATOR_FAULT_PERCENT = 4 };
+enum { COORDINATOR_FAULT_PERCENT = 4, OFFSET_COMMIT_FAULT_PERCENT = 10 };
 
 static int any_index(struct simulation *run)
 {
@@ -254,6 +254,20 @@ void faults_on_coordinator_write(struct simulation *run, int32_t broker_id)
                random_chance(run, 50) ? fail_leader : pause_until_fenced, server);
     }
     faults_extend_until(run, now_us + delay_us + 1000);
+}
+
+void faults_on_offset_commit(struct simulation *run, const struct server *coordinator)
+{
+    const struct server *controller = checker_leader(run->checker, 0);
+    if (run->recovering || (run->fault_kinds & (1U << FAULT_PARTITION)) == 0 ||
+        controller == NULL || controller == coordinator || faults_is_protected(run, NULL) ||
+        !random_chance(run, OFFSET_COMMIT_FAULT_PERCENT)) {
+        return;
+    }
+    int64_t for_us = 1000 * (run->config.session_ms + random_below(run, PARTITION_MAX_MS));
+    count_fault(run, FAULT_PARTITION);
+    faults_block_path(coordinator, controller, for_us);
+    faults_block_path(controller, coordinator, for_us);
 }
 
 bool faults_is_protected(struct simulation *run, const struct server *server)

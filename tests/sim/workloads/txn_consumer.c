@@ -30,8 +30,6 @@ struct partition_reader {
 struct offset_reader {
     bool in_flight;
     bool complete;
-    bool coordinator_was_current;
-    int32_t broker_id;
 };
 
 struct txn_consumer {
@@ -237,16 +235,6 @@ static int32_t offsets_partition(int id)
     return coordinator_partition_for(wire_str(txn_ids[id]), OFFSETS_PARTITIONS);
 }
 
-/* As in Kafka, a coordinator that does not know that it was replaced returns stale offsets. */
-static bool is_current_coordinator(const struct txn_consumer *c, int id)
-{
-    const struct checker *checker = c->actor.simulation->checker;
-    const struct server *leader = checker_leader(
-        checker, checker_find_log(checker, TXN_OFFSETS_TOPIC, offsets_partition(id)));
-    return leader != NULL && leader->id == c->offsets[id].broker_id &&
-           checker_coordinators_agreed(checker);
-}
-
 static void on_offset_fetched(struct call *call, const struct client_result *result)
 {
     struct txn_consumer *c = call->ctx;
@@ -263,18 +251,17 @@ static void on_offset_fetched(struct call *call, const struct client_result *res
         !succeeded(c, "OffsetFetch", response->topics.items->partitions.items->error_code)) {
         return;
     }
-    bool stable = body->require_stable && reader->coordinator_was_current;
     txn_history_offset_fetched(c->actor.simulation->transactions, tag->index,
                                response->topics.items->partitions.items->committed_offset,
-                               stable ? call->sent_us : 0);
-    reader->complete = stable && c->pass > 0;
+                               body->require_stable ? call->sent_us : 0);
+    reader->complete = body->require_stable && c->pass > 0;
 }
 
 static void fetch_offset(struct txn_consumer *c, int id)
 {
     struct offset_reader *reader = &c->offsets[id];
-    reader->broker_id = txn_leader(&c->actor, TXN_OFFSETS_TOPIC, offsets_partition(id));
-    if (reader->broker_id < 0) {
+    int32_t broker_id = txn_leader(&c->actor, TXN_OFFSETS_TOPIC, offsets_partition(id));
+    if (broker_id < 0) {
         return;
     }
     struct call *call = call_new(c->actor.client, WIRE_OFFSET_FETCH, 7, on_offset_fetched, c);
@@ -284,9 +271,8 @@ static void fetch_offset(struct txn_consumer *c, int id)
     struct offset_fetch_request_topic *topic = ALLOC_ITEMS(&call->arena, body->topics, 1);
     topic->name = wire_str(txn_parts[0].topic);
     *ALLOC_ITEMS(&call->arena, topic->partition_indexes, 1) = txn_parts[0].partition;
-    reader->coordinator_was_current = is_current_coordinator(c, id);
     reader->in_flight = true;
-    send_to(c, call, id, reader->broker_id);
+    send_to(c, call, id, broker_id);
 }
 
 static void step(struct actor *actor)
