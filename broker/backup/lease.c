@@ -34,33 +34,27 @@ static int32_t period_ms(const struct tier *tier)
                         STORE_LEASE_PERIOD_MAX_MS);
 }
 
+#define LOST_LEASE "this cluster does not hold the lease on its objects, and changes none of them. "
+
+/* The console shows the part after the semicolon as the remedy. */
 static const char *explain_loss(enum store_lease_status status)
 {
-#define LOSS  "this cluster does not hold the lease on its objects, so it uploads and deletes none. "
-#define FORK  "`barnabas backup fork`"
-#define CLAIM "`barnabas backup claim`"
-    switch (status) {
-    case STORE_LEASE_NEWER:
-        return LOSS "The store has a newer lease, so this cluster is a copy of another, or was "
-                    "reverted to a snapshot, or a copy has taken its place; to continue without "
-                    "touching the existing objects, run " FORK ". If no other cluster needs them, "
-                    "run " CLAIM;
-    case STORE_LEASE_OTHER_ADDRESSES:
-        return LOSS "No running broker has an address that the lease names; if this cluster is a "
-                    "copy of another, run " FORK
-                    ". If it has only moved to new addresses, run " CLAIM;
-    case STORE_LEASE_MISSING:
-        return LOSS "The lease in the store is missing or damaged; check that the store is mounted "
-                    "and that rsm.config.key.prefix is unchanged. If no other cluster needs the "
-                    "objects, run " CLAIM ", and otherwise " FORK;
-    case STORE_LEASE_OWN:
-    case STORE_LEASE_CLAIMED:
-        break;
-    }
-    return NULL;
-#undef CLAIM
-#undef FORK
-#undef LOSS
+    static const char *const messages[] = {
+        [STORE_LEASE_NEWER] = LOST_LEASE
+        "The store has a newer lease, so this cluster is a copy, was reverted to a snapshot, or "
+        "has "
+        "been replaced by a copy; to continue without touching the existing objects, run `barnabas "
+        "backup fork`. If no other cluster needs them, run `barnabas backup claim`",
+        [STORE_LEASE_OTHER_ADDRESSES] = LOST_LEASE
+        "No running broker has an address that the lease names; if this cluster is a copy of "
+        "another, run `barnabas backup fork`. If it has only moved to new addresses, run `barnabas "
+        "backup claim`",
+        [STORE_LEASE_MISSING] = LOST_LEASE
+        "The lease in the store is missing or damaged; check that the store is mounted and that "
+        "rsm.config.key.prefix is unchanged. Then run `barnabas backup claim` if no other cluster "
+        "needs the objects, and otherwise `barnabas backup fork`"};
+    ASSERT(store_lease_is_lost(status) && (size_t)status < ARRAY_LENGTH(messages));
+    return messages[status];
 }
 
 static void drop_permission(struct tier *tier)
