@@ -157,11 +157,12 @@ bool full_disks_explain_isr(const struct simulation *run, const struct image_top
                         partition->isr.count >= run->config.min_insync;
     for (int32_t i = 0; is_explained && i < partition->replicas.count; i++) {
         const struct server *server = &run->servers[partition->replicas.ids[i] - 1];
+        /* The small disk reserves a sixteenth, so it can be full and still have a fortieth free. */
+        bool is_kept_out = free_bytes(server) < server->disk.capacity_bytes / REJOIN_DIVISOR &&
+                           has_caught_up(server, topic, partition);
         is_explained = ids_contain(partition->isr, server->id) ||
                        (has_only_active_segments(server) &&
-                        free_bytes(server) < server->disk.capacity_bytes / REJOIN_DIVISOR &&
-                        (has_caught_up(server, topic, partition) ||
-                         exempt(EXEMPT_FULL_WITHOUT_BACKLOG, is_full(server))));
+                        (is_kept_out || exempt(EXEMPT_FULL_WITHOUT_BACKLOG, is_full(server))));
     }
     return exempt(EXEMPT_NO_SPACE_TO_REJOIN, is_explained);
 }
