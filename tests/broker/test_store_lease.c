@@ -212,6 +212,17 @@ static void a_restarted_cluster_first_watches_for_another_writer(void **state UN
     assert_holds_lease();
 }
 
+/* Seed 102000062: the third broker registered just after the first token, and started first. */
+static void a_new_broker_is_named_before_the_next_token(void **state UNUSED)
+{
+    t = tiered_brokers_new(1, THREE_BROKERS, NULL);
+    brokers_run(t, 3000);
+    struct stored_lease row;
+    assert_true(store_lease_read(tier_of(1)->config.image, &arena, &row));
+    assert_int_equal(row.sequence, 1);
+    assert_int_equal(row.addresses.count, THREE_BROKERS);
+}
+
 static void a_paused_cluster_watches_again(void **state UNUSED)
 {
     for (int is_resumed = 0; is_resumed < 2; is_resumed++) {
@@ -437,6 +448,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         TEST(a_steady_cluster_makes_at_most_six_requests_a_minute),
         TEST(a_restarted_cluster_first_watches_for_another_writer),
+        TEST(a_new_broker_is_named_before_the_next_token),
         TEST(a_paused_cluster_watches_again),
         TEST(a_controller_failover_interrupts_no_permission),
         TEST(no_unfinished_or_late_put_stops_the_only_owner),

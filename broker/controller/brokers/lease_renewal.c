@@ -33,19 +33,21 @@ static struct wire_str format_address(const struct image_endpoint *endpoint, str
 }
 
 /* Other listeners may have an address that every copy shares, such as localhost:9092. */
-static void name_brokers(struct lease_heartbeat *h)
+static bool name_broker(struct lease_heartbeat *h, const struct image_broker *broker)
 {
-    __auto_type addresses = &h->row.addresses;
-    addresses->count = 0;
-    ITEMS_RESERVE(h->arena, *addresses, ADDRESSES_MAX);
-    FOR_EACH_BROKER(broker, h->controller->image) {
-        const struct image_endpoint *endpoint =
-            ARRAY_FIND(each, broker->endpoints, broker->endpoint_count,
-                       wire_str_is(h->report->listener, each->listener));
-        if (endpoint != NULL && addresses->count < ADDRESSES_MAX) {
-            addresses->items[addresses->count++] = format_address(endpoint, h->arena);
-        }
+    const struct image_endpoint *endpoint =
+        ARRAY_FIND(each, broker->endpoints, broker->endpoint_count,
+                   wire_str_is(h->report->listener, each->listener));
+    if (endpoint == NULL || h->row.addresses.count >= ADDRESSES_MAX) {
+        return false;
     }
+    __auto_type named = h->row.addresses;
+    ITEMS_NEW(h->arena, h->row.addresses, named.count + 1);
+    for (int32_t i = 0; i < named.count; i++) {
+        h->row.addresses.items[i] = named.items[i];
+    }
+    h->row.addresses.items[named.count] = format_address(endpoint, h->arena);
+    return true;
 }
 
 static bool is_broker_named(const struct lease_heartbeat *h, const struct image_broker *broker)
@@ -84,7 +86,21 @@ static void issue_token(struct lease_heartbeat *h, int64_t sequence)
     h->row.sequence = sequence;
     h->row.token = env_random_uuid(h->controller->env);
     h->row.period_ms = h->period_ms;
-    name_brokers(h);
+    h->row.addresses.count = 0;
+    FOR_EACH_BROKER(broker, h->controller->image) {
+        (void)name_broker(h, broker);
+    }
+}
+
+/* The first token may name one broker alone, because the others register a moment later. If they
+ * were named only by the next token, a power failure in between would make the cluster look like a
+ * copy until that one broker returns. */
+static void name_new_broker(struct lease_heartbeat *h, const struct image_broker *broker)
+{
+    if (h->controller->lease.is_holder && h->row.status == STORE_LEASE_OWN &&
+        !is_broker_named(h, broker) && name_broker(h, broker)) {
+        put_row(h);
+    }
 }
 
 /* Forgets that the cluster has held the lease, and ignores the reads that are in progress. */
@@ -300,8 +316,10 @@ void lease_renewal_on_heartbeat(struct controller *controller, struct api_call *
     h.response->fork_folder = h.row.fork_folder;
     /* A broker that has not applied a fork yet would still change the inherited objects. */
     if (wire_str_equal(h.report->fork_folder, h.row.fork_folder)) {
+        const struct image_broker *broker = image_broker(controller->image, request->broker_id);
         handle_outcome(&h);
-        ask_for_read(&h, image_broker(controller->image, request->broker_id));
+        name_new_broker(&h, broker);
+        ask_for_read(&h, broker);
         h.response->permit_ms = remaining_permit_ms(&h);
     }
 }

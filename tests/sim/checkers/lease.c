@@ -103,7 +103,14 @@ void lease_checker_step(struct simulation *run)
     LOCAL_ARENA(arena);
     struct stored_lease row;
     run->lease_checked_offset = image_offset(image);
-    if (store_lease_read(image, &arena, &row) && store_lease_is_lost(row.status)) {
+    if (!store_lease_read(image, &arena, &row)) {
+        return;
+    }
+    /* A broker that has never sent a heartbeat to a holder is not named. If it is the first to
+     * start, the cluster cannot be told from a copy until a named broker follows. */
+    bool awaits_named_broker = row.status == STORE_LEASE_OTHER_ADDRESSES &&
+                               (size_t)row.addresses.count < image_broker_count(image);
+    if (store_lease_is_lost(row.status) && !awaits_named_broker) {
         report_violation(&run->status, "the only owner has lost its lease, with status %d",
                          row.status);
     }
