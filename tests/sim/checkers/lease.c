@@ -83,13 +83,25 @@ static void find_sequence(void *ctx, const char *key, struct bytes *content)
     *(int64_t *)ctx = MAX(*(int64_t *)ctx, read_sequence(key, content));
 }
 
+int64_t lease_checker_highest_in_store(const struct simulation *run)
+{
+    int64_t sequence = 0;
+    sim_store_walk_prefix(run->sim, BACKUP_FOLDER, find_sequence, &sequence);
+    return sequence;
+}
+
+/* A disk may have the next token in an uncommitted record. */
+int64_t lease_checker_highest_on_disk(const struct simulation *run)
+{
+    return MAX(committed_sequence(run), 0) + 1;
+}
+
 void lease_checker_on_revert(struct simulation *run)
 {
     __auto_type lease = &run->scenario->lease;
-    sim_store_walk_prefix(run->sim, BACKUP_FOLDER, find_sequence, &lease->sequence);
+    lease->sequence = MAX(lease->sequence, lease_checker_highest_in_store(run));
     lease->is_reverted = true;
-    /* The snapshots may have the next token in an uncommitted record. */
-    lease->is_newer = lease->sequence > MAX(committed_sequence(run), 0) + 1;
+    lease->is_newer = lease->sequence > lease_checker_highest_on_disk(run);
 }
 
 void lease_checker_step(struct simulation *run)

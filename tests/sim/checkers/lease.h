@@ -14,7 +14,9 @@ void lease_checker_on_object(struct simulation *run, const struct sim_node *node
                              enum sim_store_op op, const char *key);
 /* Call this when the bucket has become that of the lost branch. */
 void lease_checker_on_revert(struct simulation *run);
-/* Returns true if the lease in the store has stood still for a whole watch, ending after
- * `since_us`.
- */
+/* Returns the highest token that a copy of the disks can have if it is made now. */
+int64_t lease_checker_highest_on_disk(const struct simulation *run);
+/* Returns the highest token that the store has now, or 0. */
+int64_t lease_checker_highest_in_store(const struct simulation *run);
+/* Returns true if the store's lease has stood still for a watch that ended after `since_us`. */
 bool lease_checker_was_silent(const struct simulation *run, int64_t since_us);

@@ -33,6 +33,7 @@ struct cluster_copy {
     bool (*check_invariants)(void *run);
     struct copied_server servers[SERVERS_MAX];
     bool has_same_addresses;
+    int64_t highest_token; /* That its disks can have. */
     int64_t started_us;
     bool is_refused;     /* A broker has reported a lost lease. */
     bool has_taken_over; /* A broker may change the original's objects. */
@@ -92,6 +93,7 @@ static struct sim_node *new_node(struct cluster_copy *copy, const char *name, co
 static void copy_disks(struct cluster_copy *copy)
 {
     sim_note(copy->run->sim, "copying all disks");
+    copy->highest_token = lease_checker_highest_on_disk(copy->run);
     FOR_EACH(server, copy->run->servers, copy->run->server_count) {
         char name[16];
         snprintf(name, sizeof name, "copy%d", server->id);
@@ -231,16 +233,23 @@ static bool watch_copy(void *ctx)
     return copy->check_invariants(copy->run) || copy->has_taken_over;
 }
 
+static bool is_store_newer(const struct cluster_copy *copy)
+{
+    return lease_checker_highest_in_store(copy->run) > copy->highest_token;
+}
+
 /* Returns false if the copy or the whole run has ended. */
 static bool run_copy(struct cluster_copy *copy, int64_t for_ms)
 {
     struct simulation *run = copy->run;
+    bool was_store_newer = is_store_newer(copy);
     start_copy(copy);
     bool has_ended = sim_run_until(run->sim, watch_copy, copy, for_ms, 0);
     stop_copy(copy);
+    bool has_evidence = !copy->has_same_addresses || (was_store_newer && is_store_newer(copy));
     if (copy->has_taken_over &&
         !exempt(EXEMPT_SILENT_ORIGINAL,
-                copy->has_same_addresses && lease_checker_was_silent(run, copy->started_us))) {
+                !has_evidence && lease_checker_was_silent(run, copy->started_us))) {
         report_violation(&run->status, "a copy with %s addresses has taken the original's lease",
                          copy->has_same_addresses ? "the same" : "other");
     }
@@ -311,10 +320,15 @@ void copy_run(struct simulation *run, bool (*check_invariants)(void *run))
     run->scenario->is_idle = random_chance(run, IDLE_PERCENT);
     copy_disks(&copy);
     start_operator(&copy);
-    set_original(run, random_chance(run, 50) ? ORIGINAL_RUNS
-                                             : (enum original_state)(1 + random_below(run, 2)));
-    int64_t delay_ms = random_chance(run, 50) ? 0 : random_below(run, DELAY_MAX_MS);
+    enum original_state state =
+        random_chance(run, 40) ? ORIGINAL_RUNS : (enum original_state)(1 + random_below(run, 2));
+    bool first_runs_on = random_chance(run, 50); /* It renews its lease until the copy starts. */
+    set_original(run, first_runs_on ? ORIGINAL_RUNS : state);
+    int64_t delay_ms = random_chance(run, 40) ? 0 : random_below(run, DELAY_MAX_MS);
     bool goes_on = !sim_run_until(run->sim, check_invariants, run, delay_ms, 0);
+    if (goes_on && first_runs_on) {
+        set_original(run, state);
+    }
     do {
         goes_on = goes_on && run_copy(&copy, RUN_MIN_MS + random_below(run, RUN_MAX_MS));
     } while (goes_on && random_chance(run, RESTART_PERCENT));
