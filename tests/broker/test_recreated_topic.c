@@ -89,6 +89,18 @@ static void only_an_epoch_of_a_deleted_topic_stores_the_start(void **state UNUSE
     assert_string_equal(commit(0, -1, 1), "-1@1 m");
 }
 
+static void a_late_consumer_does_not_rewind_its_group(void **state UNUSED)
+{
+    assert_string_equal(commit(0, 500, 2), "500@2 m");
+    brokers_run(f->cluster, 61000);
+    assert_string_equal(commit(0, 100, 1), "500@2 ");
+    assert_string_equal(commit(0, 100, 0), "500@2 ");
+    assert_string_equal(commit(0, 600, -1), "600@-1 m");
+    assert_string_equal(commit(0, 610, 0), "600@-1 ");
+    brokers_run(f->cluster, 61000);
+    assert_string_equal(commit(0, 620, 0), "620@0 m");
+}
+
 static void the_creation_epoch_outlasts_later_epochs(void **state UNUSED)
 {
     raw_conn_free(conn);
@@ -182,6 +194,7 @@ TEST_MAIN()
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
     const struct CMUnitTest tests[] = {
         CASE(only_an_epoch_of_a_deleted_topic_stores_the_start),
+        CASE(a_late_consumer_does_not_rewind_its_group),
         CASE(the_creation_epoch_outlasts_later_epochs),
         CASE(a_transaction_stores_the_start_too),
         CASE(each_partition_has_its_own_creation_epoch),

@@ -249,17 +249,16 @@ static void add_record(struct commit *commit, const struct offset_record *record
 
 /* Some clients send leader epoch 0 for "unknown", as Sarama does in AddMessageToTxn. If all their
  * commits were replaced, they would never make progress. A consumer of the deleted topic soon stops
- * committing its position there, so epoch 0 is accepted once the group has stayed at the start of
- * the log for a while, and from then on. */
+ * committing its position there, so epoch 0 is accepted once the group has stayed at an offset
+ * without an epoch for a while, and from then on. `old` is of the current topic, or NULL. */
 static bool is_placeholder_epoch(int32_t leader_epoch, const struct committed_offset *old,
-                                 const struct image_topic *topic, int64_t now_ms)
+                                 int64_t now_ms)
 {
-    if (leader_epoch != 0 || old == NULL || !old->has_value ||
-        !uuid_equal(&old->value.topic_id, &topic->id)) {
+    if (leader_epoch != 0 || old == NULL) {
         return false;
     }
     return old->value.leader_epoch == 0 ||
-           (old->value.offset == 0 && now_ms - old->advanced_ms >= PLACEHOLDER_EPOCH_DELAY_MS);
+           (old->value.leader_epoch < 0 && now_ms - old->advanced_ms >= PLACEHOLDER_EPOCH_DELAY_MS);
 }
 
 /* Clients keep their positions by topic name. A consumer has read offsets 0 to 99 in leader epoch 3
@@ -268,30 +267,36 @@ static bool is_placeholder_epoch(int32_t leader_epoch, const struct committed_of
  * 100 new records, because librdkafka does not validate the epoch of a committed offset.
  *
  * An error would make the group apply auto.offset.reset, and could abort a transaction. The commit
- * therefore stores offset 0, at which the log began. An admin tool is obeyed, because it may be
- * importing offsets with the epochs of another cluster. */
+ * therefore stores offset 0, at which the log began, or repeats the group's position in the new
+ * topic if it has one. An admin tool is obeyed, because it may be importing offsets with the epochs
+ * of another cluster. */
 static void discard_deleted_position(const struct commit *commit, const struct image_topic *topic,
                                      int32_t partition, const struct committed_offset *old,
                                      struct offset_commit_value *value)
 {
     const struct image_partition *state = topic->partitions[partition];
+    if (old != NULL && (!old->has_value || !uuid_equal(&old->value.topic_id, &topic->id))) {
+        old = NULL;
+    }
     if (state == NULL || value->offset <= 0 || value->leader_epoch < 0 ||
         value->leader_epoch >= state->creation_epoch || commit->is_from_tool ||
-        is_placeholder_epoch(value->leader_epoch, old, topic, value->commit_timestamp)) {
+        is_placeholder_epoch(value->leader_epoch, old, value->commit_timestamp)) {
         return;
     }
+    struct offset_value kept = old != NULL ? old->value : (struct offset_value){.leader_epoch = -1};
     struct groups *service = commit->service;
     if (logger_limit_is_first(&service->deleted_position_warnings, env_now_ms(service->env),
                               WARNING_INTERVAL_MS)) {
         env_warn(service->env,
                  "group %.*s committed offset %" PRId64 " of %s-%d with leader epoch %d, but the "
                  "partition was created in epoch %d. That position belongs to a deleted topic, so "
-                 "offset 0 is stored instead; to choose another, run 'barnabas group reset'",
+                 "offset %" PRId64
+                 " is stored instead; to choose another, run 'barnabas group reset'",
                  MIN(commit->group_id.size, 255), commit->group_id.data, value->offset, topic->name,
-                 partition, value->leader_epoch, state->creation_epoch);
+                 partition, value->leader_epoch, state->creation_epoch, kept.offset);
     }
-    value->offset = 0;
-    value->leader_epoch = -1;
+    value->offset = kept.offset;
+    value->leader_epoch = kept.leader_epoch;
     value->metadata = wire_str("");
 }
 
