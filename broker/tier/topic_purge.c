@@ -73,6 +73,10 @@ static bool note_segments(struct tier *tier, struct purge_pass *pass, const stru
     }
     const char *failure = partition != NULL ? partition->delete_backoff.message : NULL;
     failure = failure != NULL ? failure : tier->check.backoff.message;
+    if (failure == NULL && env_now_ms(tier->env) >= tier->store->deadline_ms) {
+        failure = "the cluster waits for its lease, as it does for about a minute after a start; "
+                  "see `barnabas cluster check`";
+    }
     int32_t uploader = deletion_awaited_uploader(tier, log);
     if (failure == NULL && uploader >= 0) {
         PURGE_PASS_NOTE(pass,
@@ -224,7 +228,8 @@ static enum err find_inherited_objects(struct folder_task *task)
         if (search->keys.size > 0) {
             err_set(&search->inherited,
                     "this cluster has inherited the objects in %s, and never deletes them; purge "
-                    "the topic in the original cluster, or remove the folder if that is gone",
+                    "the topic in the original cluster, or remove the folder if that cluster "
+                    "no longer exists",
                     folder);
         }
         search->keys.size = 0;

@@ -14,6 +14,10 @@ enum store_lease_status {
 /* What a broker reports of its last read or write. */
 enum store_lease_outcome { STORE_LEASE_NO_OUTCOME, STORE_LEASE_WAS_READ, STORE_LEASE_STORE_FAILED };
 
+/* What DescribeBackup says. The view is unknown while a cluster watches, or is too old for a lease.
+ */
+enum store_lease_view { STORE_LEASE_UNKNOWN, STORE_LEASE_HELD, STORE_LEASE_LOST };
+
 enum store_lease_command { STORE_LEASE_NO_COMMAND, STORE_LEASE_CLAIM, STORE_LEASE_FORK };
 
 enum {

@@ -9,6 +9,7 @@
 #include "broker/config/tiered_topic_config.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/store_lease.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/backup.h"
@@ -553,6 +554,9 @@ void purge_backup_handle(struct controller *controller, struct api_call *call,
     response->metadata_offset = row.metadata_offset;
     response->borrowers = wire_str(restore_points_name_borrowers(
         &controller->restore_sources, image, &topic->id, topic->partition_count, call->arena));
+    struct stored_lease lease;
+    response->is_forked =
+        store_lease_read(image, call->arena, &lease) && lease.fork_folder.size > 0;
     if (!request->validate_only) {
         stored_table_put(records, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
         audit_about_topic(&controller->audit, topic->name);

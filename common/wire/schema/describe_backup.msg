@@ -133,6 +133,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     value string 0-
     default_value string 0- null 0-  # In the cluster that answers.
   transfer int8 0- tag 10004 0-  # BACKUP_PARTITIONS: enum backup_transfer
+  lease int8 0- tag 10005 0-  # enum store_lease_view, of the cluster that answers.
   # Tag 10010 is retired.
   # One entry: the newest group offsets with which no application skips a record of the cuts.
   checkpoints []checkpoint 0- tag 10050 0-

@@ -12,3 +12,4 @@ response purge_backup_response versions 0 flexible 0- key 20018
   error_message string 0- null 0- default null
   metadata_offset int64 0-  # A partition has applied the purge once DescribeBackup shows this offset or a higher one.
   borrowers string 0-  # The restored topics whose borrowed segments are spared, with commas.
+  is_forked bool 0- tag 10000 0-  # What the cluster has inherited is spared, also of this topic.

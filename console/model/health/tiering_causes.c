@@ -57,7 +57,7 @@ void tiering_describe_brokers(const struct model *m, struct model_cause *cause)
     if (count > MAX_LISTED_BROKERS) {
         text_add(ids, " and %d more", count - MAX_LISTED_BROKERS);
     }
-    text_add(cause->what, "broker%s %s cannot use remote storage", text_plural(count), ids);
+    text_add(cause->what, "broker%s %s cannot write to remote storage", text_plural(count), ids);
     if (count > 1) {
         text_add(cause->symptoms, "on broker %d, ", (int)first->id);
     }

@@ -321,7 +321,7 @@ static void test_a_warning_names_the_brokers_and_the_remedy(void **state)
         s->remote_storage_failure = (struct tiering_failure){1, "no such bucket; create it"};
     }
     assert_string_equal(cause_of(m),
-                        "brokers 1, 3 cannot use remote storage: on broker 1, no such bucket");
+                        "brokers 1, 3 cannot write to remote storage: on broker 1, no such bucket");
     tiering_describe_brokers(m, &cause);
     assert_string_equal(cause.remedy, "create it");
     model_unref(m);
@@ -334,7 +334,7 @@ static void test_a_lasting_failure_is_one_warning(void **state)
     report(m, 4000, true);
     assert_string_equal(cause_of(m), "");
     report(m, 6000, true);
-    assert_string_equal(cause_of(m), "broker 1 cannot use remote storage: no such bucket");
+    assert_string_equal(cause_of(m), "broker 1 cannot write to remote storage: no such bucket");
     report(m, 6000, false);
     assert_string_equal(cause_of(m), "tiering of orders-0 is failing: a segment is damaged");
     assert_string_equal(cell_of(m, VIEW_TOPICS, "state"), "tiering failing (1)");

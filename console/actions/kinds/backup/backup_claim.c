@@ -8,6 +8,7 @@
  * starts another backup. */
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_backup.h"
+#include "common/wire/store_lease.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 
@@ -15,16 +16,23 @@ struct fork_result {
     char key_prefix[TEXT_MAX]; /* The new one, from the response. */
 };
 
-/* Sets q->data to a description of the prefix's owner, if it has one. */
+struct claim_query {
+    const struct describe_backup_response_cluster *owner; /* NULL if none has a description. */
+    enum store_lease_view lease;
+};
+
 static void read_owner(struct action_query *q, const void *response, void *item)
 {
     struct describe_backup_request *body = item;
+    struct claim_query *found = q->data;
     const struct describe_backup_response *page =
         restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
-    for (int i = 0; page != NULL && i < page->clusters.count; i++) {
-        q->data = page->clusters.items[i].is_owner ? &page->clusters.items[i] : q->data;
+    if (page == NULL) {
+        return;
     }
-    if (page != NULL && page->next_cursor > body->cursor && q->data == NULL) {
+    found->lease = (enum store_lease_view)page->lease;
+    found->owner = ARRAY_FIND(each, page->clusters.items, page->clusters.count, each->is_owner);
+    if (page->next_cursor > body->cursor && found->owner == NULL) {
         body->cursor = page->next_cursor;
         action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
     }
@@ -35,18 +43,24 @@ static void query_owner(struct action_query *q, UNUSED const struct action_spec 
 {
     struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
     body->key_prefix = WIRE_STR_NULL;
+    q->data = arena_alloc(&q->arena, sizeof(struct claim_query));
     action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
 }
 
 static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, UNUSED struct err_text *text)
 {
-    const char *owner = spec->queried == NULL ? "none, or a cluster without a backup"
-                                              : catalog_format_cluster(spec->queried, TEXT_BUFFER);
+    const struct claim_query *found = spec->queried;
+    const char *owner = found->owner != NULL ? catalog_format_cluster(found->owner, TEXT_BUFFER)
+                                             : "not known; no backup names one";
     action_resource_begin(plan, 1);
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");
     PLAN_DETAIL(plan, "owner", "%s", owner);
+    if (found->lease == STORE_LEASE_LOST) {
+        PLAN_DETAIL(plan, "lease",
+                    "not this cluster's; a running cluster with the same id may hold it");
+    }
     text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up. If "
                            "this cluster is a copy, its retention then deletes the original's "
                            "records; use `backup fork` to leave them alone.");
@@ -63,8 +77,8 @@ static void send_claim(struct admin_request *r, UNUSED const struct action *a)
 
 static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
-    const struct describe_backup_response_cluster *owner = a->spec.queried;
-    bool is_foreign = owner != NULL && !owner->is_own;
+    const struct claim_query *found = a->spec.queried;
+    bool is_foreign = found != NULL && found->owner != NULL && !found->owner->is_own;
     text_add(now, "%s",
              is_foreign ? "another cluster is the owner"
                         : "brokers notice the claim within remote.backup.interval.ms");
@@ -107,6 +121,9 @@ static bool plan_fork(struct action_plan *plan, const struct action_spec *spec,
     action_resource_row(plan, "key prefix", TEXT_FORMAT("'%s'", prefix),
                         TEXT_FORMAT("'%sfork-ID/'", prefix));
     text_add(plan->title, "Fork this cluster to a new key prefix");
+    if (page->lease == STORE_LEASE_HELD) {
+        PLAN_DETAIL(plan, "lease", "held by this cluster, which needs no fork unless it is a copy");
+    }
     PLAN_DETAIL(plan, "reads", "the existing objects under '%s', and never deletes them", prefix);
     PLAN_DETAIL(plan, "writes", "new segments and a new backup under '%sfork-ID/'", prefix);
     PLAN_DETAIL(plan, "old backup", "stays as it is; restore from it with --source '%s'", prefix);

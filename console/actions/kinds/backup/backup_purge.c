@@ -21,6 +21,7 @@ struct purge_query {
 
 struct purge_progress {
     int64_t metadata_offset; /* From the response to the real request. */
+    bool is_forked;
 };
 
 static int64_t purge_before_ms(const struct action_spec *spec)
@@ -149,6 +150,11 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
         PLAN_DETAIL(plan, "spares", "the segments that these topics borrow: %s",
                     TEXT_SAFE(wire_str_dup(&plan->arena, p->response->borrowers)));
     }
+    if (p->response->is_forked) {
+        PLAN_DETAIL(plan, "spares",
+                    "all that was stored before the fork; purge that in the "
+                    "original cluster, or remove the topic's folders under the former key prefix");
+    }
     text_add(plan->notice, "Records that only these points have will be erased permanently.%s",
              has_loss ? " The topic has lost some of them; restore them first if you need them."
                       : "");
@@ -175,6 +181,7 @@ static void read_purge(struct admin_request *r, const void *body)
 {
     const struct purge_backup_response *response = body;
     ((struct purge_progress *)r->data)->metadata_offset = response->metadata_offset;
+    ((struct purge_progress *)r->data)->is_forked = response->is_forked;
     for (int i = 0; i < r->plan->row_count; i++) {
         admin_request_add_row_result(r, i, response->error_code, response->error_message);
     }
@@ -217,6 +224,9 @@ static bool verify_points(const struct action *a, UNUSED const struct model *m, 
     bool is_applied = FIND_INDEX(i, a->plan.row_count, !has_applied_purge(a, i)) < 0;
     text_add(now, "%s",
              is_applied ? "given up; the brokers delete their segments" : "not all given up yet");
+    if (((const struct purge_progress *)a->spec.data)->is_forked) {
+        text_add(now, ". The points and segments from before the fork are not erased");
+    }
     return is_applied;
 }
 
