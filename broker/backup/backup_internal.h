@@ -72,12 +72,14 @@ struct lease_reading {
     int8_t copy_count;
     int64_t sequence;
     struct uuid token;
+    struct uuid claim_id;
 };
 
 /* A broker's part in the cluster's lease (lease.c). Times are monotonic. */
 struct lease {
-    /* These two follow the image. */
+    /* These three follow the image. */
     enum store_lease_status status;
+    bool was_claimed;           /* An operator has once given the lease to this cluster. */
     bool is_fork_pending;       /* The row has another fork folder than the tier. */
     int64_t permitted_until_ms; /* INT64_MAX while the cluster is too old for a lease. */
     bool is_holder;             /* See this field in a heartbeat. */
@@ -290,6 +292,8 @@ void permission_update(struct tier *tier);
 /* lease.c */
 /* Follows the image's row, and notices a pause of the process. */
 void lease_review(struct tier *tier);
+/* Returns true if the lease permits changes now, as it always does in a cluster too old for one. */
+bool lease_is_held(const struct tier *tier);
 /* Returns why the lease keeps this broker from writing, unless that is an ordinary short wait. */
 struct tier_failure lease_failure(const struct tier *tier);
 /* No other command may be in progress. */

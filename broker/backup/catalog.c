@@ -36,7 +36,13 @@ static void run_query(void *task, struct env_fs *fs)
 static void finish_query(void *task)
 {
     struct catalog_query *query = task;
+    const struct lease *lease = &query->tier->backup->lease;
     if (!query->cancelled) {
+        if (store_lease_is_lost(lease->status)) {
+            query->response->lease = STORE_LEASE_LOST;
+        } else if (lease->is_holder && lease_is_held(query->tier)) {
+            query->response->lease = STORE_LEASE_HELD;
+        }
         query->done(query->ctx, query->response, query->arena);
         query->arena = (struct arena){0};
     }

@@ -567,13 +567,13 @@ static int64_t longest_history_ms(const struct tier *tier)
 
 /* The search for lost topics writes nothing. It precedes the end of the watch, after which brokers
  * delete the objects of a topic whose deletion has expired here, but was undone before the revert.
- */
+ * Without the lease, it would take the new topics of a running original for lost ones. */
 static bool may_begin_round(const struct cluster_description *cluster)
 {
     const struct backup *backup = cluster->tier->backup;
     return permission_is_valid(cluster->tier) ||
            (!cluster->is_written && backup->ownership.watch.state == WATCH_QUIET &&
-            !backup->lease.is_fork_pending);
+            lease_is_held(cluster->tier));
 }
 
 /* Returns NULL, and ends the round, if this broker may not go on. */

@@ -144,7 +144,7 @@ static void enter(struct tier *tier, enum watch_state state)
     watch->state = state;
     watch->entered_ms = env_now_ms(tier->env);
     permission_update(tier);
-    if (state >= WATCH_QUIET) {
+    if (state >= WATCH_QUIET && !store_lease_is_lost(tier->backup->lease.status)) {
         env_error(tier->env, "tiered storage: %s", divergence_failure(tier).message);
     }
 }
@@ -185,6 +185,13 @@ void divergence_note_description(struct tier *tier, const struct backup_cluster 
         if (divergence_judge(tier, watch->stamp, &watch->doubt) == STAMP_FOREIGN) {
             enter(tier, WATCH_SECOND_WRITER);
         }
+    } else if (!lease_is_held(tier)) {
+        /* The search for lost topics needs the lease, and must precede the first deletion. */
+        watch->changed_ms = env_now_ms(tier->env);
+    } else if (watch->state == WATCH_SECOND_WRITER && tier->backup->lease.was_claimed) {
+        /* The other writer stops when it reads the claimed lease. */
+        watch->changed_ms = env_now_ms(tier->env);
+        enter(tier, WATCH_QUIET);
     } else if (watch->state == WATCH_QUIET &&
                read_ms - watch->changed_ms >= ownership_permit_ms(tier)) {
         enter(tier, WATCH_CLEAR);
@@ -210,8 +217,8 @@ struct tier_failure divergence_failure(const struct tier *tier)
         watch->entered_ms,
         watch->state == WATCH_QUIET
             ? "the backup is newer than this cluster's metadata, as after a revert to a snapshot. "
-              "It resumes within three times remote.backup.interval.ms, unless a copy of the "
-              "cluster writes to it"
+              "Once the cluster holds its lease, it resumes within three times "
+              "remote.backup.interval.ms, unless a copy of the cluster writes to it"
             : "a copy of this cluster with other metadata writes to the same backup, so this "
               "broker neither writes nor deletes objects. Stop one of the two clusters, and "
               "restart the brokers of the other"};

@@ -41,10 +41,10 @@ static const char *explain_loss(enum store_lease_status status)
 {
     static const char *const messages[] = {
         [STORE_LEASE_NEWER] = LOST_LEASE
-        "The store has a newer lease, so this cluster is a copy, was reverted to a snapshot, or "
-        "has "
-        "been replaced by a copy; to continue without touching the existing objects, run `barnabas "
-        "backup fork`. If no other cluster needs them, run `barnabas backup claim`",
+        "The store has a newer lease or that of another owner, so this cluster is a copy, was "
+        "reverted, or has been replaced by a copy; to leave the objects alone, run `barnabas "
+        "backup "
+        "fork`. If no other cluster needs them, run `barnabas backup claim`",
         [STORE_LEASE_OTHER_ADDRESSES] = LOST_LEASE
         "No running broker has an address that the lease names; if this cluster is a copy of "
         "another, run `barnabas backup fork`. If it has only moved to new addresses, run `barnabas "
@@ -91,17 +91,23 @@ void lease_review(struct tier *tier)
         lease->waiting_since_ms = env_now_ms(tier->env);
     }
     lease->status = row.status;
+    lease->was_claimed = !uuid_is_zero(&row.claim_id);
     lease->is_fork_pending = !str_equal(wire_str_dup(&arena, row.fork_folder), fork_folder(tier));
     if (store_lease_is_lost(lease->status) || lease->is_fork_pending) {
         drop_permission(tier);
     }
-    if (env_now_ms(tier->env) < lease->permitted_until_ms) {
+    if (lease_is_held(tier)) {
         lease->waiting_since_ms = env_now_ms(tier->env);
     }
     /* Another broker has renewed the lease, and this one may not be asked again for a long time. */
     if (row.sequence > lease->failed_sequence + 1) {
         tier_reset_backoff(&lease->backoff);
     }
+}
+
+bool lease_is_held(const struct tier *tier)
+{
+    return env_now_ms(tier->env) < tier->backup->lease.permitted_until_ms;
 }
 
 struct tier_failure lease_failure(const struct tier *tier)
@@ -143,6 +149,7 @@ static enum err read_copies(struct lease_task *task, const struct remote_call *c
         if (e == ERR_NONE && found.sequence > reading->sequence) {
             reading->sequence = found.sequence;
             reading->token = found.token;
+            reading->claim_id = found.claim_id;
         }
     }
     return ERR_NONE;
@@ -248,7 +255,8 @@ void lease_fill_heartbeat(struct tier *tier, struct broker_heartbeat_request *re
         .asked_ms = lease->reading.asked_ms,
         .copy_count = lease->reading.copy_count,
         .sequence = lease->reading.sequence,
-        .token = lease->reading.token};
+        .token = lease->reading.token,
+        .claim_id = lease->reading.claim_id};
     if (lease->command != NULL) {
         request->lease->command = (int8_t)lease->command->kind;
         request->lease->fork_id = lease->command->id;

@@ -46,6 +46,13 @@ static bool is_store_newer(const struct stored_lease *row, const struct lease_fa
             (facts->sequence == row->sequence && !uuid_equal(&facts->token, &row->token)));
 }
 
+/* A copy has claimed the lease in a copy of the bucket, and is later started with the original's
+ * bucket. Its number is 1000 higher, so every token there would look like its own late write. */
+static bool is_of_other_owner(const struct stored_lease *row, const struct lease_facts *facts)
+{
+    return facts->is_found && row->is_stored && !uuid_equal(&facts->claim_id, &row->claim_id);
+}
+
 /* Returns why a cluster that does not hold the lease may not take it, or STORE_LEASE_OWN. */
 static enum store_lease_status find_obstacle(const struct stored_lease *row,
                                              const struct lease_facts *facts)
@@ -69,7 +76,7 @@ struct lease_verdict store_lease_judge(const struct stored_lease *row,
         int64_t last = MAX(row->sequence, facts->is_found ? facts->sequence : 0);
         return (struct lease_verdict){LEASE_RENEW, STORE_LEASE_OWN, last + CLAIM_SEQUENCE_STEP};
     }
-    if (is_store_newer(row, facts)) {
+    if (is_store_newer(row, facts) || is_of_other_owner(row, facts)) {
         return (struct lease_verdict){LEASE_YIELD, .status = STORE_LEASE_NEWER};
     }
     if (!facts->is_holder || row->status != STORE_LEASE_OWN) {

@@ -52,6 +52,7 @@ struct lease_facts {
     bool is_found;
     int64_t sequence;
     struct uuid token;
+    struct uuid claim_id;
     bool is_holder;      /* The cluster has held the lease, and has run without a pause since. */
     bool has_named_node; /* A running broker has an address that the row names. */
     bool has_watched;    /* The reads have found no change for store_lease_watch_ms(). */

@@ -11,6 +11,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/crc32c.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/purge_backup.h"
 #include "tests/broker/tiered_fixture.h"
@@ -329,7 +330,10 @@ static void the_backup_goes_on_and_keeps_the_lost_records(void **state UNUSED)
         brokers_await_leader(t, 1, "t", true);
         brokers_run(t, SETTLE_MS);
         int64_t start = log_end(replica_log(brokers_replica(t, brokers_leader(t, "t"), "t")));
-        brokers_produce(t, "t", 20);
+        /* Both branches may use the same leader epoch, and then only the records differ. */
+        for (int i = 0; i < 20; i++) {
+            assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", 99), KAFKA_NONE);
+        }
         brokers_run(t, 2 * RESUME_MS);
         restart(1);
         assert_no_failure();
@@ -546,7 +550,7 @@ static void a_denied_left_over_description_is_reported_until_its_purge(void **st
     assert_no_failure();
 }
 
-static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
+static void start_copy_beside_original(void)
 {
     struct files versions[20];
     start_cluster(1, ONE_BROKER);
@@ -575,9 +579,27 @@ static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
                     env_now_ms(tier_of(1)->env) - RESUME_MS);
     brokers_run(t, RESUME_MS); /* The original may only be pausing. */
     assert_unchanged(descriptions);
+}
 
+static void a_copy_leaves_the_store_to_its_running_original(void **state UNUSED)
+{
+    start_copy_beside_original();
     restart(1);
     brokers_run(t, RESUME_MS);
+    assert_no_failure();
+    assert_int_equal(described("t")->end_offset, 6);
+}
+
+static void a_copy_that_claims_the_store_needs_no_restart(void **state UNUSED)
+{
+    LOCAL_ARENA(scratch);
+    start_copy_beside_original();
+    struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
+    const struct claim_prefix_response *response =
+        raw_conn_call(conn, WIRE_CLAIM_PREFIX, 0, &(struct claim_prefix_request){0}, &scratch);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    raw_conn_free(conn);
+    brokers_run(t, 2 * RESUME_MS);
     assert_no_failure();
     assert_int_equal(described("t")->end_offset, 6);
 }
@@ -789,6 +811,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(a_denied_left_over_description_is_reported_until_its_purge,
                                   end_cluster),
         cmocka_unit_test_teardown(a_copy_leaves_the_store_to_its_running_original, end_cluster),
+        cmocka_unit_test_teardown(a_copy_that_claims_the_store_needs_no_restart, end_cluster),
         cmocka_unit_test_teardown(restarts_and_deletions_begin_no_new_branch, end_cluster),
         cmocka_unit_test_teardown(an_undelete_that_only_the_partition_shows_is_reported,
                                   end_cluster),

@@ -216,7 +216,7 @@ static void a_restarted_cluster_first_watches_for_another_writer(void **state UN
 static void a_new_broker_is_named_before_the_next_token(void **state UNUSED)
 {
     t = tiered_brokers_new(1, THREE_BROKERS, NULL);
-    brokers_run(t, 3000);
+    brokers_run(t, 1000);
     struct stored_lease row;
     assert_true(store_lease_read(tier_of(1)->config.image, &arena, &row));
     assert_int_equal(row.sequence, 1);
@@ -381,6 +381,56 @@ static void a_reverted_cluster_takes_its_objects_back_with_a_claim(void **state 
     assert_holds_lease();
 }
 
+static struct files take_lease_objects(void)
+{
+    struct files objects = {0};
+    for (int copy = 0; copy < STORE_LEASE_COPIES; copy++) {
+        sim_store_walk_prefix(t->sim, lease_key(copy), add_object, &objects);
+    }
+    return objects;
+}
+
+static void put_objects(struct files objects)
+{
+    FOR_EACH_ITEM(object, objects) {
+        sim_store_put(t->sim, object->path, object->content.data, object->content.size);
+    }
+}
+
+/* The copy has made its claim in a copy of the bucket, and then gets the original's bucket. */
+static void a_claim_is_not_valid_in_another_store(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    struct files original = take_lease_objects();
+    claim(false);
+    brokers_run(t, SETTLE_MS);
+    assert_holds_lease();
+    brokers_kill(t, 1);
+    put_objects(original);
+    brokers_start(t, 1);
+    assert_leaves_store_alone();
+    assert_reports("another owner");
+}
+
+/* The original has not yet read the claim that its operator wants to undo. */
+static void a_holder_can_take_back_a_copys_claim(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    struct files disk = copy_disk();
+    struct files original = take_lease_objects();
+    claim(false);
+    brokers_run(t, SETTLE_MS);
+    struct files claimed = take_lease_objects();
+    put_objects(original);
+    start_from(disk);
+    brokers_run(t, 2 * PERMIT_MS);
+    assert_holds_lease();
+    put_objects(claimed);
+    claim(false);
+    brokers_run(t, SETTLE_MS);
+    assert_holds_lease();
+}
+
 static int32_t count_segment_objects(struct wire_str prefix)
 {
     return list_objects(arena_printf(&arena, "%.*st-", prefix.size, prefix.data)).count;
@@ -393,6 +443,9 @@ static void a_fork_reads_the_inherited_objects_and_deletes_only_its_own(void **s
     tiered_await_local_start(t, 1, "t", 4 * SEGMENT);
     assert_holds_lease();
     assert_int_equal(count_segment_objects(first), 2 * OBJECTS_PER_SEGMENT);
+    const struct purge_backup_response *purge =
+        call(WIRE_PURGE_BACKUP, 0, &(struct purge_backup_request){topic_id, INT64_MAX, true});
+    assert_true(purge->is_forked);
     brokers_cycle_power(t);
     assert_int_equal(brokers_read(t, 1, "t", SEGMENT), 3 * SEGMENT + 1);
     truncate_topic(3 * SEGMENT);
@@ -457,6 +510,8 @@ TEST_MAIN()
         TEST(only_its_holder_replaces_a_missing_lease),
         TEST(a_cluster_with_other_addresses_waits_for_an_operator),
         TEST(a_reverted_cluster_takes_its_objects_back_with_a_claim),
+        TEST(a_claim_is_not_valid_in_another_store),
+        TEST(a_holder_can_take_back_a_copys_claim),
         TEST(a_fork_reads_the_inherited_objects_and_deletes_only_its_own),
         TEST(a_purge_is_not_done_while_the_original_has_the_objects),
     };

@@ -13,6 +13,9 @@
 #include "common/wire/messages/broker_heartbeat.h"
 
 enum { ADDRESSES_MAX = 32, HOST_MAX_BYTES = 255 }; /* A row must be shorter than 32 KiB. */
+/* Until the store is known to have the lease, the cluster accepts its absence and the lease of a
+ * former owner. Quick renewals keep that time short. */
+enum { FIRST_RENEWALS_MS = 2000 };
 
 /* One heartbeat of a broker with a store. */
 struct lease_heartbeat {
@@ -141,6 +144,9 @@ static void hold_lease(struct lease_heartbeat *h, struct lease_verdict verdict)
     if (has_changed) {
         put_row(h);
     }
+    if (!h->row.is_stored) {
+        renewal->due_ms = MIN(renewal->due_ms, env_now_ms(h->controller->env) + FIRST_RENEWALS_MS);
+    }
     renewal->is_holder = true;
     renewal->watch.since_ms = 0;
     renewal->permitted_until_ms = h->report->asked_ms + store_lease_permit_ms(h->row.period_ms);
@@ -166,6 +172,7 @@ static void judge_read(struct lease_heartbeat *h)
     struct lease_facts facts = {.is_found = h->report->copy_count > 0,
                                 .sequence = h->report->sequence,
                                 .token = h->report->token,
+                                .claim_id = h->report->claim_id,
                                 .is_holder = renewal->is_holder,
                                 .has_named_node = has_named_node(h),
                                 .has_watched = continue_watch(h)};
@@ -200,6 +207,16 @@ static void handle_outcome(struct lease_heartbeat *h)
     }
 }
 
+/* This applies to a holder too: a copy may have claimed the lease since the last read. */
+static void claim_lease(struct lease_heartbeat *h)
+{
+    h->row.status = STORE_LEASE_CLAIMED;
+    h->row.claim_id = env_random_uuid(h->controller->env);
+    h->row.is_stored = false;
+    put_row(h);
+    restart_renewal(h);
+}
+
 /* Returns the refusal, or "". The new folder is empty, so the next read takes it like a claim. */
 static const char *fork_cluster(struct lease_heartbeat *h)
 {
@@ -223,22 +240,8 @@ static const char *fork_cluster(struct lease_heartbeat *h)
         return "the cluster has been forked too often; restore its topics into a new cluster";
     }
     h->row.fork_folder = wire_str(arena_printf(h->arena, "%s%s", folder, name));
-    h->row.status = STORE_LEASE_CLAIMED;
-    h->row.is_stored = false;
-    put_row(h);
-    restart_renewal(h);
+    claim_lease(h);
     return "";
-}
-
-static void claim_lease(struct lease_heartbeat *h)
-{
-    if (h->row.status == STORE_LEASE_OWN && h->controller->lease.is_holder) {
-        return;
-    }
-    h->row.status = STORE_LEASE_CLAIMED;
-    h->row.is_stored = false;
-    put_row(h);
-    restart_renewal(h);
 }
 
 static void ask_for_read(struct lease_heartbeat *h, const struct image_broker *broker)

@@ -68,6 +68,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     copy_count int8 0-  # the readable copies, 0 to 2
     sequence int64 0-  # of the newest one
     token uuid 0-
+    claim_id uuid 0-
     command int8 0-  # enum store_lease_command
     fork_id uuid 0-  # random, and equal in a repeated command
 response broker_heartbeat_response versions 0-2 flexible 0- key 63

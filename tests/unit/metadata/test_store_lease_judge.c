@@ -12,6 +12,7 @@
 enum { ROW_SEQUENCE = 8, OWN_TOKEN = 1, OTHER_TOKEN = 2 };
 /* The facts about the cluster. */
 enum { HOLDER = 1, NAMED = 2, WATCHED = 4, NOT_STORED = 8, STARTED = NAMED | WATCHED };
+enum { OTHER_CLAIM = 16 }; /* A fact about the lease in the store. */
 
 static const struct {
     const char *name;
@@ -33,6 +34,12 @@ static const struct {
     {"so does another token with the same number",
      STORE_LEASE_OWN, HOLDER | STARTED, 8, OTHER_TOKEN,
      {LEASE_YIELD, STORE_LEASE_NEWER, 0}},
+    {"and an earlier token of another claim",
+     STORE_LEASE_OWN, HOLDER | STARTED | OTHER_CLAIM, 2, OTHER_TOKEN,
+     {LEASE_YIELD, STORE_LEASE_NEWER, 0}},
+    {"unless the cluster's own claim is still being stored",
+     STORE_LEASE_OWN, HOLDER | OTHER_CLAIM | NOT_STORED, 2, OTHER_TOKEN,
+     {LEASE_REWRITE, STORE_LEASE_OWN, 0}},
     {"a cluster that has started watches", STORE_LEASE_OWN, NAMED, 8, OWN_TOKEN,
      {LEASE_WATCH, STORE_LEASE_OWN, 0}},
     {"and then takes the lease",
@@ -67,6 +74,7 @@ static void each_reading_has_its_verdict(void **state UNUSED)
         struct lease_facts facts = {.is_found = c->sequence > 0,
                                     .sequence = c->sequence,
                                     .token = {{c->token}},
+                                    .claim_id = {{(c->flags & OTHER_CLAIM) != 0}},
                                     .is_holder = (c->flags & HOLDER) != 0,
                                     .has_named_node = (c->flags & NAMED) != 0,
                                     .has_watched = (c->flags & WATCHED) != 0};
