@@ -59,6 +59,7 @@ struct leadership {
     int32_t end_epoch;   /* That of the record before end_offset, or -1. */
     uint64_t disk_faults[SERVERS_MAX]; /* count_disk_faults() at its start. */
     bool has_lost_log;                 /* It began with an old or incomplete copy of the log. */
+    int removals;                      /* The partition's, at its start. */
     int64_t failed_write_us;           /* When it last failed a write in its log, or -1. */
     enum handover_phase phase;
     enum handover_cause cause;
@@ -84,6 +85,7 @@ struct partition_history {
     struct replica_key key;
     const char *topic;
     struct leadership *latest;
+    int removals; /* How often an operator has removed the directories of all replicas. */
     struct decision *decisions;
     size_t decision_count;
     size_t decision_capacity;
@@ -124,6 +126,14 @@ void handover_checker_observe(struct simulation *run)
     self = (struct handover_checker){.run = run};
     list_init(&self.paused);
     list_init(&self.pending);
+}
+
+void handover_checker_note_removal(const char *topic, int32_t index)
+{
+    HASH_FOREACH(partition, self.partitions) {
+        partition->removals +=
+            partition->key.partition == index && str_equal(partition->topic, topic);
+    }
 }
 
 static void forbid(const struct leadership *leadership, bool is_violated, const char *what)
@@ -209,7 +219,8 @@ static void check_successor(const struct leadership *old, const struct leadershi
     bool has_diverged = next->start_epoch >= 0 && next->start_epoch < old->end_epoch;
     if ((next->start_offset < old->end_offset || has_diverged) &&
         !exempt(EXEMPT_SUCCESSOR_LOST_DATA,
-                next->has_lost_log || next->disk_faults[id - 1] != old->disk_faults[id - 1])) {
+                next->has_lost_log || next->removals != old->removals ||
+                    next->disk_faults[id - 1] != old->disk_faults[id - 1])) {
         forbid(old, true,
                arena_printf(&self.arena,
                             "reported a handover at offset %" PRId64
@@ -249,6 +260,7 @@ static void begin_leadership(const struct replica *replica)
                                 .end_offset = end,
                                 .end_epoch = epoch_before(replica->log, end),
                                 .has_lost_log = has_lost_log(server, replica),
+                                .removals = partition->removals,
                                 .failed_write_us = -1,
                                 .phase = HANDOVER_PHASES,
                                 .first_asked_ms = -1,

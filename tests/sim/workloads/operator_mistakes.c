@@ -17,6 +17,7 @@
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/restore_topic.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/handover.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 200, TIMEOUT_MS = TIERING_REQUEST_TIMEOUT_MS, MISTAKE_PERCENT = 12 };
@@ -193,6 +194,7 @@ static void remove_directories(void *ctx)
         return;
     }
     sim_note(run->sim, "the operator removes the directories of %s", self->topic);
+    handover_checker_note_removal(self->topic, 0);
     FOR_EACH_MUTABLE(server, run->servers, run->broker_count) {
         for (int i = 0; i < 2; i++) {
             char path[64];
