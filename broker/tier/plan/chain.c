@@ -17,7 +17,8 @@
 enum {
     /* Copies also overlap for harmless reasons, which a follower cannot recognize. */
     OVERLAP_WAIT_MAX_MS = 86400000,
-    /* Tiering may just have begun. The leader gets this long to upload its first new copies. */
+    /* Tiering may have begun just before a restart. The leader gets this long to upload its first
+       new copies. */
     OVERLAP_WAIT_MIN_MS = 3600000
 };
 
@@ -132,9 +133,10 @@ static void keep_stored_links(const struct tier_view *view, struct chain *chain)
     }
 }
 
-/* Returns true while the leader may still be replacing the copies of the compacted records. A
- * restart does not begin that wait again, or a follower that restarts every night would keep its
- * local segments until its disk is full. */
+/* Returns true while the leader may still be replacing the copies of the compacted records.
+ * Enabling tiering attaches the replica again, so a follower that sees that waits for a whole day.
+ * After a restart, the day counts from the last change of the copies. Otherwise a follower that
+ * restarts every night would keep its local segments until its disk is full. */
 static bool may_await_new_copies(const struct tier_view *view)
 {
     int64_t waited_ms = view->now_ms - view->attached_ms;
@@ -142,7 +144,7 @@ static bool may_await_new_copies(const struct tier_view *view)
         return false;
     }
     size_t count = remote_log_count_up_to(view->remote, view->log.mapped_offset - 1);
-    return waited_ms < OVERLAP_WAIT_MIN_MS ||
+    return tier_mode_began_untiered(view->reviewed_mode) || waited_ms < OVERLAP_WAIT_MIN_MS ||
            ARRAY_ANY(segment, view->remote->segments, count,
                      (*segment)->event_timestamp_ms > view->expiry_ms - OVERLAP_WAIT_MAX_MS);
 }
