@@ -19,6 +19,7 @@
 #include "common/base/crc32c.h"
 
 enum { FILE_VERSION = 0, FILE_BYTES = 54, LONG_FILE_BYTES = 62, FILE_LIMIT_BYTES = 4096 };
+enum { NEEDED_FILE_BYTES = 14 };
 
 static const struct removal_state *state_of(const struct log *log)
 {
@@ -93,6 +94,33 @@ static bool decode_record(const struct bytes *content, struct removal_record *re
            (uint32_t)wire_get_i32(&in) == crc32c(content->data, content->size - sizeof(uint32_t));
 }
 
+static void encode_needed_time(int64_t needed_ms, struct bytes *content)
+{
+    struct wire_out out = {0};
+    wire_put_i16(&out, FILE_VERSION);
+    wire_put_i64(&out, needed_ms);
+    wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
+    ASSERT(out.bytes.size == NEEDED_FILE_BYTES);
+    *content = out.bytes;
+}
+
+/* A damaged or unreadable file gives INT64_MAX, so that the period begins again. */
+static int64_t read_needed_time(struct env_fs *fs, const char *log_path)
+{
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(log_path, REMOVAL_NEEDED_FILE);
+    enum err e = env_fs_read_file(fs, path, NEEDED_FILE_BYTES, &content, NULL);
+    if (e != ERR_NONE || content.size != NEEDED_FILE_BYTES) {
+        return e == ERR_NOT_FOUND ? 0 : INT64_MAX;
+    }
+    struct wire_in in = wire_in_of(content.data, content.size);
+    int16_t version = wire_get_i16(&in);
+    int64_t needed_ms = wire_get_i64(&in);
+    bool is_valid = version == FILE_VERSION && needed_ms >= 0 &&
+                    wire_get_u32(&in) == crc32c(content.data, content.size - sizeof(uint32_t));
+    return is_valid ? needed_ms : INT64_MAX;
+}
+
 enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_record *record,
                       struct err_text *text)
 {
@@ -103,18 +131,25 @@ enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_re
         *record = (struct removal_record){.removed_offset = -1};
         e = ERR_NONE;
     }
+    record->needed_ms =
+        e == ERR_NONE && record->retained.end_offset > 0 ? read_needed_time(fs, log_path) : 0;
     return e;
 }
 
 struct save_task {
     struct task task;
     struct bytes content;
+    struct bytes needed_time; /* empty if REMOVAL_NEEDED_FILE is up to date */
 };
 
 static void save_run(struct task *task, struct env_fs *fs)
 {
     const struct save_task *t = CONTAINER_OF(task, struct save_task, task);
     task->error = file_replace_in(fs, task->path, REMOVAL_FILE, &t->content, &task->text);
+    if (task->error == ERR_NONE && t->needed_time.size > 0) {
+        task->error =
+            file_replace_in(fs, task->path, REMOVAL_NEEDED_FILE, &t->needed_time, &task->text);
+    }
 }
 
 static void save_finished(struct task *task)
@@ -124,12 +159,14 @@ static void save_finished(struct task *task)
     edit_state(log)->running_saves--;
     if (task_handle_write_error(task, "save the compaction state of")) {
         edit_state(log)->changed = true;
+        edit_state(log)->saved_needed_ms = -1;
     }
 }
 
 static void save_release(struct task *task)
 {
     bytes_free(&CONTAINER_OF(task, struct save_task, task)->content);
+    bytes_free(&CONTAINER_OF(task, struct save_task, task)->needed_time);
 }
 
 /* If the save cannot start now, the next call makes up for it. */
@@ -142,6 +179,10 @@ static void save_record(struct log *log)
     }
     struct save_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     encode_record(&state_of(log)->record, &task->content);
+    if (state_of(log)->saved_needed_ms != state_of(log)->record.needed_ms) {
+        edit_state(log)->saved_needed_ms = state_of(log)->record.needed_ms;
+        encode_needed_time(state_of(log)->record.needed_ms, &task->needed_time);
+    }
     edit_state(log)->changed = false;
     edit_state(log)->running_saves++;
     arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, log_queue(log, LOG_QUEUE_CLEANER));
@@ -167,6 +208,20 @@ static int64_t compacted_offset(const struct log *log)
     return offset <= log->assigned ? offset : -1;
 }
 
+/* Lets consumers see the retained batches for the rest of the delete.retention.ms that began
+ * before the log was opened. If a wrong clock has dated that in the future, it begins now. */
+static void resume_visibility(struct log *log)
+{
+    struct removal_state *state = edit_state(log);
+    state->saved_needed_ms = state->record.needed_ms;
+    if (state->record.needed_ms > env_latest_ms(log->env)) {
+        state->record.needed_ms = INT64_MAX;
+    }
+    int64_t elapsed_ms = MAX(env_expiry_ms(log->env) - state->record.needed_ms, 0);
+    state->visible_until_ms = env_deadline_ms(
+        env_now_ms(log->env), MAX(log->config->delete_retention_ms - elapsed_ms, 0));
+}
+
 void removal_init(struct log *log, const struct removal_record *record)
 {
     int64_t assumed = compacted_offset(log);
@@ -190,6 +245,9 @@ void removal_init(struct log *log, const struct removal_record *record)
     }
     if (log->removal.state != NULL) {
         log->removal.state->keyless_end = log->removal.state->record.mapped_offset;
+    }
+    if (state_of(log)->record.needed_ms > 0) {
+        resume_visibility(log);
     }
 }
 
@@ -265,6 +323,17 @@ static bool consumers_need_retained(const struct log *log)
            env_now_ms(log->env) < state_of(log)->visible_until_ms;
 }
 
+/* Saves when an in-sync replica begins or ceases to need the retained batches. */
+static void update_needed_time(struct log *log)
+{
+    struct removal_record record = state_of(log)->record;
+    bool is_needed = in_sync_replica_needs_retained(log);
+    if (is_needed != (record.needed_ms == INT64_MAX)) {
+        record.needed_ms = is_needed ? INT64_MAX : env_retention_start_ms(log->env);
+        update_record(log, &record);
+    }
+}
+
 void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets offsets)
 {
     if (in_sync_replica_needs_retained(log)) {
@@ -272,6 +341,7 @@ void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets
             env_deadline_ms(env_now_ms(log->env), log->config->delete_retention_ms);
     }
     log->removal.replicas = offsets;
+    update_needed_time(log);
 }
 
 struct replica_clean_offsets log_replica_clean_offsets(const struct log *log)
@@ -341,6 +411,7 @@ void removal_on_step(struct log *log, const struct compaction *c)
         }
     }
     update_record(log, &record);
+    update_needed_time(log);
 }
 
 void removal_on_truncate(struct log *log, int64_t offset)

@@ -6,6 +6,8 @@
 struct env_fs;
 
 #define REMOVAL_FILE ".barnabas-compaction"
+/* Has removal_record.needed_ms, because 0.12.0 rejects a longer REMOVAL_FILE. */
+#define REMOVAL_NEEDED_FILE ".barnabas-compaction-needed"
 
 struct batch;
 struct compaction;
@@ -17,7 +19,7 @@ struct expired_set {
     int64_t time_ms;
 };
 
-/* The content of REMOVAL_FILE. */
+/* The content of those files. */
 struct removal_record {
     int64_t removed_offset;
     int64_t mapped_offset;  /* the highest offset that any pass, even an interrupted one, mapped */
@@ -26,12 +28,16 @@ struct removal_record {
     /* What the earliest unsatisfied pass retained. A log whose clean offset has reached end_offset
      * needs none of it. The timeout counts from time_ms. */
     struct expired_set waiting;
+    /* The Unix time at which an in-sync replica last needed the retained batches. It is INT64_MAX
+     * while one does, and 0 if none has. */
+    int64_t needed_ms;
 };
 
 struct removal_state {
     struct removal_record record;
     int64_t visible_until_ms; /* Consumers see the retained batches until this monotonic time. */
     int64_t keyless_end;      /* See log_keyless_end(). It is not saved. */
+    int64_t saved_needed_ms;  /* What the last save was given, or -1 if that save failed. */
     int32_t running_saves;
     bool changed; /* `record` differs from what the last save was given. */
 };
@@ -56,7 +62,7 @@ struct removal_rule {
 
 bool expired_set_contains(struct expired_set set, const struct batch *batch);
 
-/* Reads REMOVAL_FILE. Sets removed_offset to -1 if it is invalid. Worker threads only. */
+/* Reads the record. Sets removed_offset to -1 if REMOVAL_FILE is invalid. Worker threads only. */
 enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_record *record,
                       struct err_text *text);
 /* Initializes the state of a log that has just been loaded. `record` is zero without a file. */

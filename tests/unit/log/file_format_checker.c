@@ -132,6 +132,7 @@ static void on_file(void *ctx, const char *path, const uint8_t *data, size_t siz
                strstr(name, "partition.metadata") != name &&
                strstr(name, "leader-epoch-checkpoint") != name &&
                strcmp(name, ".barnabas-compaction") != 0 &&
+               strcmp(name, ".barnabas-compaction-needed") != 0 &&
                strcmp(name, ".barnabas-append-times") != 0) {
         fail_msg("unexpected file in the partition directory: %s", path);
     }

@@ -148,6 +148,28 @@ static void test_tombstone_is_visible_while_its_value_may_be(void **state)
     fixture_free(fx);
 }
 
+/* The first restart comes while the in-sync replica has the value, and the second one afterwards.
+ */
+static void test_tombstone_stays_visible_across_restarts(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_replicated_log();
+    assert_int_equal(put(fx, "a"), 0);
+    assert_int_equal(put_tombstones(fx, "a"), 0);
+    run_passes(fx, 2);
+    set_replicas(fx, 1, 1);
+    assert_true(fixture_run(fx, 2 * HOUR_MS));
+    for (int i = 0; i < 2; i++) {
+        reopen(fx);
+        assert_true(fixture_run(fx, HOUR_MS * 2 / 5));
+        assert_views(fx, "A1 z3", "A1 z3");
+    }
+    reopen(fx);
+    assert_true(fixture_run(fx, HOUR_MS / 4));
+    assert_views(fx, "A1 z3", "z3");
+    fixture_free(fx);
+}
+
 /* A returning replica fetches a tombstone whose horizon has passed, and still has the value. */
 static void test_copied_horizon_starts_again(void **state)
 {
@@ -419,6 +441,7 @@ TEST_MAIN()
         cmocka_unit_test(test_marker_waits_for_the_replacing_record),
         SLOW_TEST(cmocka_unit_test(test_wait_is_bounded_across_restarts)),
         cmocka_unit_test(test_tombstone_is_visible_while_its_value_may_be),
+        cmocka_unit_test(test_tombstone_stays_visible_across_restarts),
         cmocka_unit_test(test_copied_horizon_starts_again),
         cmocka_unit_test(test_batch_with_values_and_tombstones),
         cmocka_unit_test(test_long_runs),
