@@ -25,7 +25,8 @@ static void put_entry(const struct producer *producer, const struct producer_bat
     wire_put_i64(out, newest ? producer->txn_first_offset : -1);
 }
 
-/* Converts a marker's offset to the last offset of an entry without a batch, and back. */
+/* Converts a marker's offset to the last offset of an entry without a batch, and back: 0 is stored
+ * as -2, and 900 as -902, because -1 means that there is neither a batch nor a known marker. */
 static int64_t flip_marker_offset(int64_t offset)
 {
     return -2 - offset;
@@ -111,7 +112,10 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     producer->coordinator_epoch = wire_get_i32(in);
     if (last_offset < -1) {
         producer->marker_offset = flip_marker_offset(last_offset);
-    } else if (producer->marker_offset < 0 && producer->coordinator_epoch >= 0) {
+    } else if (producer->marker_offset < 0 &&
+               (producer->coordinator_epoch >= 0 || last_offset < 0)) {
+        /* An operator's abort has no coordinator epoch, and may leave a producer without batches.
+         */
         producer->marker_offset = INT64_MAX;
     }
     producer->txn_first_offset = wire_get_i64(in);

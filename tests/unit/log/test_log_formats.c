@@ -538,6 +538,20 @@ static void test_restart_resets_expiry(void **state)
     producers_free(&p);
 }
 
+/* 0.12.0 stores neither a batch nor a coordinator epoch for a producer whose epoch
+ * was raised by an operator's abort. Its entry still fences the older epochs. */
+static void test_producer_without_batches_does_not_expire_at_once(UNUSED void **state)
+{
+    struct producers p = {0};
+    producer_table_edit(&p.table, 7, -1)->epoch = 3;
+    snapshot_and_restore(&p);
+    producers_remove_expired(&p, 9, 10);
+    assert_int_equal(producers_count(&p), 1);
+    producers_remove_expired(&p, 10, 10);
+    assert_int_equal(producers_count(&p), 0);
+    producers_free(&p);
+}
+
 /* Producer state that was loaded from a producer snapshot cannot be rolled back in memory.
  * producers_truncate() must then return false, so that the caller rebuilds the state from the
  * log. */
@@ -574,6 +588,7 @@ TEST_MAIN()
         cmocka_unit_test(test_producer_truncate),
         cmocka_unit_test(test_snapshot_bytes),
         cmocka_unit_test(test_snapshot_keeps_five),
+        cmocka_unit_test(test_producer_without_batches_does_not_expire_at_once),
         cmocka_unit_test(test_restart_resets_expiry),
         cmocka_unit_test(test_truncate_after_restart),
     };
