@@ -181,6 +181,13 @@ static struct proven_clock prove(const struct trusted_clock *before, int64_t tru
                                  const struct clock_facts *facts)
 {
     struct proven_clock proven = before->proven;
+    /* Nodes whose clocks have all leapt back, say from 2027 to 2022, report no proven time, but
+     * still stamp data with 2027. A new node whose own clock says 2027 must not prove 2022, or its
+     * data would expire once their clocks are corrected. It waits for a peer's proven time. */
+    if (!proven.is_known && !facts->peers.has_proven &&
+        trusted_ms < facts->wall_offset_ms - CLOCK_TOLERANCE_MS) {
+        return proven;
+    }
     proven.offset_ms = find_proven_offset(before, trusted_ms, facts);
     proven.is_known = true;
     int64_t leap_ms = trusted_ms - proven.offset_ms;
@@ -210,6 +217,7 @@ struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
 {
     struct trusted_clock before = clock;
     clock = consult(observe(clock, facts), facts);
+    clock.lag = before.lag;
     clock.has_majority = facts->peers.vote == CLOCK_VOTE_MAJORITY;
     clock.wall_offset_ms = facts->wall_offset_ms;
     bool has_time = clock.state == CLOCK_TRUSTED || clock.has_majority || facts->is_confirmed ||
@@ -254,7 +262,8 @@ int64_t env_expiry_ms(const struct env *env)
 
 int64_t env_retention_start_ms(const struct env *env)
 {
-    int64_t time_ms = has_majority(env) ? env_timestamp_ms(env) : env_latest_ms(env);
+    bool ignores_wall_clock = has_majority(env) && env->trusted_clock->proven.is_known;
+    int64_t time_ms = ignores_wall_clock ? env_timestamp_ms(env) : env_latest_ms(env);
     return MAX(time_ms, clock_trusted_ms(env) - clock_unproven_ms(env));
 }
 
@@ -272,6 +281,30 @@ int64_t env_latest_ms(const struct env *env)
 {
     return MAX(MAX(env->wall_ms, env_timestamp_ms(env)),
                clock_trusted_ms(env) - clock_unproven_ms(env));
+}
+
+struct wall_clock_lag clock_measure_lag(const struct env *env)
+{
+    struct wall_clock_lag lag = env->trusted_clock->lag;
+    int64_t now_ms = env_retention_start_ms(env);
+    if (now_ms - env->wall_ms > CLOCK_TOLERANCE_MS) {
+        return (struct wall_clock_lag){now_ms, MAX(lag.max_ms, now_ms - env->wall_ms)};
+    }
+    /* A time in the future was wrong itself, and would delay retention until then. */
+    bool is_in_future =
+        env->trusted_clock->state == CLOCK_TRUSTED && lag.until_ms > now_ms + CLOCK_TOLERANCE_MS;
+    lag.until_ms = is_in_future ? now_ms : lag.until_ms;
+    return lag;
+}
+
+/* Suppose that the wall clock was five years behind until 1 March 2027. A file of February 2022 may
+ * then be from February 2027. A file of 2025 is from 1 March 2027 at the latest. */
+int64_t clock_file_time_ms(const struct env *env, int64_t modified_ms)
+{
+    int64_t time_ms = modified_ms + MAX(env_retention_start_ms(env) - env->wall_ms, 0);
+    const struct trusted_clock *clock = env->trusted_clock;
+    return clock != NULL ? MAX(time_ms, MIN(modified_ms + clock->lag.max_ms, clock->lag.until_ms))
+                         : time_ms;
 }
 
 bool env_clock_is_unchecked(const struct env *env)

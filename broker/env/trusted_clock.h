@@ -42,8 +42,16 @@ struct proven_clock {
     int64_t lasted_ms;  /* The running time for which that leap has lasted. */
 };
 
+/* How far the wall clock has ever been behind env_retention_start_ms(). The files that were written
+ * meanwhile keep their early modification times after the clock is corrected. */
+struct wall_clock_lag {
+    int64_t until_ms; /* The last Unix time at which it was behind, or 0. */
+    int64_t max_ms;
+};
+
 struct trusted_clock {
     struct proven_clock proven;
+    struct wall_clock_lag lag;
     enum clock_state state;
     int64_t trusted_offset_ms;  /* Gives the last trusted time plus the steady time since. */
     int64_t expected_offset_ms; /* The wall clock's offset unless it has jumped. */
@@ -97,6 +105,11 @@ int64_t clock_steady_ms(const struct env *env);
 int64_t clock_trusted_ms(const struct env *env);
 /* Returns the trusted time minus the proven time, or 0 if they agree. */
 int64_t clock_unproven_ms(const struct env *env);
+/* Returns the clock's `lag`, updated for the current moment. The env must have a trusted clock. */
+struct wall_clock_lag clock_measure_lag(const struct env *env);
+/* Returns the latest Unix time at which a file with this modification time can have been written.
+ */
+int64_t clock_file_time_ms(const struct env *env, int64_t modified_ms);
 
 /* Returns the clock of a node that starts. The other arguments are the state and the proven time
  * that it had stored, or CLOCK_STARTING and 0. */

@@ -1,7 +1,7 @@
 /* Happy path: each ping carries its sender's wall clock -> the quorum leader compares the recent
  * ones with its own, and returns the result -> each node judges its clock by that result and by its
- * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the proven time, and
- * LEAP_FILE the time for which a leap has lasted.
+ * own monotonic clock (env/trusted_clock.h). CLOCK_FILE keeps the state and the proven time,
+ * LEAP_FILE the time for which a leap has lasted, and LAG_FILE how far the clock has been behind.
  *
  * Failure modes: a ping or a response that was delayed, as by a paused process, is ignored. Apache
  * Kafka sends no clock, and while it leads the quorum, a node notices only its own jumps. If the
@@ -14,6 +14,7 @@
 
 #define CLOCK_FILE      ".barnabas-clock"
 #define LEAP_FILE       ".barnabas-clock-leap"
+#define LAG_FILE        ".barnabas-clock-lag"
 #define CONFIRM_SETTING "clock.confirmed.time.ms"
 
 enum {
@@ -36,7 +37,7 @@ enum {
 /* With this limit, no sum of the times that another node sends can overflow. */
 #define TIME_MAX_MS (INT64_C(1) << 60)
 
-/* The content of either file. */
+/* The content of each file. */
 struct clock_file {
     uint8_t flags;
     int64_t values[2];
@@ -47,6 +48,7 @@ struct stored_clock {
     int64_t proven_ms;    /* Unix time. */
     int64_t confirmed_ms; /* The last value of CONFIRM_SETTING that took effect. */
     struct clock_file leap;
+    struct wall_clock_lag lag;
 };
 
 /* Times are steady times (trusted_clock.h), unless they are described otherwise. */
@@ -87,7 +89,9 @@ struct clock_check {
     struct env_job job;
     char *path;
     char *leap_path;
+    char *lag_path;
     bool has_leap_file;
+    int64_t written_lag_until_ms;
     struct stored_clock stored;
     enum err error;
     struct err_text text;
@@ -126,6 +130,10 @@ static void read_files(struct env_job *job, struct env_fs *fs)
         .state = file.flags, .proven_ms = file.values[0], .confirmed_ms = file.values[1]};
     /* Without this file, a leap only has to hold for the whole delay again. */
     self->has_leap_file = read_file(fs, self->leap_path, &self->stored.leap, NULL) != ERR_NOT_FOUND;
+    if (read_file(fs, self->lag_path, &file, NULL) == ERR_NONE && is_valid_time(file.values[1])) {
+        self->stored.lag = (struct wall_clock_lag){file.values[0], file.values[1]};
+    }
+    self->written_lag_until_ms = self->stored.lag.until_ms;
 }
 
 static enum err write_file(struct env_fs *fs, const char *path, struct clock_file content,
@@ -162,6 +170,11 @@ static void write_files(struct env_job *job, struct env_fs *fs)
     struct clock_file file = {(uint8_t)stored->state, {stored->proven_ms, stored->confirmed_ms}};
     self->error = write_file(fs, self->path, file, &self->text);
     self->error = self->error != ERR_NONE ? self->error : leap_error;
+    if (self->error == ERR_NONE && stored->lag.until_ms != self->written_lag_until_ms) {
+        file = (struct clock_file){0, {stored->lag.until_ms, stored->lag.max_ms}};
+        self->error = write_file(fs, self->lag_path, file, &self->text);
+        self->written_lag_until_ms = self->error == ERR_NONE ? stored->lag.until_ms : -1;
+    }
 }
 
 static void submit_job(struct clock_check *self, struct env_job job)
@@ -189,14 +202,17 @@ static void store(struct clock_check *self, int64_t interval_ms)
     bool has_changed =
         clock_is_in_doubt(self->clock.state) != clock_is_in_doubt(self->stored.state) ||
         self->confirmed_ms != self->stored.confirmed_ms ||
+        !clock_times_agree(self->clock.lag.max_ms, self->stored.lag.max_ms) ||
         (proven->pending_ms == 0) != (self->stored.leap.values[1] == 0) ||
         (self->clock.state == CLOCK_TRUSTED && self->stored.state != CLOCK_TRUSTED);
     if (self->queue == NULL &&
         (has_changed || clock_steady_ms(env) - self->stored_at_ms >= interval_ms)) {
         self->stored = (struct stored_clock){
             .state = self->clock.state,
-            .proven_ms = MAX(clock_trusted_ms(env) - clock_unproven_ms(env), 0),
+            .proven_ms =
+                proven->is_known ? MAX(clock_trusted_ms(env) - clock_unproven_ms(env), 0) : 0,
             .confirmed_ms = self->confirmed_ms,
+            .lag = self->clock.lag,
             .leap = {proven->has_jump, {proven->lasted_ms, proven->pending_ms}}};
         self->stored_at_ms = clock_steady_ms(env);
         submit_job(self, (struct env_job){.run = write_files, .done = on_written});
@@ -325,6 +341,7 @@ static void judge(struct clock_check *self, int64_t elapsed_ms)
     bool had_leap = clock_unproven_ms(env) != 0;
     bool was_in_doubt = clock_is_in_doubt(self->clock.state);
     self->clock = trusted_clock_judge(self->clock, &facts);
+    self->clock.lag = clock_measure_lag(env);
     bool is_in_doubt = clock_is_in_doubt(self->clock.state);
     if (is_in_doubt != was_in_doubt) {
         log_state(self);
@@ -496,6 +513,7 @@ static void on_read(struct env_job *job)
     self->clock.proven.has_jump = self->stored.leap.flags != 0;
     self->clock.proven.lasted_ms = self->stored.leap.values[0];
     self->clock.proven.pending_ms = self->stored.leap.values[1];
+    self->clock.lag = self->stored.lag;
     self->confirmed_ms = self->stored.confirmed_ms;
     env->trusted_clock = &self->clock;
     if (clock_is_in_doubt(self->clock.state)) {
@@ -513,7 +531,8 @@ void clock_check_load(struct broker *broker, void (*done)(struct broker *broker)
         MEM_NEW(struct clock_check, .broker = broker, .timer.fire = on_timer, .loaded = done,
                 .wait_end_ms = INT64_MAX, .echo_ms = -1, .leader_epoch = -1,
                 .path = path_join(log_dir_path(server_metadata_dir(broker)), CLOCK_FILE),
-                .leap_path = path_join(log_dir_path(server_metadata_dir(broker)), LEAP_FILE));
+                .leap_path = path_join(log_dir_path(server_metadata_dir(broker)), LEAP_FILE),
+                .lag_path = path_join(log_dir_path(server_metadata_dir(broker)), LAG_FILE));
     submit_job(broker->clock_check, (struct env_job){.run = read_files, .done = on_read});
 }
 
@@ -550,6 +569,7 @@ void clock_check_free(struct broker *broker)
         mem_free(self->reports);
         mem_free(self->path);
         mem_free(self->leap_path);
+        mem_free(self->lag_path);
     }
     MEM_FREE_AND_NULL(broker->clock_check);
 }

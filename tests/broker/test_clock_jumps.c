@@ -1,6 +1,7 @@
 /* Tests that a wrong wall clock causes no fencing, no election, no produce failure and no early
  * expiry, and that data still expires on time. */
 #include "broker/env/trusted_clock.h"
+#include "broker/log/log_internal.h"
 #include "broker/log/state/segment_roll_retention_policy.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
@@ -194,6 +195,44 @@ static void test_a_slightly_wrong_clock_waits_for_its_peers(void **state)
     }
     assert_true(doubts(t, 1));
     expect_start(t, 0);
+    three_brokers_free(t);
+}
+
+/* Records without timestamps expire by the time of their segment's last write. */
+static void test_a_file_written_in_the_past_keeps_its_age(UNUSED void **state)
+{
+    struct three_brokers *t = start(ONE_BROKER);
+    set_clock(t, 1, -DECADE_MS);
+    brokers_run(t, SETTLE_MS);
+    brokers_produce(t, "t", 1);
+    int64_t written_ms = log_active_segment(log_of(t, 1))->modified_ms;
+    set_clock(t, 1, 0);
+    for (int i = 0; i < 2; i++) {
+        brokers_run(t, 5 * SETTLE_MS);
+        brokers_stop(t, 1);
+        brokers_start(t, 1);
+        assert_in_range(log_active_segment(log_of(t, 1))->modified_ms, written_ms - SETTLE_MS,
+                        written_ms + SETTLE_MS);
+    }
+    three_brokers_free(t);
+}
+
+/* The other nodes have leapt back, so none of them reports a proven time. */
+static void test_a_new_node_stores_no_time_from_the_past(UNUSED void **state)
+{
+    struct three_brokers *t = start(THREE_BROKERS);
+    brokers_stop(t, 3);
+    sim_disk_remove(brokers_get(t, 3)->node, "/data/a/.barnabas-clock");
+    set_clock(t, 1, -DECADE_MS);
+    set_clock(t, 2, -DECADE_MS);
+    brokers_run(t, 4 * SETTLE_MS);
+    for (int i = 0; i < 2; i++) {
+        brokers_start(t, 3);
+        brokers_run(t, SETTLE_MS);
+        assert_true(env_of(t, 3)->trusted_clock->has_majority);
+        assert_int_equal(env_retention_start_ms(env_of(t, 3)), env_wall_ms(env_of(t, 3)));
+        brokers_stop(t, 3);
+    }
     three_brokers_free(t);
 }
 
@@ -661,6 +700,8 @@ TEST_MAIN()
         cmocka_unit_test(test_doubt_survives_restarts_until_it_is_confirmed),
         cmocka_unit_test(test_a_restart_does_not_confirm_a_step_back),
         cmocka_unit_test(test_a_slightly_wrong_clock_waits_for_its_peers),
+        cmocka_unit_test(test_a_file_written_in_the_past_keeps_its_age),
+        cmocka_unit_test(test_a_new_node_stores_no_time_from_the_past),
         cmocka_unit_test(test_a_confirmation_is_not_used_again),
         SLOW_TEST(cmocka_unit_test(test_a_node_starts_with_a_wrong_clock)),
         SLOW_TEST(cmocka_unit_test(test_a_held_topic_outlasts_the_controllers_clock)),

@@ -173,7 +173,8 @@ static void test_times_in_doubt(void **state)
     } cases[] = {{8, NONE, 0, 8}, {-8, NONE, -8, 0}, {8, MAJORITY, 0, 0}, {-8, MAJORITY, 0, 0}};
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct env env = {.wall_ms = NOW_MS + c->wall_days * DAY_MS};
-        struct trusted_clock clock = {.state = TRUSTED,
+        struct trusted_clock clock = {.proven = {.is_known = true, .offset_ms = NOW_MS},
+                                      .state = TRUSTED,
                                       .trusted_offset_ms = NOW_MS,
                                       .expected_offset_ms = NOW_MS,
                                       .has_majority = true,
@@ -294,6 +295,26 @@ static void test_a_new_node_proves_no_time_ahead_of_its_clock(void **state UNUSE
     }
 }
 
+/* Seed 5004 of --tiering --clock-jumps: the other nodes had leapt back by five years, and so
+ * reported no proven time. In a new cluster, it is this node's clock that is wrong. */
+static void test_a_new_node_proves_no_time_behind_its_clock(void **state UNUSED)
+{
+    const int64_t majority_ms = NOW_MS - 5 * 365 * DAY_MS;
+    struct clock_facts facts = {.wall_offset_ms = NOW_MS,
+                                .delay_ms = DAY_MS,
+                                .peers = {.vote = MAJORITY, .offset_ms = majority_ms}};
+    struct trusted_clock clock = trusted_clock_start(0, NOW_MS, STARTING, 0);
+    struct env env = {.wall_ms = NOW_MS, .trusted_clock = &clock};
+    for (int i = 0; i < 2; i++) {
+        clock = trusted_clock_judge(clock, &facts);
+        assert_int_equal(env_expiry_ms(&env), majority_ms);
+        assert_int_equal(env_retention_start_ms(&env), NOW_MS);
+    }
+    facts.peers = (struct clock_comparison){MAJORITY, majority_ms, true, majority_ms};
+    clock = trusted_clock_judge(clock, &facts);
+    assert_int_equal(env_retention_start_ms(&env), majority_ms);
+}
+
 static void test_only_quick_steps_add_up(void **state)
 {
     (void)state;
@@ -312,6 +333,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_new_node_shares_a_pending_leap),
         cmocka_unit_test(test_a_jump_is_ignored_at_once_but_sleep_counts),
         cmocka_unit_test(test_a_new_node_proves_no_time_ahead_of_its_clock),
+        cmocka_unit_test(test_a_new_node_proves_no_time_behind_its_clock),
         cmocka_unit_test(test_only_quick_steps_add_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
