@@ -487,18 +487,22 @@ void log_expire_producers(struct log *log);
 struct log_append_age {
     int64_t end_offset;
     int64_t age_ms;
+    /* A broker that has just started does not know for how long it was stopped, so its ages are too
+     * low. Until it has checked its clock, it adds the Unix time of the commit. Otherwise 0. */
+    int64_t time_ms;
 };
 enum { LOG_APPEND_AGES_MAX = 24 };
 
 /* A producer has expired if it has no open transaction and no record at or above this offset. */
 int64_t log_expired_producers_offset(const struct log *log);
-/* Stores the ages of the later records in `out`, which has room for LOG_APPEND_AGES_MAX, oldest
- * first. Returns their number. */
+/* Stores the ages of the records above that offset in `out`, oldest first, and returns their
+ * number. `out` has room for LOG_APPEND_AGES_MAX. */
 size_t log_append_ages(const struct log *log, struct log_append_age *out);
-/* Returns the end offset of the last of those ages, or 0. */
+/* Returns the offset below which the log knows when its unexpired records were committed, or 0. */
 int64_t log_dated_end(const struct log *log);
-/* Takes over those facts from a replica whose log begins with all of this log's records, and
- * removes the producers that have expired there. Any values are accepted. */
+/* Adopts the leader's log_expired_producers_offset() and log_append_ages(), and removes the
+ * producers that have expired there. This log must not have diverged from the leader's. Offsets
+ * beyond this log's end apply up to that end, and no value is invalid. */
 void log_adopt_append_ages(struct log *log, int64_t expired_offset,
                            const struct log_append_age *ages, size_t count);
 

@@ -690,6 +690,7 @@ void server_crash(struct server *server, enum sim_crash how)
         if (how != SIM_KILL) {
             pipelining_on_power_failure(server);
         }
+        producer_expiry_on_crash(server, effective_crash_kind(server, how) != SIM_KILL);
         sim_node_crash(server->node, effective_crash_kind(server, how));
         handle_exit(server);
     }

@@ -94,16 +94,17 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->clock = part->set->pulse;
 }
 
-/* A follower that is up to date notes by itself when records arrive. One that copies old records
- * needs their ages. So may one that begins to fetch: it may have loaded producers from remote
- * storage, or have crashed before it saved the ages. */
+/* Tells a follower which producers have expired, and how old the other records are. A follower that
+ * is up to date needs no ages, because it notes when records are committed. They are sent while it
+ * copies old records, and in its first response: it may have loaded producers from remote storage,
+ * or have crashed before it saved the ages. */
 static void describe_producer_expiry(struct fetch_part *part, const struct log *log)
 {
     struct fetch_result *result = part->result;
     result->out.expired_producers_offset = log_expired_producers_offset(log);
     int64_t dated_end = log_dated_end(log);
-    /* If all records are remote, this fetch can complete a move. The leader would then be gone
-     * before the end of a long poll. */
+    /* If all records are remote, a new follower's first fetch can complete a reassignment. That may
+     * delete this replica before a long poll ends, and the follower would never get the ages. */
     if (log_configuration(log)->tiered && part->sent_high_watermark < 0 &&
         part->set->session != NULL && MAX(dated_end, result->out.expired_producers_offset) > 0) {
         fetch_respond_now(part);
@@ -120,7 +121,7 @@ static void describe_producer_expiry(struct fetch_part *part, const struct log *
     size_t count = log_append_ages(log, ages);
     for (size_t i = 0; i < count; i++) {
         result->append_ages[i] = (struct fetch_response_append_age){
-            .end_offset = ages[i].end_offset, .age_ms = ages[i].age_ms};
+            .end_offset = ages[i].end_offset, .age_ms = ages[i].age_ms, .time_ms = ages[i].time_ms};
     }
     result->out.append_ages.items = result->append_ages;
     result->out.append_ages.count = (int32_t)count;

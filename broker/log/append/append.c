@@ -246,8 +246,9 @@ static void append_follower_batch(struct log *log, struct buf *buf, size_t at, s
         batch->max_timestamp = env_retention_start_ms(log->env);
     }
     append_batch(log, buf, at, batch, NULL);
-    /* One response can hold more expired producers than the memory budget. The batch is applied
-     * first, because it may begin or end a transaction. */
+    /* A producer that has expired on the leader is removed at once, because one Fetch response can
+     * hold more of them than the memory budget. The batch is applied first, because it may begin or
+     * end a transaction. */
     if (batch->producer_id >= 0 && batch_last_offset(batch) < expired_offset) {
         producers_remove_unless_open(log_edit_producers(log), batch->producer_id);
         producer_memory_recount(log);

@@ -1,10 +1,14 @@
 /* Happy path: the owner adds an entry for its high watermark every few minutes, and turns the
  * entries that are older than producer.id.expiration.ms into the expired offset.
  *
- * Failure modes: the file is rarely synced, and Apache Kafka does not update it, so it can be older
- * than the log. That delays expiry, unless the log was truncated meanwhile: an entry for offset 900
- * must not apply to the new records at the offsets 800 to 899. Each stored entry therefore has the
- * leader epoch of its last record, which identifies all records up to that one (KIP-101). */
+ * Crash safety: the file has two copies of the times. A synced save replaces the whole file
+ * atomically. The saves in between overwrite only the first copy, without a sync. If a crash tears
+ * that copy, the second one has the times of the last synced save.
+ *
+ * Failure modes: the file can be older than the log, after a crash or after Apache Kafka has run.
+ * That delays expiry, unless the log was truncated meanwhile: an entry for offset 900 must not
+ * apply to the new records at the offsets 800 to 899. Each stored entry therefore has the leader
+ * epoch of its last record, which identifies all records up to that one (KIP-101). */
 #include "broker/log/format/append_times.h"
 
 #include "broker/log/format/segment_file.h"
@@ -14,10 +18,11 @@ enum {
     VERSION = 0,
     ENTRY_BYTES = 20,
     CRC_BYTES = 4,
-    /* The size is fixed, so that overwriting the file changes no metadata and needs no space. */
-    FILE_BYTES = 2 + (1 + APPEND_TIMES_MAX) * ENTRY_BYTES + CRC_BYTES
+    COPY_BYTES = 2 + (1 + APPEND_TIMES_MAX) * ENTRY_BYTES + CRC_BYTES,
+    SECOND_COPY_AT = 4096, /* A torn write may damage its whole disk sector. */
+    FILE_BYTES = SECOND_COPY_AT + COPY_BYTES
 };
-_Static_assert(FILE_BYTES <= 512, "a disk should write the file in one piece");
+_Static_assert(COPY_BYTES <= SECOND_COPY_AT, "the copies must not overlap");
 
 /* The records of a removed entry count as appended at the time of the next one. Keeping the longest
  * such span short spreads the entries over the period. The first and the last entry stay. */
@@ -34,6 +39,7 @@ static void remove_closest(struct append_times *times)
     ARRAY_REMOVE(times->items, times->count, best, 1);
 }
 
+/* "The records below 900 were committed by 10:00" implies the same for 800, and for 10:05. */
 static bool implies(const struct append_time *a, const struct append_time *b)
 {
     return a->end_offset >= b->end_offset && a->time_ms <= b->time_ms;
@@ -109,51 +115,51 @@ void append_times_encode(const struct append_times *times, const struct epochs *
         put_entry(&writer, epochs, i < times->count ? times->items[i] : (struct append_time){0});
     }
     wire_put_i32(&writer, (int32_t)crc32c(writer.bytes.data, writer.bytes.size));
-    ASSERT(writer.bytes.size == FILE_BYTES);
+    ASSERT(writer.bytes.size == COPY_BYTES);
     *out = writer.bytes;
 }
 
 enum err append_times_write(struct env_fs *fs, const char *log_path, const struct bytes *content,
                             bool sync, struct err_text *text)
 {
-    LOCAL_FILE(file);
+    ASSERT(content->size == COPY_BYTES);
     AUTO_FREE char *path = path_join(log_path, APPEND_TIMES_FILE);
-    int64_t size = 0;
+    if (sync) {
+        AUTO_FREE uint8_t *data = mem_zalloc(FILE_BYTES);
+        memcpy(data, content->data, COPY_BYTES);
+        memcpy(data + SECOND_COPY_AT, content->data, COPY_BYTES);
+        return env_fs_replace(fs, path, data, FILE_BYTES, text);
+    }
+    LOCAL_FILE(file);
     RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text));
-    RETURN_IF_ERROR(env_fs_size(fs, file, &size, text));
-    if (size > FILE_BYTES) {
-        RETURN_IF_ERROR(env_fs_truncate(fs, file, FILE_BYTES, text));
-    }
     const struct env_iov iov = {content->data, content->size};
-    RETURN_IF_ERROR(env_fs_write(fs, file, &iov, 1, 0, text));
-    if (!sync) {
-        return ERR_NONE;
-    }
-    RETURN_IF_ERROR(env_fs_sync_data(fs, file, text));
-    return env_fs_sync_dir(fs, log_path, text);
+    return env_fs_write(fs, file, &iov, 1, 0, text);
 }
 
-static bool is_intact(const struct bytes *content)
+static bool has_intact_copy(const struct bytes *content, size_t at)
 {
-    if (content->size != FILE_BYTES) {
+    if (content->size < at + COPY_BYTES) {
         return false;
     }
-    struct wire_in crc = wire_in_of(content->data + FILE_BYTES - CRC_BYTES, CRC_BYTES);
-    return wire_get_u32(&crc) == crc32c(content->data, FILE_BYTES - CRC_BYTES);
+    struct wire_in crc = wire_in_of(content->data + at + COPY_BYTES - CRC_BYTES, CRC_BYTES);
+    return wire_get_u32(&crc) == crc32c(content->data + at, COPY_BYTES - CRC_BYTES);
 }
 
 struct append_times append_times_read(struct env_fs *fs, const char *log_path,
                                       const struct epochs *epochs, int64_t start_offset,
-                                      int64_t end_offset)
+                                      int64_t end_offset, bool *is_synced)
 {
     struct append_times times = {0};
     LOCAL_BYTES(content);
     AUTO_FREE char *path = path_join(log_path, APPEND_TIMES_FILE);
-    if (env_fs_read_file(fs, path, FILE_BYTES, &content, NULL) != ERR_NONE ||
-        !is_intact(&content)) {
+    bool is_read = env_fs_read_file(fs, path, FILE_BYTES, &content, NULL) == ERR_NONE;
+    *is_synced = is_read && content.size == FILE_BYTES &&
+                 memcmp(content.data, content.data + SECOND_COPY_AT, COPY_BYTES) == 0;
+    size_t at = has_intact_copy(&content, 0) ? 0 : SECOND_COPY_AT;
+    if (!is_read || !has_intact_copy(&content, at)) {
         return times;
     }
-    struct wire_in in = wire_in_of(content.data, content.size);
+    struct wire_in in = wire_in_of(content.data + at, COPY_BYTES);
     if (wire_get_i16(&in) != VERSION) {
         return times;
     }

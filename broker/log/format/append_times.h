@@ -10,7 +10,7 @@
 
 #define APPEND_TIMES_FILE ".barnabas-append-times"
 
-/* With this many entries, the file fits in one disk sector. */
+/* With the default period of a day, the entries are about an hour apart. */
 enum { APPEND_TIMES_MAX = 24 };
 
 struct append_time {
@@ -22,7 +22,8 @@ struct append_times {
     /* A producer without an open transaction has expired if all its records are below this. */
     int64_t expired_offset;
     size_t count;
-    /* Both fields ascend, and the offsets are above expired_offset. One item is spare. */
+    /* Both fields ascend, and the offsets are above expired_offset. The last item is only used
+     * while adding. */
     struct append_time items[APPEND_TIMES_MAX + 1];
 };
 
@@ -37,15 +38,16 @@ int64_t append_times_offset_at(const struct append_times *times, int64_t time_ms
 /* Forgets the records from `end_offset` on. Returns true if that has changed anything. */
 bool append_times_truncate(struct append_times *times, int64_t end_offset);
 
-/* Appends the content of APPEND_TIMES_FILE to the empty `out`. `epochs` are those of the log. */
+/* Appends the stored form of `times` to the empty `out`. `epochs` are those of the log. */
 void append_times_encode(const struct append_times *times, const struct epochs *epochs,
                          struct bytes *out);
-/* Overwrites the file with that content. Worker threads only. */
+/* Saves that content in APPEND_TIMES_FILE. A power failure may undo a save without `sync`, but
+ * never the last one with it. Worker threads only. */
 enum err append_times_write(struct env_fs *fs, const char *log_path, const struct bytes *content,
                             bool sync, struct err_text *text);
 /* Returns the file's entries that still apply to the log with these leader epochs and the offsets
- * [start_offset, end_offset). A missing, unreadable or damaged file has none. Worker threads only.
- */
+ * [start_offset, end_offset). A missing, unreadable or damaged file has none. Sets *is_synced to
+ * false if the file has changed since the last synced save. Worker threads only. */
 struct append_times append_times_read(struct env_fs *fs, const char *log_path,
                                       const struct epochs *epochs, int64_t start_offset,
-                                      int64_t end_offset);
+                                      int64_t end_offset, bool *is_synced);

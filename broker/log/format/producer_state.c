@@ -361,7 +361,9 @@ static bool is_unexpired(void *ctx, struct producer *producer)
     }
     int64_t last_offset = last_offset_of(producer);
     if (expiry->now_ms - producer->last_active_ms >= expiry->keep_ms) {
-        /* The earlier records are at least as old. No replay or copy must revive this producer. */
+        /* If this producer last wrote offset 899, all records below 900 are at least as old.
+         * Raising the expired offset to 900 keeps a replay or a copy of the log from reviving it.
+         */
         if (last_offset < expiry->high_watermark) {
             expiry->expired_offset = MAX(expiry->expired_offset, last_offset + 1);
         }

@@ -65,9 +65,9 @@ static enum err flush_files(struct flush_task *t, struct env_fs *fs)
         RETURN_IF_ERROR(checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs,
                                              &t->task.text));
     }
-    enum err e = t->append_times.size > 0
-                     ? append_times_write(fs, t->task.path, &t->append_times, false, &t->task.text)
-                     : ERR_NONE;
+    enum err e = t->append_times.size > 0 ? append_times_write(fs, t->task.path, &t->append_times,
+                                                               t->sync, &t->task.text)
+                                          : ERR_NONE;
     return e == ERR_NO_SPACE ? ERR_NONE : e; /* Producers then only expire later. */
 }
 

@@ -1,4 +1,5 @@
 /* Opens and frees a log. */
+#include "broker/env/trusted_clock.h"
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/dir_commits.h"
@@ -89,10 +90,9 @@ static void restore_idle_time(struct log *log, const struct load *load)
 static void apply_load(struct log *log, struct load *load)
 {
     struct log_facts *facts = &load->facts;
-    /* File times come from the wall clock, which may be behind the cluster's time. */
-    int64_t wall_lag_ms = MAX(env_retention_start_ms(log->env) - env_wall_ms(log->env), 0);
     for (size_t i = 0; i < load->segment_count; i++) {
-        load->segments[i].modified_ms += load->segments[i].modified_ms > 0 ? wall_lag_ms : 0;
+        int64_t *modified_ms = &load->segments[i].modified_ms;
+        *modified_ms = *modified_ms > 0 ? clock_file_time_ms(log->env, *modified_ms) : 0;
         struct segment *segment =
             segment_from_summary(&load->segments[i], env_timestamp_ms(log->env));
         segment->exists = true;
@@ -122,7 +122,7 @@ static void apply_load(struct log *log, struct load *load)
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
-    append_time_tracker_init(log, &load->append_times);
+    append_time_tracker_init(log, &load->append_times, load->append_times_synced);
     /* Unlike in Kafka, the local log start offset is no lower bound: the segments below it may have
      * been lost before they were committed. */
     int64_t high_watermark = MAX(facts->checkpoints.high_watermark, log->start);

@@ -36,6 +36,7 @@ struct load {
     bool epoch_file_current; /* leader-epoch-checkpoint already matches facts.epochs */
     struct producers producers;
     struct append_times append_times;
+    bool append_times_synced;
     struct rebuilt_files rebuilt;
     struct removal_record removal;
     struct damage_findings damage;

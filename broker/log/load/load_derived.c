@@ -116,8 +116,9 @@ static void remove_expired_producers(struct load *load, struct env_fs *fs)
 {
     const struct log_open_result *opened = &load->opened;
     if (load->facts.files.has_append_times) {
-        load->append_times = append_times_read(fs, load->task.path, &load->facts.epochs,
-                                               opened->start_offset, opened->end_offset);
+        load->append_times =
+            append_times_read(fs, load->task.path, &load->facts.epochs, opened->start_offset,
+                              opened->end_offset, &load->append_times_synced);
     }
     producers_remove_expired(&load->producers, load->append_times.expired_offset,
                              opened->end_offset);

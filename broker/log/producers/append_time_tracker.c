@@ -1,18 +1,26 @@
 /* Keeps the append times of an open log (format/append_times.h) up to date, and saves them.
  *
- * Failure modes: records that were committed after the last save count as appended at the first
- * check after a crash. That costs little, so a save is synced only after copying old records. If
- * the disk is full, the next check saves the times. */
+ * Happy path: each check of the producers dates the newly committed records, and saves the times.
+ * A save is synced at most once per resolution (by default an hour), so that thousands of busy logs
+ * do not sync at every check. An idle log syncs its last change once, and then writes nothing.
+ *
+ * Failure modes: records whose time a crash has lost count as committed at the first check after
+ * it, which delays the expiry of their producers. If the disk is full, a later check saves. */
 #include "broker/log/producers/append_time_tracker.h"
 
 #include "broker/log/log_internal.h"
 
 _Static_assert((int)LOG_APPEND_AGES_MAX == (int)APPEND_TIMES_MAX, "log.h repeats this limit");
 
+enum { RESOLUTION_MIN_MS = 1000 };
+
 struct append_time_tracker {
     struct append_times times;
-    bool has_changed; /* `times` differs from what the last save was given. */
-    bool needs_sync;  /* The changes concern old records, so losing them would matter. */
+    int64_t synced_ms; /* The monotonic time at which the last synced save began. */
+    bool has_changed;  /* `times` differs from what the last save was given. */
+    bool is_unsynced;  /* The last save was not synced. */
+    bool syncs_next;   /* The next save is synced, however recent the last synced one is. */
+    bool is_copying;   /* The log has received old records, and the leader has dated more. */
     bool is_saving;
 };
 
@@ -31,7 +39,7 @@ static const struct append_times *times_of(const struct log *log)
 static struct append_time_tracker *edit_tracker(struct log *log)
 {
     if (log->append_times == NULL) {
-        log->append_times = mem_zalloc(sizeof *log->append_times);
+        log->append_times = MEM_NEW(struct append_time_tracker, .syncs_next = true);
     }
     return log->append_times;
 }
@@ -44,10 +52,11 @@ static void add_time(struct log *log, int64_t end_offset, int64_t time_ms)
         append_times_add(&self->times, (struct append_time){end_offset, MAX(time_ms, 0)});
 }
 
-void append_time_tracker_init(struct log *log, const struct append_times *times)
+void append_time_tracker_init(struct log *log, const struct append_times *times, bool is_synced)
 {
     if (times->expired_offset > 0 || times->count > 0) {
         edit_tracker(log)->times = *times;
+        edit_tracker(log)->is_unsynced = !is_synced;
     }
 }
 
@@ -80,8 +89,8 @@ void append_time_tracker_advance(struct log *log)
 void append_time_tracker_truncate(struct log *log, int64_t end_offset)
 {
     struct append_time_tracker *self = log->append_times;
-    if (self != NULL) {
-        self->has_changed |= append_times_truncate(&self->times, end_offset);
+    if (self != NULL && append_times_truncate(&self->times, end_offset)) {
+        self->has_changed = self->syncs_next = true;
     }
 }
 
@@ -96,32 +105,46 @@ size_t log_append_ages(const struct log *log, struct log_append_age *out)
     const struct append_times *times = times_of(log);
     int64_t now_ms = env_expiry_ms(log->env);
     FOR_EACH(item, times->items, times->count) {
-        *out++ = (struct log_append_age){item->end_offset, MAX(now_ms - item->time_ms, 0)};
+        *out++ = (struct log_append_age){item->end_offset, MAX(now_ms - item->time_ms, 0),
+                                         env_clock_is_unchecked(log->env) ? item->time_ms : 0};
     }
     return times->count;
 }
 
-/* Returns the offset below which the records are known to be older than the resolution of the
- * times. */
+/* Returns the usual distance between two entries. */
+static int64_t resolution_ms(const struct log *log)
+{
+    return MAX(log->config->producer_id_expiration_ms / APPEND_TIMES_MAX, RESOLUTION_MIN_MS);
+}
+
+/* Returns the offset below which the records are known to be older than the resolution. */
 static int64_t old_records_end(const struct log *log)
 {
-    int64_t resolution_ms = log->config->producer_id_expiration_ms / APPEND_TIMES_MAX;
-    int64_t time_ms = env_retention_start_ms(log->env) - resolution_ms;
+    int64_t time_ms = env_retention_start_ms(log->env) - resolution_ms(log);
     return MAX(append_times_offset_at(times_of(log), time_ms), log_expired_producers_offset(log));
 }
 
 bool append_time_tracker_adopt(struct log *log, int64_t expired_offset,
                                const struct log_append_age *ages, size_t count)
 {
-    int64_t dated_end = MAX(log_dated_end(log), log_expired_producers_offset(log));
+    int64_t own_dated_end = MAX(log_dated_end(log), log_expired_producers_offset(log));
+    int64_t leader_dated_end = expired_offset;
     FOR_EACH(age, ages, count) {
+        leader_dated_end = MAX(leader_dated_end, age->end_offset);
+        int64_t time_ms = env_retention_start_ms(log->env) - MAX(age->age_ms, 0);
         add_time(log, MIN(age->end_offset, log->assigned),
-                 env_retention_start_ms(log->env) - MAX(age->age_ms, 0));
+                 age->time_ms > 0 ? MIN(time_ms, age->time_ms) : time_ms);
     }
     bool has_expired = append_time_tracker_expire_below(log, MIN(expired_offset, log->assigned));
-    /* The leader may be deleted as soon as this log has copied it. */
-    if (old_records_end(log) > dated_end) {
-        edit_tracker(log)->needs_sync = true;
+    if (old_records_end(log) > own_dated_end) {
+        edit_tracker(log)->is_copying = true;
+    }
+    /* After a crash during a copy, the leader sends the ages again. Once the copy is complete, a
+     * reassignment may delete the leader's log, so this log must not lose them any more. */
+    struct append_time_tracker *self = log->append_times;
+    if (self != NULL && self->is_copying && leader_dated_end <= log->assigned) {
+        self->is_copying = false;
+        self->syncs_next = true;
     }
     return has_expired;
 }
@@ -129,9 +152,9 @@ bool append_time_tracker_adopt(struct log *log, int64_t expired_offset,
 void append_time_tracker_take_changes(struct log *log, struct bytes *content)
 {
     struct append_time_tracker *self = log->append_times;
-    if (self != NULL && self->has_changed) {
+    if (self != NULL && (self->has_changed || self->is_unsynced)) {
         append_times_encode(&self->times, &log->epochs, content);
-        self->has_changed = false;
+        self->has_changed = self->is_unsynced = false;
     }
 }
 
@@ -148,7 +171,7 @@ static void save_finished(struct task *task)
     self->is_saving = false;
     if (task_handle_write_error(task, "save the append times of")) {
         self->has_changed = true;
-        self->needs_sync |= CONTAINER_OF(task, struct save_task, task)->sync;
+        self->syncs_next |= CONTAINER_OF(task, struct save_task, task)->sync;
     } else {
         append_time_tracker_save(task->log);
     }
@@ -163,14 +186,21 @@ void append_time_tracker_save(struct log *log)
 {
     static const struct task_ops task_ops = {save_run, save_finished, save_release};
     struct append_time_tracker *self = log->append_times;
-    if (self == NULL || !self->has_changed || self->is_saving || !log->created ||
-        log->dir->space.full || !arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
+    if (self == NULL || self->is_saving || !log->created) {
+        return;
+    }
+    int64_t now_ms = env_now_ms(log->env);
+    bool sync = self->syncs_next || now_ms - self->synced_ms >= resolution_ms(log);
+    bool is_due = self->has_changed || (self->is_unsynced && sync);
+    if (!is_due || log->dir->space.full || !arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
         return;
     }
     struct save_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     append_time_tracker_take_changes(log, &task->content);
-    task->sync = self->needs_sync;
-    self->needs_sync = false;
+    task->sync = sync;
+    self->synced_ms = sync ? now_ms : self->synced_ms;
+    self->is_unsynced = !sync;
+    self->syncs_next = false;
     self->is_saving = true;
     arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, log_queue(log, LOG_QUEUE_BULK));
 }

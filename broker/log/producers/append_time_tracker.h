@@ -6,7 +6,7 @@
 #include "broker/log/log.h"
 
 /* Takes over the times that were read when the log was opened. */
-void append_time_tracker_init(struct log *log, const struct append_times *times);
+void append_time_tracker_init(struct log *log, const struct append_times *times, bool is_synced);
 /* Dates the records that were committed since the last call, and raises the expired offset past
  * those that are older than producer.id.expiration.ms. */
 void append_time_tracker_advance(struct log *log);
@@ -17,8 +17,9 @@ bool append_time_tracker_expire_below(struct log *log, int64_t offset);
 bool append_time_tracker_adopt(struct log *log, int64_t expired_offset,
                                const struct log_append_age *ages, size_t count);
 void append_time_tracker_truncate(struct log *log, int64_t end_offset);
-/* Starts writing the times if they have changed. If that is not possible now, the next call makes
- * up for it. */
+/* Starts writing the times if they have changed, or if a sync of earlier changes is due. If that is
+ * not possible now, the next call makes up for it. */
 void append_time_tracker_save(struct log *log);
-/* Stores the file's new content in the empty `content`, if it has changed. The caller writes it. */
+/* Encodes the times into the empty `content`, unless they are synced already. The caller closes
+ * the log, and must write and sync them. */
 void append_time_tracker_take_changes(struct log *log, struct bytes *content);

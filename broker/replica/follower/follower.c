@@ -605,7 +605,8 @@ static void adopt_append_ages(struct replica *replica, const struct fetch_respon
     size_t count = 0;
     for (int32_t i = 0; i < part->append_ages.count && count < ARRAY_LENGTH(ages); i++) {
         ages[count++] = (struct log_append_age){part->append_ages.items[i].end_offset,
-                                                part->append_ages.items[i].age_ms};
+                                                part->append_ages.items[i].age_ms,
+                                                part->append_ages.items[i].time_ms};
     }
     log_adopt_append_ages(replica->log, part->expired_producers_offset, ages, count);
 }

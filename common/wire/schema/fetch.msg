@@ -73,6 +73,7 @@ response fetch_response versions 4-18 flexible 12- key 1
       append_ages []append_age 12- tag 10212 12- ignorable  # for a follower that is behind or begins to fetch; the records below each offset are at least this old
         end_offset int64 12-
         age_ms int64 12-
+        time_ms int64 12-  # the Unix time of their commit while the leader has not checked its clock, otherwise 0
       start_offset int64 15- tag 10400 15- ignorable  # in a pipelined session, the offset at which the records were read
       previous_epoch int32 15- tag 10401 15- ignorable  # likewise, the leader epoch of the offset before that one
   node_endpoints []node_endpoint 16- tag 0 16-

@@ -8,15 +8,21 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/produce.h"
+#include "tests/sim/checkers/exemptions.h"
 
 enum { THINK_MS = 300, TIMEOUT_MS = 1500, RUN_MS = 150000, FIRST_PRODUCER_ID = 1000000 };
-enum { FAULT_GAP_MS = 12000, TICK_MS = 2000, WRITE_BACK_MS = 2000, ALL_SERVERS_PERCENT = 40 };
+enum { FAULT_GAP_MS = 12000, TICK_MS = 2000, ALL_SERVERS_PERCENT = 40 };
 enum { NEW_PRODUCER_PERCENT = 60, RETRY_PERCENT = 50, TRANSACTION_PERCENT = 3 };
 enum {
-    /* A record that is committed just before a crash is dated after the downtime of up to 9 s and
-     * the election. The append times also have a limited resolution. */
-    LATE_MAX_MS = 25000,
-    /* A replica needs a trusted clock and a check for this long. */
+    /* The append times have a limited resolution, and a replica may learn of a commit late. */
+    LATE_MAX_MS = 6000,
+    /* The next check dates a record, and its save takes a moment. */
+    UNSAVED_MAX_MS = 2 * PRODUCER_CHECK_INTERVAL_MS,
+    /* The first check after this interval syncs that save. */
+    UNSYNCED_MAX_MS = PRODUCER_EXPIRATION_MS / APPEND_TIMES_MAX + PRODUCER_CHECK_INTERVAL_MS,
+    /* A record whose time is lost is dated after the downtime of up to 9 s and the election. */
+    OUTAGE_MAX_MS = 19000,
+    /* A replica needs the batches, a trusted clock and a check for this long. */
     SETTLE_MS = 2000
 };
 
@@ -35,6 +41,7 @@ struct tracked_producer {
     int64_t offset;
     int64_t sent_us;
     int64_t acked_us;
+    int64_t undated_us; /* The last crash that may have lost the time of that batch, or 0. */
 };
 
 struct expiry_workload {
@@ -43,7 +50,7 @@ struct expiry_workload {
     size_t count;
     size_t capacity;
     int64_t unsettled_us[SERVERS_MAX][PARTS_MAX]; /* When a replica could last not be judged. */
-    int64_t written_back_us;
+    int64_t behind_us[SERVERS_MAX][PARTS_MAX]; /* When it last lacked a batch that was not new. */
     int expired_count; /* How often a replica was seen to have forgotten a producer. */
 };
 
@@ -118,6 +125,7 @@ static void produce(struct expiry_workload *self, size_t index, bool is_retry)
     }
     if (!is_retry) {
         producer->sequence++;
+        producer->undated_us = 0;
         producer->sent_us = sim_now_us(run->sim);
         producer->timestamp_ms = env_wall_ms(self->actor.env) + errors_ms[index % 3];
     }
@@ -163,6 +171,7 @@ static void check_producer(struct expiry_workload *self, const struct server *se
     const struct tracked_producer *producer = &self->producers[index];
     int64_t id = FIRST_PRODUCER_ID + (int64_t)index;
     int64_t idle_ms = ms_since(run, producer->sent_us);
+    int64_t late_ms = ms_since(run, producer->acked_us) - PRODUCER_EXPIRATION_MS;
     if (producer->is_transactional || idle_ms < PRODUCER_EXPIRATION_MS) {
         if (!log_has_producer(log, id)) {
             report_violation(&run->status,
@@ -174,12 +183,15 @@ static void check_producer(struct expiry_workload *self, const struct server *se
         }
     } else if (log_find_producer(log, id).id < 0) {
         self->expired_count++;
-    } else if (ms_since(run, producer->acked_us) > PRODUCER_EXPIRATION_MS + LATE_MAX_MS &&
-               ms_since(run, self->unsettled_us[server->id - 1][producer->part]) > SETTLE_MS) {
+    } else if (late_ms > LATE_MAX_MS &&
+               ms_since(run, self->unsettled_us[server->id - 1][producer->part]) > SETTLE_MS &&
+               !exempt(EXEMPT_UNSAVED_APPEND_TIME,
+                       producer->undated_us > 0 && ms_since(run, producer->undated_us) <=
+                                                       PRODUCER_EXPIRATION_MS + OUTAGE_MAX_MS)) {
         report_violation(&run->status,
-                         "late expiry: server %d still has producer %" PRId64 " after %" PRId64
-                         " ms",
-                         server->id, id, idle_ms);
+                         "late expiry: server %d still has producer %" PRId64 " at offset %" PRId64
+                         " after %" PRId64 " ms",
+                         server->id, id, producer->offset, idle_ms);
     }
 }
 
@@ -193,44 +205,18 @@ static void check_replica(struct expiry_workload *self, const struct server *ser
         env_clock_is_unchecked(sim_node_env(server->node))) {
         self->unsettled_us[server->id - 1][part] = sim_now_us(run->sim);
     }
-    for (size_t i = 0; replica != NULL && i < self->count; i++) {
+    for (size_t i = 0; i < self->count; i++) {
         const struct tracked_producer *producer = &self->producers[i];
-        if (producer->state == PRODUCER_IDLE && producer->part == part &&
-            producer->offset < replica_high_watermark(replica)) {
+        if (producer->state != PRODUCER_IDLE || producer->part != part) {
+            continue;
+        }
+        if (replica != NULL && producer->offset < replica_high_watermark(replica)) {
             check_producer(self, server, replica_log(replica), i);
+        } else if (ms_since(run, producer->acked_us) > UNSAVED_MAX_MS) {
+            self->behind_us[server->id - 1][part] = sim_now_us(run->sim);
+            self->unsettled_us[server->id - 1][part] = sim_now_us(run->sim);
         }
     }
-}
-
-/* A torn sector begins the period again ("Known limits" in broker/log/README.md). */
-static void keep_sector_whole(void *node, const char *path, UNUSED const uint8_t *data,
-                              UNUSED size_t size)
-{
-    if (strstr(path, APPEND_TIMES_FILE) != NULL) {
-        sim_disk_make_sectors_atomic(node, path);
-    }
-}
-
-static void add_append_times_path(void *paths, const char *path, UNUSED const uint8_t *data,
-                                  UNUSED size_t size)
-{
-    if (strstr(path, APPEND_TIMES_FILE) != NULL) {
-        bytes_append(paths, path, strlen(path) + 1);
-    }
-}
-
-/* The broker rarely syncs the append times, and the simulated kernel writes nothing back by itself.
- */
-static void write_back_append_times(const struct server *server)
-{
-    LOCAL_BYTES(paths);
-    sim_disk_walk(server->node, "/data", add_append_times_path, &paths);
-    for (size_t at = 0; at < paths.size; at += strlen((char *)paths.data + at) + 1) {
-        LOCAL_BYTES(content);
-        (void)sim_disk_get(server->node, (char *)paths.data + at, &content);
-        sim_disk_put(server->node, (char *)paths.data + at, content.data, content.size);
-    }
-    sim_disk_walk(server->node, "/data", keep_sector_whole, server->node);
 }
 
 static void step(struct actor *actor)
@@ -238,14 +224,9 @@ static void step(struct actor *actor)
     struct expiry_workload *self = CONTAINER_OF(actor, struct expiry_workload, actor);
     struct simulation *run = actor->simulation;
     actor_within(actor, THINK_MS);
-    bool writes_back = ms_since(run, self->written_back_us) >= WRITE_BACK_MS;
-    self->written_back_us = writes_back ? sim_now_us(run->sim) : self->written_back_us;
     FOR_EACH(server, run->servers, run->broker_count) {
         for (int part = 0; part < client_history_partition_count(run->history); part++) {
             check_replica(self, server, part);
-        }
-        if (writes_back) {
-            write_back_append_times(server);
         }
     }
     if (!run->recovering) {
@@ -280,6 +261,29 @@ struct actor *producer_expiry_workload_new(struct simulation *run)
     return &self->actor;
 }
 
+void producer_expiry_on_crash(const struct server *server, bool is_power_failure)
+{
+    struct simulation *run = server->simulation;
+    struct actor **actor =
+        ARRAY_FIND(item, run->actors, run->actor_count, (*item)->ops->step == step);
+    if (actor == NULL) {
+        return;
+    }
+    struct expiry_workload *self = CONTAINER_OF(*actor, struct expiry_workload, actor);
+    int64_t exposed_ms = UNSAVED_MAX_MS + (is_power_failure ? UNSYNCED_MAX_MS : 0);
+    FOR_EACH_MUTABLE(producer, self->producers, self->count) {
+        int32_t partition = 0;
+        const char *topic = simulation_topic_of(run, producer->part, &partition)->name;
+        int64_t copied_ms = ms_since(run, self->behind_us[server->id - 1][producer->part]);
+        bool is_exposed = producer->state == PRODUCER_WRITING ||
+                          ms_since(run, producer->acked_us) <= exposed_ms ||
+                          copied_ms <= UNSAVED_MAX_MS;
+        if (is_exposed && server_find_replica(server, topic, partition) != NULL) {
+            producer->undated_us = sim_now_us(run->sim);
+        }
+    }
+}
+
 static void end_process(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -288,7 +292,6 @@ static void end_process(struct server *server)
     if (how == 0) {
         server_stop(server);
     } else {
-        sim_disk_walk(server->node, "/data", keep_sector_whole, server->node);
         server_crash(server, how == 1 ? SIM_KILL : SIM_POWER);
     }
 }

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "broker/env/trusted_clock.h"
 #include "broker/log/format/append_times.h"
 #include "broker/log/log_internal.h"
 #include "tests/support/test_main.h"
@@ -13,7 +14,7 @@
 
 #define TIMES_PATH "/data/logs/topic-3/" APPEND_TIMES_FILE
 
-enum { MINUTE_MS = 60000, PERIOD_MS = 60 * MINUTE_MS, YEAR_DAYS = 365 };
+enum { MINUTE_MS = 60000, PERIOD_MS = 60 * MINUTE_MS, YEAR_DAYS = 365, SECOND_COPY_AT = 4096 };
 enum { OLD_RECORDS = 1, FUTURE_RECORDS, COMMITTED, OPEN, RECENT };
 
 static struct log_fixture *open_log(void)
@@ -110,6 +111,60 @@ static void test_period_continues_after_crashes(UNUSED void **state)
     check_period_across(crash);
 }
 
+static void fail_power(struct log_fixture *fx)
+{
+    fixture_crash(fx, SIM_POWER);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+}
+
+static void test_period_continues_after_power_failures(UNUSED void **state)
+{
+    struct log_fixture *fx = open_log();
+    append(fx, OLD_RECORDS, TXN_NONE);
+    for (int i = 0; i < 29; i++) { /* Each power failure finds an unsynced save. */
+        for (int check = 0; check < 2; check++) {
+            append(fx, RECENT, TXN_NONE);
+            run_minutes(fx, 1);
+        }
+        fail_power(fx);
+    }
+    assert_true(log_has_producer(fx->log, OLD_RECORDS));
+    run_minutes(fx, 2);
+    assert_producers(fx, RECENT, RECENT);
+    fixture_free(fx);
+}
+
+static bool are_copies_equal(const struct log_fixture *fx)
+{
+    LOCAL_BYTES(file);
+    assert_true(sim_disk_get(fx->node, TIMES_PATH, &file) && file.size > SECOND_COPY_AT);
+    return memcmp(file.data, file.data + SECOND_COPY_AT, file.size - SECOND_COPY_AT) == 0;
+}
+
+/* The copies are equal after a synced save, of which there is one in 2.5 minutes at most. */
+static void test_idle_log_syncs_its_last_save_later(UNUSED void **state)
+{
+    for (int crashes = 0; crashes < 2; crashes++) {
+        struct log_fixture *fx = open_log();
+        append(fx, OLD_RECORDS, TXN_NONE);
+        run_minutes(fx, 1);
+        append(fx, RECENT, TXN_NONE);
+        run_minutes(fx, 1);
+        assert_false(are_copies_equal(fx));
+        if (crashes) {
+            crash(fx);
+        }
+        run_minutes(fx, 1);
+        assert_true(are_copies_equal(fx));
+        sim_disk_remove(fx->node, TIMES_PATH);
+        run_minutes(fx, 30);
+        LOCAL_BYTES(file);
+        assert_false(sim_disk_get(fx->node, TIMES_PATH, &file));
+        fixture_free(fx);
+    }
+}
+
 static void test_clean_stop_dates_the_last_records(UNUSED void **state)
 {
     struct log_fixture *fx = open_log();
@@ -152,13 +207,35 @@ static void test_new_replica_continues_the_period(UNUSED void **state)
         assert_true(MAX(log_expired_producers_offset(fx->log), log_dated_end(fx->log)) <= next);
     }
     assert_true(fixture_wait_durable(fx) && fixture_run(fx, 100));
-    fixture_crash(fx, SIM_POWER);
-    fixture_restart(fx);
-    assert_true(fixture_open(fx));
+    assert_true(are_copies_equal(fx));
+    fail_power(fx);
     run_minutes(fx, 14);
     assert_producers(fx, COMMITTED, OPEN);
     run_minutes(fx, 1);
     assert_producers(fx, OPEN, OPEN);
+    fixture_free(fx);
+    fixture_free(leader);
+}
+
+static void test_leader_with_unchecked_clock_sends_times(UNUSED void **state)
+{
+    struct log_fixture *leader = open_log();
+    struct log_fixture *fx = open_log();
+    append(leader, RECENT, TXN_NONE);
+    append(fx, RECENT, TXN_NONE);
+    run_minutes(leader, 40);
+    assert_true(fixture_run(fx, 40 * MINUTE_MS));
+    int64_t wall_ms = env_wall_ms(leader->env);
+    struct trusted_clock clock = trusted_clock_start(clock_steady_ms(leader->env), wall_ms,
+                                                     CLOCK_TRUSTED, wall_ms - 30 * MINUTE_MS);
+    leader->env->trusted_clock = &clock;
+    struct log_append_age ages[LOG_APPEND_AGES_MAX];
+    log_adopt_append_ages(fx->log, 0, ages, log_append_ages(leader->log, ages));
+    leader->env->trusted_clock = NULL;
+    run_minutes(fx, 19);
+    assert_producers(fx, RECENT, RECENT);
+    run_minutes(fx, 2);
+    assert_int_equal(producers_count(fx->log->producers), 0);
     fixture_free(fx);
     fixture_free(leader);
 }
@@ -191,7 +268,10 @@ static void test_damaged_file_only_delays_expiry(UNUSED void **state)
     struct log_fixture *fx = open_log_with_history();
     run_minutes(fx, 1);
     assert_true(fixture_close(fx));
-    assert_true(sim_disk_flip(fx->node, TIMES_PATH, 9, 4)); /* The expired offset becomes 4. */
+    for (int64_t copy_at = 0; copy_at <= SECOND_COPY_AT; copy_at += SECOND_COPY_AT) {
+        /* The expired offset becomes 4. */
+        assert_true(sim_disk_flip(fx->node, TIMES_PATH, copy_at + 9, 4));
+    }
     assert_true(fixture_open(fx));
     run_minutes(fx, 30);
     restart(fx);
@@ -235,9 +315,12 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_period_continues_after_restarts),
         cmocka_unit_test(test_period_continues_after_crashes),
+        cmocka_unit_test(test_period_continues_after_power_failures),
+        cmocka_unit_test(test_idle_log_syncs_its_last_save_later),
         cmocka_unit_test(test_clean_stop_dates_the_last_records),
         cmocka_unit_test(test_rebuild_revives_no_producer),
         cmocka_unit_test(test_new_replica_continues_the_period),
+        cmocka_unit_test(test_leader_with_unchecked_clock_sends_times),
         cmocka_unit_test(test_times_do_not_apply_to_replaced_records),
         cmocka_unit_test(test_damaged_file_only_delays_expiry),
         cmocka_unit_test(test_times_from_the_future_are_corrected),
