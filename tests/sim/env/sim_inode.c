@@ -49,10 +49,11 @@ static struct sim_change *add_change(struct sim_inode *inode)
     return change;
 }
 
-/* Returns simulated wall time without any node's offset or drift. */
+/* Returns the time of the node's wall clock, without its drift. */
 static int64_t now_ms(const struct sim_inode *inode)
 {
-    return SIM_WALL_START_MS + sim_now_us(inode->disk->sim) / 1000;
+    const struct sim_node *node = CONTAINER_OF(inode->disk, struct sim_node, disk);
+    return SIM_WALL_START_MS + sim_now_us(inode->disk->sim) / 1000 + node->wall_offset_ms;
 }
 
 void sim_inode_write(struct sim_inode *inode, const uint8_t *data, int64_t size, int64_t at)
