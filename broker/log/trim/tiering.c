@@ -10,6 +10,7 @@
  * the caller tries again. */
 #include "broker/log/trim/tiering.h"
 
+#include "broker/log/state/volume.h"
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/repair/segment_reader.h"
 
@@ -39,7 +40,13 @@ void log_set_blocks_uploads(struct log *log, bool blocks_uploads)
 
 bool log_disk_is_full(const struct log *log)
 {
-    return log_dir_full(log->dir);
+    int cursor = 0;
+    for (struct log_dir *dir; (dir = volume_next_dir(log->dir, &cursor)) != NULL;) {
+        if (log_dir_full(dir)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset)

@@ -101,7 +101,8 @@ int64_t log_apply_local_retention(struct log *log, int64_t remote_end);
 /* Returns the offset, at most `high_watermark`, below which the local segments alone are beyond
  * retention.ms or retention.bytes. */
 int64_t log_expired_end(const struct log *log, int64_t high_watermark);
-/* Returns log_dir_full() of the log's directory. */
+/* Returns true if log_dir_full() holds for a directory on the log's file system. The log's own
+ * directory notices only at its next write, but the others may need the space that it can free. */
 bool log_disk_is_full(const struct log *log);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not
  * they are remote. In a log that is not tiered, this equals log_advance_start. */
