@@ -697,6 +697,23 @@ void remote_history_check(struct simulation *run)
     each_replica(&(struct visit){.run = run}, check_coverage);
 }
 
+/* Retention by time stops at the first segment that is too young, as in Kafka. A later one can have
+ * older timestamps, such as a transaction marker that was written while all clocks were behind. */
+static bool follows_younger_segment(const struct simulation *run,
+                                    const struct known_segment *segment, int64_t log_start_offset,
+                                    int64_t cutoff_ms)
+{
+    const struct remote_history *history = run->tiering->remote;
+    int32_t partition = segment->record.remote_log_segment_id.topic_id_partition.partition;
+    return ARRAY_ANY(
+        other, history->segments, history->count,
+        other->state == REMOTE_COPY_FINISHED && uuid_equal(&other->topic_id, &segment->topic_id) &&
+            other->record.remote_log_segment_id.topic_id_partition.partition == partition &&
+            other->record.end_offset >= log_start_offset &&
+            other->record.start_offset < segment->record.start_offset &&
+            other->record.max_timestamp_ms >= cutoff_ms);
+}
+
 static bool has_expired(const struct simulation *run, const struct known_segment *segment,
                         const struct replica *leader)
 {
@@ -716,7 +733,9 @@ static bool has_expired(const struct simulation *run, const struct known_segment
     /* Retention does not count a segment that overlaps one of another leader. */
     int64_t uncounted_bytes = run->broker_count > 1 ? OVERLAPS_MAX_BYTES : 0;
     return (config->retention_ms >= 0 &&
-            now_ms - segment->record.max_timestamp_ms > config->retention_ms) ||
+            now_ms - segment->record.max_timestamp_ms > config->retention_ms &&
+            !follows_younger_segment(run, segment, log_start(replica_log(leader)),
+                                     now_ms - config->retention_ms)) ||
            (config->retention_bytes >= 0 && later_bytes > config->retention_bytes &&
             !exempt(EXEMPT_OVERLAPPING_SEGMENTS,
                     later_bytes <= config->retention_bytes + uncounted_bytes));
