@@ -75,7 +75,7 @@ static void use_and_close(struct object_store *store, const uint8_t *data, size_
     bytes_append(&input, data, size);
     bytes_append(&input, "", 1);
     rest = (char *)input.data;
-    struct object_call call = {store, &(struct env_fs){&ops}, NULL};
+    struct object_call call = {store, &(struct env_fs){&ops}, .cancelled = NULL};
     struct err_text text;
     struct bytes out = {0};
     (void)object_store_put_bytes(&call, "k", "abcdef", 6, &text);

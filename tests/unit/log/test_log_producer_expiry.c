@@ -2,6 +2,8 @@
  * log was opened or copied meanwhile. Source: that setting's documentation in Kafka 4.4.0. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
 
 #include <cmocka.h>
 
