@@ -11,7 +11,7 @@ struct replay {
     int64_t next_offset;  /* the end of the last batch that was read */
     const struct segment_checkpoint *checkpoint; /* may be NULL */
     bool found_gap;
-    bool found_damage; /* anywhere above `from` */
+    int64_t damage_end; /* of the last damage above `from`, or 0 */
 };
 
 static void replay_batch(struct replay *replay, const struct scanned_batch *found)
@@ -34,7 +34,9 @@ static void replay_damage(struct replay *replay, const struct damaged_range *dam
     int64_t from = replay->from > replay->start_offset ? replay->from : replay->start_offset;
     from = damage->first_offset > from ? damage->first_offset : from;
     replay->next_offset = damage->next_offset;
-    replay->found_damage |= damage->next_offset > replay->from;
+    if (damage->next_offset > replay->from) {
+        replay->damage_end = damage->next_offset;
+    }
 
     if (from < damage->next_offset && from < end_offset) {
         producers_mark_damage(replay->producers, from,
@@ -127,6 +129,7 @@ struct replay_log {
     bool needs_snapshot; /* The log has remote records before its first segment. */
     int64_t remote_end;  /* The segments below this offset also have a remote copy. */
     const struct segment_checkpoint *checkpoint; /* may be NULL */
+    int64_t log_start_offset; /* At most start_offset. The records below it are deleted. */
 };
 
 /* Any remote record may belong to a transaction whose marker is local. */
@@ -153,8 +156,11 @@ static enum err replay_range(const struct replay_log *log, struct replay *replay
         }
         e = replay_segment(replay, log->fs, log->path, log->bases[i], below, log->text);
         /* A segment with a remote copy may be deleted unrepaired, but its records remain readable.
-         * The state at its end must then come from remote storage. */
-        if (below <= log->remote_end && (replay->found_damage || replay->next_offset < below)) {
+         * The state at its end must then come from remote storage. Deleted records do not count:
+         * nothing repairs them, so they would stop all uploads for as long as their segment exists.
+         */
+        int64_t missing_end = replay->next_offset < below ? below : replay->damage_end;
+        if (below <= log->remote_end && missing_end > log->log_start_offset) {
             mark_missing_snapshot(log, replay->producers);
         }
     }
@@ -215,9 +221,9 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
                           int64_t remote_end, int64_t end_offset, struct err_text *text)
 {
     ASSERT(base_count > 0 && p->table.count == 0);
-    struct replay_log log = {fs,           path,       bases, base_count,
-                             start_offset, end_offset, text,  start_offset < bases[0],
-                             remote_end,   NULL};
+    struct replay_log log = {fs,           path,       bases,       base_count,
+                             start_offset, end_offset, text,        start_offset < bases[0],
+                             remote_end,   NULL,       start_offset};
     int64_t at = bases[0];
     enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
     if (e == ERR_NONE && p->damage.lacks_snapshot) {
@@ -374,7 +380,8 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
                              text,
                              has_remote && log_start_offset < bases[0],
                              has_remote ? start_offset : 0,
-                             checkpoint};
+                             checkpoint,
+                             log_start_offset};
     enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;
     int64_t indexed_end = snapshot; /* The .txnindex files list the abort markers below this. */

@@ -491,6 +491,23 @@ static void test_damaged_segment_is_not_exported_but_can_be_deleted(void **state
     fixture_free(fx);
 }
 
+/* Seed 102000887: a client had deleted the damaged record, so it was never repaired. */
+static void test_damage_below_the_log_start_stops_no_export(void **state)
+{
+    (void)state;
+    for (int64_t start = 0; start <= 1; start++) {
+        struct log_fixture *fx = open_filled(10);
+        log_advance_start(fx->log, start);
+        assert_true(fixture_run(fx, 1000));
+        assert_true(sim_disk_flip(fx->node, file_of(0, ".log"), BATCH_HEADER_BYTES + 2, 0x55));
+        for (int i = 0; i <= SEGMENTS; i++) {
+            sim_disk_remove(fx->node, file_of(base_of(i), ".snapshot"));
+        }
+        assert_int_equal(export_error(fx, 2), start == 0 ? ERR_STALE : ERR_NONE);
+        fixture_free(fx);
+    }
+}
+
 /* The remote copy makes an aborted batch readable, which recovery has not seen. Damage in a later
  * segment must not delay the rebuild of the producer state. */
 static void test_deleted_damage_hides_a_remote_transaction(void **state)
@@ -890,6 +907,7 @@ TEST_MAIN()
         cmocka_unit_test(test_export_matches_the_files),
         cmocka_unit_test(test_export_ends_early),
         cmocka_unit_test(test_damaged_segment_is_not_exported_but_can_be_deleted),
+        cmocka_unit_test(test_damage_below_the_log_start_stops_no_export),
         cmocka_unit_test(test_deleted_damage_hides_a_remote_transaction),
         cmocka_unit_test(test_invalid_remote_state_is_rejected),
         cmocka_unit_test(test_truncation_around_the_local_start),
