@@ -49,6 +49,14 @@ bool log_disk_is_full(const struct log *log)
     return false;
 }
 
+bool log_disk_is_nearly_full(const struct log *log)
+{
+    int64_t free_bytes = -1;
+    int64_t total_bytes = -1;
+    log_dir_space(log->dir, &free_bytes, &total_bytes);
+    return free_bytes >= 0 && free_bytes < 2 * log_reserved_bytes(total_bytes);
+}
+
 bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset)
 {
     if (!arbiter_admits(log, ACCESS_STATE, NULL)) {

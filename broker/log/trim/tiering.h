@@ -104,6 +104,8 @@ int64_t log_expired_end(const struct log *log, int64_t high_watermark);
 /* Returns true if log_dir_full() holds for a directory on the log's file system. The log's own
  * directory notices only at its next write, but the others may need the space that it can free. */
 bool log_disk_is_full(const struct log *log);
+/* Returns true if the last sample found less than twice log_reserved_bytes() free. */
+bool log_disk_is_nearly_full(const struct log *log);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not
  * they are remote. In a log that is not tiered, this equals log_advance_start. */
 void log_advance_local_start(struct log *log, int64_t offset);

@@ -58,9 +58,11 @@ static bool uploads_open_transactions(const struct tier_view *view)
         return true;
     }
     /* A marker needs the space that only uploads free. Full followers leave the ISR. The uploads
-     * continue until the transaction ends, because its coordinator may need more space. */
+     * continue until the transaction ends, because its coordinator may need more space. A disk
+     * counts as full only after a failed write, which an idle leader never makes, while the
+     * coordinator on an equally full disk cannot abort the transaction. */
     return log->config->tiered && log->knows_transactions &&
-           (log->is_disk_full || log->is_under_min_isr ||
+           (log->is_disk_full || log->is_disk_nearly_full || log->is_under_min_isr ||
             view->summary.end_offset > log->stable_offset);
 }
 

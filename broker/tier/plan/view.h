@@ -86,6 +86,7 @@ struct local_facts {
     /* Like mapped_offset, but includes the compactions in the source of a restore. */
     int64_t inherited_mapped_offset;
     bool is_disk_full;
+    bool is_disk_nearly_full; /* Less than twice the reserved space was free at the last sample. */
     bool is_under_min_isr;
     bool may_lack_segments; /* See start_recovery_is_pending(). */
     bool is_discarding;     /* See tiered_partition_is_discarding(). */
