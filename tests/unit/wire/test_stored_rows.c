@@ -85,9 +85,9 @@ static const struct sample {
     {STORED_NAME_EPOCHS, "-1025", "77", "@v0:000000000000012c00", "{'number':300}"},
     {STORED_STORE_LEASE, "-1090", "lease",
      "@v0:0000000000000008000102030405060708090a0b0c0d0e0f020100007d000f666f726b2d3061316232633364"
-     "2f0204683a3900",
+     "2f0204683a39000102030405060708090a0b0c0d0e0f00",
      "{'sequence':8,'token':'AAECAwQFBgcICQoLDA0ODw','status':2,'isStored':true,'periodMs':32000,"
-     "'forkFolder':'fork-0a1b2c3d/','addresses':['h:9']}"},
+     "'forkFolder':'fork-0a1b2c3d/','addresses':['h:9'],'claimId':'AAECAwQFBgcICQoLDA0ODw'}"},
     {STORED_ADOPTED_TRANSACTIONS, "-1080", ID "/0",
      "@v0:00000003000000000000000700000000000000050100",
      "{'partition':3,'producerId':7,'firstOffset':5,'commits':true}"},
