@@ -260,7 +260,8 @@ def test_a_broker_that_is_down_may_have_the_best_copy():
 
 @pytest.mark.long
 def test_the_objects_of_a_tiered_topic_stay(tmp_path):
-    node = Broker(*SETTINGS, 'remote.log.storage.system.enable=true', f'rsm.config.storage.root={tmp_path}', 'log.initial.task.delay.ms=0',
+    node = Broker(*SETTINGS, 'remote.log.storage.system.enable=true', 'remote.backup.interval.ms=2000',
+                  f'rsm.config.storage.root={tmp_path}', 'log.initial.task.delay.ms=0',
                   'remote.log.manager.task.interval.ms=100', 'log.retention.check.interval.ms=100').start()
 
     def create_tiered(topic):

@@ -97,7 +97,8 @@ def test_the_period_continues_after_a_restart(crashes):
 @pytest.mark.slow
 @pytest.mark.parametrize('is_tiered', [False, True])
 def test_the_period_continues_on_a_new_replica(is_tiered, tmp_path):
-    tiering = ('remote.log.storage.system.enable=true', 'rsm.config.storage.root=%s' % tmp_path, 'remote.log.manager.task.interval.ms=200',
+    tiering = ('remote.log.storage.system.enable=true', 'remote.backup.interval.ms=2000',
+               'rsm.config.storage.root=%s' % tmp_path, 'remote.log.manager.task.interval.ms=200',
                'log.retention.check.interval.ms=200', 'rlmm.config.remote.log.metadata.topic.num.partitions=1',
                'rlmm.config.remote.log.metadata.topic.replication.factor=1', 'rlmm.config.remote.log.metadata.topic.min.isr=1')
     cluster = Cluster(2, *SETTINGS, *tiering * is_tiered, controllers=1, own_clock=True).start()

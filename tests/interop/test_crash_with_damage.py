@@ -30,7 +30,8 @@ OBJECTS = ['.log', '.log', '.indexes', '.rsm-manifest']
 ROUNDS = 300
 RECORDS_PER_TRANSACTION, ABORT_EVERY = 5, 3
 KEYS, WRITES_PER_ROUND = 100, 60
-SETTINGS = ['remote.log.storage.system.enable=true', 'remote.log.manager.task.interval.ms=200', 'remote.log.manager.task.retry.backoff.max.ms=1000',
+SETTINGS = ['remote.log.storage.system.enable=true', 'remote.backup.interval.ms=2000',
+            'remote.log.manager.task.interval.ms=200', 'remote.log.manager.task.retry.backoff.max.ms=1000',
             'log.retention.check.interval.ms=200', 'log.initial.task.delay.ms=0', 'log.cleaner.backoff.ms=200', 'log.scrubber.backoff.ms=1000',
             'log.segment.delete.delay.ms=0', 'min.insync.replicas=2',
             'log.flush.offset.checkpoint.interval.ms=5000',  # Otherwise the journal's replay would undo most damage to the internal topics.

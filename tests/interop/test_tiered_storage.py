@@ -23,7 +23,8 @@ BATCH_BYTES = 250000
 LARGE_SEGMENT_BYTES = 6 * MIB
 # The segments of "large" need a multipart upload. Its partition leaves one broker free for a reassignment.
 PARTITIONS = [('small', 0), ('small', 1), ('small', 2), ('large', 0)]
-SETTINGS = ['remote.log.storage.system.enable=true', 'deleted.topic.retention.ms=2000', 'remote.log.manager.task.interval.ms=200',
+SETTINGS = ['remote.log.storage.system.enable=true', 'remote.backup.interval.ms=2000',
+            'deleted.topic.retention.ms=2000', 'remote.log.manager.task.interval.ms=200',
             'remote.log.manager.task.retry.backoff.max.ms=1000', 'log.retention.check.interval.ms=200',
             'rlmm.config.remote.log.metadata.topic.num.partitions=3', 'rsm.config.storage.s3.multipart.upload.part.size=%d' % (5 * MIB)]
 
