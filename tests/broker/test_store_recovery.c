@@ -391,8 +391,8 @@ static void a_load_survives_a_failing_store_and_a_crash(void **state UNUSED)
     brokers_kill(t, 2);
     tiered_set_outage(t, false);
     brokers_start(t, 2);
-    accept_loss(); /* The restarted leader also waits for broker 1. */
-    brokers_run(t, TIMEOUT_MS);
+    brokers_run(t, TIMEOUT_MS); /* The restarted leader first waits for broker 1. */
+    accept_loss();
     assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
 }
 
