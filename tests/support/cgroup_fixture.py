@@ -7,8 +7,7 @@ from pathlib import Path
 from tests.support.cluster import KAFKA_TIMEOUTS, Broker, read
 
 ROOT = Path('/sys/fs/cgroup')
-TIERING = ('remote.log.storage.system.enable=true', 'remote.backup.interval.ms=2000',
-           'remote.log.manager.task.interval.ms=500', 'log.retention.check.interval.ms=1000')
+TIERING = ('remote.log.storage.system.enable=true', 'remote.log.manager.task.interval.ms=500', 'log.retention.check.interval.ms=1000')
 
 
 class NoCgroup(Exception):
