@@ -496,7 +496,7 @@ enum { LOG_APPEND_AGES_MAX = 24 };
 /* A producer has expired if it has no open transaction and no record at or above this offset. */
 int64_t log_expired_producers_offset(const struct log *log);
 /* Stores the ages of the records above that offset in `out`, oldest first, and returns their
- * number. `out` has room for LOG_APPEND_AGES_MAX. */
+ * number. `out` must have LOG_APPEND_AGES_MAX elements. */
 size_t log_append_ages(const struct log *log, struct log_append_age *out);
 /* Returns the offset below which the log knows when its unexpired records were committed, or 0. */
 int64_t log_dated_end(const struct log *log);

@@ -1,4 +1,4 @@
-/* The lease that a cluster holds on its objects in the store, and the rules that decide who has it.
+/* The lease that a cluster holds on its objects in the store, and the rules that grant it.
  *
  * A cluster that starts from copies of another's disks has the same id, topics and remote segments.
  * If it applied its own retention, it would delete the original's records. The metadata cannot tell

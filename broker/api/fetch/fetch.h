@@ -31,7 +31,7 @@ struct fetch_result {
     /* For a pipelined set, the leader epoch of the offset before `range`. */
     int32_t previous_epoch;
     struct replica_fetch follower;
-    /* Room for out.append_ages in the request's arena, which repeated checks reuse, or NULL. */
+    /* The buffer for out.append_ages in the request's arena, or NULL. Each check reuses it. */
     struct fetch_response_append_age *append_ages;
 };
 

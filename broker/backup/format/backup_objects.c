@@ -252,7 +252,7 @@ static enum err put_description(const struct remote_call *call, const char *key,
                     wire_encode(type, BACKUP_VERSION, description, &out) == ERR_NONE;
     wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
     enum err e = ERR_INVALID;
-    /* A cluster must be able to tell who owns the objects even without their key pair. */
+    /* A cluster must be able to identify the objects' owner even without their key pair. */
     bool is_plain = type == &wire_backup_owner || type == &wire_stored_lease;
     if (!is_valid) {
         err_set(text, "cannot write %s: its content is inconsistent; report this as a bug", key);

@@ -253,7 +253,7 @@ static void ask_for_read(struct lease_heartbeat *h, const struct image_broker *b
                         renewal->watch.since_ms == 0 && is_broker_named(h, broker);
     if (h->report->is_available && h->response->row.size == 0 &&
         (now_ms >= renewal->due_ms || may_end_loss) && !controller_has_backlog(h->controller)) {
-        /* Whoever watches this token expects the next one within the row's period. */
+        /* A cluster that watches this token expects the next one within the row's period. */
         renewal->due_ms = now_ms + MIN(h->row.period_ms, h->period_ms);
         h->response->controller_epoch = h->controller->epoch;
         h->response->asked_ms = now_ms;

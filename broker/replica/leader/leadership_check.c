@@ -2,7 +2,7 @@
  * choose, whether it knows a later leader epoch. The first successor that acts is one of them,
  * because only a leader adds replicas to the ISR. If all say no after a read has begun, no
  * successor had acknowledged anything by then. A follower has one request in flight, which serves
- * all reads that began before it was sent, in all partitions. A sole replica has nobody to ask.
+ * all reads that began before it was sent, in all partitions. A sole replica sends no request.
  *
  * The request is an OffsetForLeaderEpoch that names the *next* epoch as the current one. Apache
  * Kafka and every release of Barnabas answer it from memory, with UNKNOWN_LEADER_EPOCH if they host

@@ -24,7 +24,7 @@ static bool (*check_invariants_of)(void *run);
 static bool step(struct simulation *run, int64_t deadline_us, const char *awaited)
 {
     if (sim_now_us(run->sim) > deadline_us) {
-        report_violation(&run->status, "the script %s waited in vain for %s", run->script->name,
+        report_violation(&run->status, "the script %s timed out awaiting %s", run->script->name,
                          awaited);
     }
     if (!run->status.failed) {
