@@ -34,12 +34,12 @@ def cpu_us(broker):
                for task in glob.glob('/proc/%d/task/*' % broker.process.pid) if 'CompilerThre' not in read(task + '/comm'))
 
 
-def report(name, unit, pairs):
-    """Prints the medians of (Kafka's, Barnabas's) measurements."""
+def report(name, unit, pairs, names=('Kafka', 'Barnabas')):
+    """Prints the medians of pairs of measurements, and the ratio of the second to the first."""
     ratios = [ours / theirs for theirs, ours in pairs]
     theirs, ours = map(statistics.median, zip(*pairs))
-    print('%-24s Kafka %7.1f %s  Barnabas %7.1f %s  ratio %.2f (%.2f to %.2f)' % (
-        name, theirs, unit, ours, unit, statistics.median(ratios), min(ratios), max(ratios)), flush=True)
+    print('%-24s %s %7.1f %s  %s %7.1f %s  ratio %.2f (%.2f to %.2f)' % (
+        name, names[0], theirs, unit, names[1], ours, unit, statistics.median(ratios), min(ratios), max(ratios)), flush=True)
 
 
 class Usage:

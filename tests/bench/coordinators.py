@@ -2,6 +2,7 @@
 
     python3 -m tests.bench.coordinators cpu [CLIENTS [PAIRS [WARM_UP_OPERATIONS]]]
     python3 -m tests.bench.coordinators load [OFFSETS [PAIRS]]
+    python3 -m tests.bench.coordinators reads [PAIRS]
 
 `cpu` measures one broker's CPU time per operation, without fsync and with an fsync before each acknowledgement. Each client
 (16 by default) has its own connection, partition and group, and one request in flight. A transaction writes one 100-byte
@@ -10,6 +11,9 @@ record with transaction.version 2, and an offset commit covers one partition. Ka
 `load` moves one partition of __consumer_offsets back and forth between two brokers, and reads the load times from their logs.
 Each group has 10 topics of 10 partitions. The first two loads of each broker are a warm-up. The memory figure is the growth of
 Barnabas's resident set during a first load.
+
+`reads` compares this build with release 0.12.0, whose reads with `require_stable` did not ask the followers. It measures the time
+and the CPU time of an offset commit, an OffsetFetch and a stable one, on three nodes with default settings, for 1 and for 16 clients.
 
 The brokers take turns, and the figures are medians. BARNABASD selects the binary. Use an idle machine.
 """
@@ -27,9 +31,9 @@ from tests.support.cluster import Cluster, read
 from tests.support.downloads import crc32c
 from tests.support.kafka_client import Conn, text
 from tests.support.record_batch_builder import batch
-from tests.support.software import THIS_BUILD
+from tests.support.software import THIS_BUILD, older_release
 
-PRODUCE, OFFSET_COMMIT, FIND_COORDINATOR, INIT_PRODUCER_ID, END_TXN, ALTER_REASSIGNMENTS = 0, 8, 10, 22, 26, 45
+PRODUCE, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, END_TXN, ALTER_REASSIGNMENTS = 0, 8, 9, 10, 22, 26, 45
 NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS = 19, 51
 NEVER = 2 ** 63 - 1
 SETTINGS = ['log.flush.interval.messages=%d' % NEVER, 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
@@ -66,14 +70,15 @@ def find_coordinator(conn, key_type):
 class Client:
     """Each workload is a generator for one operation, which yields requests and receives their responses."""
 
-    def __init__(self, address, index):
+    def __init__(self, address, index, has_producers=True):
         self.conn, self.index = Conn(address), index
         find_coordinator(self.conn, 0)
-        find_coordinator(self.conn, 1)
+        if has_producers:
+            find_coordinator(self.conn, 1)
         commit = commit_request('group-%d' % index, ['t'], [index])
         wait_for('an offset commit', lambda: try_commit(self.conn, commit))
         self.commit = frame(OFFSET_COMMIT, 7, commit)
-        names = ['producer-%d-%d' % (index, i) for i in range(IDS_PER_CLIENT)]
+        names = ['producer-%d-%d' % (index, i) for i in range(IDS_PER_CLIENT if has_producers else 0)]
         self.producers = {compact(name): wait_for('a producer id', lambda: self.init_producer(name)) for name in names}
         self.names = itertools.cycle(list(self.producers))
         self.conn.sock.settimeout(None)
@@ -86,6 +91,14 @@ class Client:
     def offset_commit(self):
         response = yield self.commit
         assert response.endswith(b'\0\0'), response
+
+    def offset_fetch(self, require_stable=False):
+        topics = b'\2' + compact('t') + struct.pack('>BiB', 2, self.index, 0)
+        response = yield frame(OFFSET_FETCH, 7, b'\0' + compact('group-%d' % self.index) + topics + bytes([require_stable, 0]))
+        assert response.endswith(bytes(7)), response  # The partition's and the group's error codes, and their tagged fields.
+
+    def stable_offset_fetch(self):
+        return self.offset_fetch(require_stable=True)
 
     def transaction(self):
         name, now = next(self.names), int(time.time() * 1000)
@@ -221,7 +234,35 @@ def compare_load(offsets=1000000, pairs=5):
         cluster.close()
 
 
+def start_replicated_clients(cluster, count):
+    with Conn(cluster.broker(1).address) as conn:
+        assert conn.create_topic('t', count, 3) == 0
+        find_coordinator(conn, 0)
+        leaders = conn.leaders('__consumer_offsets')
+    return [Client(cluster.broker(leaders['__consumer_offsets', 0]).address, index, has_producers=False) for index in range(count)]
+
+
+def measure_operation(cluster, clients, workload):
+    """Returns the mean time of an operation and the CPU time that it costs all nodes, in microseconds."""
+    before_us, started = sum(map(cpu_us, cluster.brokers)), time.monotonic()
+    count = run_clients(clients, workload, ROUND_SECONDS)
+    return 1e6 * (time.monotonic() - started) * len(clients) / count, (sum(map(cpu_us, cluster.brokers)) - before_us) / count
+
+
+def compare_reads(pairs=5):
+    clusters = [Cluster(3, 'offsets.topic.num.partitions=1', software=kind).start() for kind in (older_release(), THIS_BUILD)]
+    sides = [(cluster, start_replicated_clients(cluster, 16)) for cluster in clusters]
+    for count, workload in itertools.product((1, 16), (Client.offset_commit, Client.offset_fetch, Client.stable_offset_fetch)):
+        rounds = [[measure_operation(cluster, clients[:count], workload) for cluster, clients in sides] for _ in range(1 + pairs)]
+        for index, figure in enumerate(('time', 'CPU')):
+            report('%2d x %-19s %-4s' % (count, workload.__name__.replace('_', ' '), figure), 'us',
+                   [(old[index], new[index]) for old, new in rounds[1:]], names=('0.12.0', 'this build'))
+    for cluster in clusters:
+        cluster.close()
+
+
 if __name__ == '__main__':
-    if sys.argv[1:2] not in (['cpu'], ['load']):
+    COMPARISONS = {'cpu': compare_cpu, 'load': compare_load, 'reads': compare_reads}
+    if len(sys.argv) < 2 or sys.argv[1] not in COMPARISONS:
         sys.exit(__doc__)
-    (compare_cpu if sys.argv[1] == 'cpu' else compare_load)(*map(int, sys.argv[2:]))
+    COMPARISONS[sys.argv[1]](*map(int, sys.argv[2:]))

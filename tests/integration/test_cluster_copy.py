@@ -74,7 +74,10 @@ class Copy(unittest.TestCase):
 
     def test_a_fork_has_a_backup_of_its_own(self):
         self.wait_for_advice(self.copy)
-        self.assertIn('never deletes', self.copy.run('backup fork --dry-run'))
+        preview = self.copy.run('backup fork --dry-run')
+        self.assertIn('never deletes', preview)
+        self.assertNotIn('needs no fork', preview)
+        self.assertIn('held by this cluster, which needs no fork', self.original.run('backup fork --dry-run'))
         self.assertRegex(self.copy.run('backup fork --confirm cluster'), r"new key prefix 'prod/fork-[0-9a-f]{8}/'")
         for topic in 'orders', 'stock':
             self.copy.write(topic, 0, 'copy')
@@ -90,13 +93,17 @@ class Copy(unittest.TestCase):
         self.copy.run('topic alter-config orders retention.ms=1 --confirm orders')
         self.copy.until('the retention', lambda: not self.copy.read('orders'))
         self.copy.wait_backed_up('orders')
-        self.copy.run('backup purge orders --confirm orders')
+        purge = self.copy.run('backup purge orders --confirm orders')
+        self.assertRegex(purge, 'spares +all that was stored before the fork')
+        self.assertIn('from before the fork are not erased', purge)
+        self.assertNotIn('fork', self.original.run('backup purge stock --dry-run'))
         self.copy.until('the deletion of its own segments', lambda: not list(self.store.glob('prod/fork-*/orders-*/0/*.log')))
         self.assert_original_is_intact()
 
     def test_a_claim_stops_the_original(self):
         self.wait_for_advice(self.copy)
-        self.copy.run('backup claim --confirm cluster')
+        self.assertNotIn("not this cluster's", self.original.run('backup claim --dry-run'))
+        self.assertRegex(self.copy.run('backup claim --confirm cluster'), "lease +not this cluster's")
         self.wait_for_advice(self.original)
         self.original.run('backup claim --confirm cluster')
         self.wait_for_advice(self.copy)

@@ -126,7 +126,7 @@ static bool plan_fork(struct action_plan *plan, const struct action_spec *spec,
     }
     PLAN_DETAIL(plan, "reads", "the existing objects under '%s', and never deletes them", prefix);
     PLAN_DETAIL(plan, "writes", "new segments and a new backup under '%sfork-ID/'", prefix);
-    PLAN_DETAIL(plan, "old backup", "stays as it is; restore from it with --source '%s'", prefix);
+    PLAN_DETAIL(plan, "backup", "the old one stays; restore from it with --source '%s'", prefix);
     text_add(plan->notice, "An original that still runs deletes the existing objects by its own "
                            "retention. Otherwise they stay until you remove them.");
     text_format(plan->confirm_name, "cluster");
