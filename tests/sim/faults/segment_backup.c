@@ -121,6 +121,21 @@ static void replace_range(const struct server *server, const struct replacement 
     sim_disk_put(server->node, replacement->path, restored.data, restored.size);
 }
 
+/* A file can vanish while its broker still reads it. The broker then lists no damage before this
+ * range, but the operator's copy is a whole file. Returns the range with those batches. */
+static struct log_damage extend_over_lost_bytes(const struct server *server, const char *path,
+                                                struct log_damage range)
+{
+    LOCAL_BYTES(content);
+    (void)sim_disk_get(server->node, path, &content); /* The file may be missing. */
+    if ((int64_t)content.size < range.position) {
+        range.first_offset = range.segment_base_offset;
+        range.size += range.position;
+        range.position = 0;
+    }
+    return range;
+}
+
 static void restore(void *ctx)
 {
     struct server *server = ctx;
@@ -131,14 +146,19 @@ static void restore(void *ctx)
     for (int32_t i = 0; i < REMOTE_METADATA_PARTITIONS; i++) {
         const struct replica *replica = server_find_replica(server, REMOTE_LOG_METADATA_TOPIC, i);
         bool is_covered = replica != NULL && segment_backup_covers(run, replica);
+        int64_t restored_offset = INT64_MAX;
         /* A replacement may move the bytes after it, so the last range comes first. */
         for (size_t k = is_covered ? log_damage_count(replica->log) : 0; k-- > 0;) {
             const struct log_damage *range = log_damage_at(replica->log, k);
+            if (range->first_offset >= restored_offset) {
+                continue; /* The later range has been extended over this one. */
+            }
             struct replacement *item = MEM_PUSH(items, count, capacity);
             *item = (struct replacement){
-                .path = segment_path(replica->log->path, range->segment_base_offset, ".log"),
-                .range = *range};
-            (void)read_range(run->segment_backup, replica, range, &item->batches);
+                .path = segment_path(replica->log->path, range->segment_base_offset, ".log")};
+            item->range = extend_over_lost_bytes(server, item->path, *range);
+            restored_offset = item->range.first_offset;
+            (void)read_range(run->segment_backup, replica, &item->range, &item->batches);
         }
     }
     if (count > 0) {
