@@ -113,17 +113,20 @@ bool log_dir_has_partition(const struct log_dir *dir, const char *topic, int32_t
 /* Returns true if a log with this name is opening, open, closing or being deleted, whatever its
  * topic ID. No other log with the name can be opened meanwhile. */
 bool log_dir_name_in_use(const struct log_dir *dir, const char *topic, int32_t partition);
+typedef void log_partition_fn(void *ctx, const char *topic, int32_t partition,
+                              const struct uuid *topic_id);
 /* Calls `each` for every partition on disk that is not open, so that the broker can find stray
  * replicas. The topic ID is zero if partition.metadata is missing. */
-void log_dir_each_unopened(const struct log_dir *dir,
-                           void (*each)(void *ctx, const char *topic, int32_t partition,
-                                        const struct uuid *topic_id),
-                           void *ctx);
+void log_dir_each_unopened(const struct log_dir *dir, log_partition_fn *each, void *ctx);
+/* Does the same for the partitions that a full disk has kept from being set aside since the last
+ * call, if nobody was told of that failure. The caller decides whether they are still strays. */
+void log_dir_take_refused_renames(struct log_dir *dir, log_partition_fn *each, void *ctx);
 /* Returns the number of partitions, including those whose directory is not created yet. */
 int log_dir_partition_count(const struct log_dir *dir);
 /* Renames the directory of a partition that is not open to TOPIC-PARTITION.UNIQUE-stray, which is
  * listed in set_aside/set_aside.h, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
- * everything unchanged; any other error takes the log directory offline. */
+ * everything unchanged; without `done`, log_dir_take_refused_renames() then reports the partition.
+ * Any other error takes the log directory offline. */
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
                           const char *reason, log_done_fn *done, void *ctx);
 /* Like log_dir_rename_stray, for a partition that the metadata does not assign to this broker. A

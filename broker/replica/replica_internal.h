@@ -337,6 +337,9 @@ void replica_rename_other_topic(struct replica *replica);
 /* Sets aside the directory that a dropped replica could not open, which may be another topic's.
  * During a shutdown, this is left to the next start. */
 void replica_set_aside_unopened(const struct replica *replica);
+/* Sets aside the strays that a full disk has refused to rename. Until then they are neither counted
+ * nor reclaimed. */
+void replicas_retry_stray_renames(struct replica_manager *manager);
 
 /* Stops following, closes the online replica's log, and reopens it empty. The directory is renamed
  * by compaction_set_aside. */

@@ -264,6 +264,8 @@ static void hold_finished(struct task *task)
     } else if (task->error != ERR_NO_SPACE || !t->is_erased || t->from == NULL) {
         dir_entry_clear_manifest(t->entry);
         dir_entry_discard(task->dir, t->entry);
+    } else {
+        dir_entry_defer_rename(task->dir, t->entry);
     }
     if (waiting != NULL) {
         task->dir->hooks->on_rename(waiting);

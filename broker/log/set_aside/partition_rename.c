@@ -83,6 +83,9 @@ static void rename_finished(struct task *task)
         err_wrap(&task->text, "cannot rename stray replica %s", t->from);
         if (task->error != ERR_NO_SPACE) {
             dir_fail(dir, task->error, &task->text);
+        } else if (t->done == NULL) {
+            env_warn(dir->env, "%s; free disk space, and the broker tries again", task->text.text);
+            dir_entry_defer_rename(dir, t->entry);
         }
     }
     if (waiting != NULL) {

@@ -134,16 +134,38 @@ int log_dir_partition_count(const struct log_dir *dir)
     return (int)HASH_COUNT(dir->entries);
 }
 
-void log_dir_each_unopened(const struct log_dir *dir,
-                           void (*each)(void *ctx, const char *topic, int32_t partition,
-                                        const struct uuid *topic_id),
-                           void *ctx)
+static bool is_unopened(const struct dir_entry *entry)
+{
+    return entry->log == NULL && entry->on_disk && !entry->renaming && !entry->moving_in;
+}
+
+void log_dir_each_unopened(const struct log_dir *dir, log_partition_fn *each, void *ctx)
 {
     HASH_FOREACH(entry, dir->entries) {
-        if (entry->log == NULL && entry->on_disk && !entry->renaming && !entry->moving_in) {
+        if (is_unopened(entry)) {
             each(ctx, entry->topic, entry->partition, &entry->topic_id);
         }
     }
+}
+
+void log_dir_take_refused_renames(struct log_dir *dir, log_partition_fn *each, void *ctx)
+{
+    if (!dir->has_refused_renames) {
+        return;
+    }
+    dir->has_refused_renames = false;
+    HASH_FOREACH(entry, dir->entries) {
+        bool is_due = entry->awaits_rename && is_unopened(entry);
+        entry->awaits_rename = false;
+        if (is_due) {
+            each(ctx, entry->topic, entry->partition, &entry->topic_id);
+        }
+    }
+}
+
+void dir_entry_defer_rename(struct log_dir *dir, struct dir_entry *entry)
+{
+    entry->awaits_rename = dir->has_refused_renames = true;
 }
 
 void log_dir_prune_missing(struct log_dir *dir, log_awaited_fn *is_awaited, void *ctx)

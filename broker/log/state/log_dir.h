@@ -31,10 +31,11 @@ struct dir_entry {
     struct uuid topic_id; /* from partition.metadata; zero if that is missing */
     uint32_t stored_slot; /* the index in log_dir.stored plus 1, or 0 */
     bool on_disk;         /* Only dir_entry_mark_stored() sets this. */
-    bool is_synced; /* The files were synced after the crash, and have not been loaded since. */
-    bool renaming;  /* the directory is being renamed and cannot be opened */
-    bool moving_in; /* a move from another log directory has reserved the name */
-    bool clean;     /* closed cleanly since it was last written */
+    bool is_synced;     /* The files were synced after the crash, and have not been loaded since. */
+    bool renaming;      /* the directory is being renamed and cannot be opened */
+    bool awaits_rename; /* A full disk has refused to rename it, and no replica will try again. */
+    bool moving_in;     /* a move from another log directory has reserved the name */
+    bool clean;         /* closed cleanly since it was last written */
     uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
     /* The closed log's tag file, which keeps its commit point until the last offset checkpoint. */
     uint32_t closed_tag;
@@ -275,6 +276,7 @@ struct log_dir {
     struct list tasks;
     struct missing_log *missing;  /* a hash table (missing_logs.c) */
     struct list remnants;         /* directories left by moves (move_remnants.c) */
+    bool has_refused_renames;     /* Some entry may have awaits_rename. */
     int remnant_removals;         /* the jobs that are renaming one */
     struct list deletions;        /* files waiting for file.delete.delay.ms */
     struct list failed_deletions; /* files waiting for another attempt */
@@ -321,6 +323,8 @@ void dir_entry_clear_manifest(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
 /* Discards the renamed partition's offsets, in memory and in the offset checkpoint files. */
 void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry);
+/* Notes a partition that a full disk has kept in place, for log_dir_take_refused_renames(). */
+void dir_entry_defer_rename(struct log_dir *dir, struct dir_entry *entry);
 /* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
                       const char *suffix);

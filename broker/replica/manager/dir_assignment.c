@@ -649,6 +649,26 @@ static void on_stray(void *ctx, const char *topic, int32_t partition, const stru
     }
 }
 
+static void on_possible_stray(void *ctx, const char *topic, int32_t partition,
+                              const struct uuid *topic_id)
+{
+    const struct stray_search *search = ctx;
+    const struct replica *owner = replicas_find(search->manager, topic_id, partition);
+    if (owner == NULL || owner->dir != search->dir) {
+        on_stray(ctx, topic, partition, topic_id);
+    }
+}
+
+void replicas_retry_stray_renames(struct replica_manager *manager)
+{
+    for (int i = 0; manager->closed == NULL && i < manager->dir_count; i++) {
+        if (!log_dir_failed(manager->dirs[i])) {
+            log_dir_take_refused_renames(manager->dirs[i], on_possible_stray,
+                                         &(struct stray_search){manager, manager->dirs[i], NULL});
+        }
+    }
+}
+
 static void on_unopened(void *ctx, const char *topic, int32_t partition,
                         const struct uuid *topic_id)
 {
@@ -658,12 +678,11 @@ static void on_unopened(void *ctx, const char *topic, int32_t partition,
         return;
     }
     const struct image *image = search->manager->image;
-    const struct replica *owner = replicas_find(search->manager, topic_id, partition);
     if (image != NULL && uuid_equal(topic_id, &dropped->key.topic_id) &&
         (dropped->is_held || image_topic_by_id(image, topic_id) == NULL)) {
         held_replicas_add_unopened(dropped, search->dir); /* Without a hold, a review erases it. */
-    } else if (owner == NULL || owner->dir != search->dir) {
-        on_stray(ctx, topic, partition, topic_id);
+    } else {
+        on_possible_stray(ctx, topic, partition, topic_id);
     }
 }
 

@@ -181,6 +181,7 @@ static void on_maintenance(struct env_timer *timer)
     for (int i = 0; i < manager->dir_count; i++) {
         set_aside_refresh(manager->dirs[i]);
     }
+    replicas_retry_stray_renames(manager);
     replica_scan_start(&manager->scan, manager, maintain_replica, schedule_maintenance);
 }
 

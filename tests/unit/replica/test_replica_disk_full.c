@@ -100,12 +100,62 @@ static void test_stray_rename_on_full_disk(void **state)
     fixture_free(f);
 }
 
+/* Starts a broker that finds the directory of a topic that was deleted while it was down, on a disk
+ * that refuses to rename it. */
+static struct fixture *start_with_refused_stray(struct uuid *id)
+{
+    struct fixture *f = fixture_new(4);
+    struct record_list list = {0};
+    *id = fixture_topic(f, "orders", 1, local_only, 1);
+    append(f, *id);
+    fixture_close(f);
+    put_remove(&list, *id);
+    fixture_open(f);
+    sim_disk_fail(f->node, 1U << SIM_RENAME, "orders-0", 1, ERR_NO_SPACE, true);
+    fixture_apply(f, &list);
+    replicas_rename_strays(f->replicas);
+    fixture_run(f, 100000);
+    assert_true(sim_disk_exists(f->node, "/data/logs/orders-0"));
+    sim_disk_heal(f->node);
+    return f;
+}
+
+/* In seed 102001194 of --tiering, the directory stayed until the next start, and was not counted.
+ */
+static void test_refused_stray_is_renamed_later(void **state)
+{
+    (void)state;
+    struct uuid id;
+    struct fixture *f = start_with_refused_stray(&id);
+    fixture_run(f, 100000);
+    assert_false(sim_disk_exists(f->node, "/data/logs/orders-0"));
+    assert_false(log_dir_failed(f->dir));
+    fixture_free(f);
+}
+
+static void test_refused_stray_that_is_assigned_again_stays(void **state)
+{
+    (void)state;
+    struct uuid id;
+    struct fixture *f = start_with_refused_stray(&id);
+    struct record_list list = {0};
+    put_topic(&list, "orders", id);
+    put_partition(&list, id, 0, 1, local_only, 1);
+    fixture_apply(f, &list);
+    fixture_run(f, 100000);
+    assert_true(sim_disk_exists(f->node, "/data/logs/orders-0"));
+    assert_int_equal(log_end(replica_log(fixture_replica(f, id, 0))), 1);
+    fixture_free(f);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_deletion_on_full_disk),
         cmocka_unit_test(test_opening_waits_for_a_checkpoint),
         cmocka_unit_test(test_stray_rename_on_full_disk),
+        cmocka_unit_test(test_refused_stray_is_renamed_later),
+        cmocka_unit_test(test_refused_stray_that_is_assigned_again_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
