@@ -636,6 +636,28 @@ static void test_superseded_fetch_loses_no_high_watermark(void **state)
     fixture_free(p);
 }
 
+/* In seed 102001492 of --tiering, the follower of an idle partition never learned the log start
+ * offset, which kept it out of the ISR. */
+static void test_offsets_are_repeated_after_a_divergence(void **state UNUSED)
+{
+    struct fixture *p = fixture_with(2, without_selector, "");
+    produce(p);
+    struct fetch_request *r = open_session(p);
+    struct fetch_request_partition *requested = &r->topics.items[0].partitions.items[0];
+    requested->fetch_offset = 1;
+    requested->last_fetched_epoch = 0;
+    assert_int_equal(follower_fetch(p, r, 17)->high_watermark, 1);
+    r->session_epoch++;
+    requested->fetch_offset = 5;
+    assert_int_equal(follower_fetch(p, r, 17)->diverging_epoch.end_offset, 1);
+    r->session_epoch++;
+    requested->fetch_offset = 1;
+    const struct fetch_response *out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    assert_int_equal(out->responses.count, 1);
+    assert_int_equal(out->responses.items[0].partitions.items[0].log_start_offset, 0);
+    fixture_free(p);
+}
+
 static void set_fenced(struct fixture *p, bool is_fenced)
 {
     struct broker_heartbeat_request *h = request_new(WIRE_BROKER_HEARTBEAT, &p->arena);
@@ -930,6 +952,7 @@ TEST_MAIN()
         cmocka_unit_test(test_session_of_a_follower),
         cmocka_unit_test(test_leader_throttle),
         cmocka_unit_test(test_superseded_fetch_loses_no_high_watermark),
+        cmocka_unit_test(test_offsets_are_repeated_after_a_divergence),
         cmocka_unit_test(test_fenced_follower_is_rechecked_once_unfenced),
         cmocka_unit_test(test_incremental_response_is_bounded_and_fair),
         cmocka_unit_test(test_cancelled_full_fetch_leaves_no_session),

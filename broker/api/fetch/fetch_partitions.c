@@ -376,14 +376,18 @@ void fetch_part_mark_sent(struct fetch_part *part)
     if (part->set->is_pipelined) {
         advance_progress(part);
     }
-    bool error = part->result->out.error_code != KAFKA_NONE;
-    part->sent_high_watermark = error ? -1 : part->result->out.high_watermark;
-    part->sent_log_start = error ? -1 : part->result->out.log_start_offset;
-    part->is_at_end = !error && part->requested.fetch_offset == part->sent_high_watermark &&
+    /* A follower that must truncate ignores the other fields, so the next response repeats them. If
+     * the partition is idle, the follower would otherwise never learn that the log starts at 6. It
+     * would keep its records 3 to 5, and isr_maybe_expand() would never let it join the ISR. */
+    bool is_ignored = part->result->out.error_code != KAFKA_NONE ||
+                      (part->set->pulse != NULL && part->result->out.diverging_epoch.epoch >= 0);
+    part->sent_high_watermark = is_ignored ? -1 : part->result->out.high_watermark;
+    part->sent_log_start = is_ignored ? -1 : part->result->out.log_start_offset;
+    part->is_at_end = !is_ignored && part->requested.fetch_offset == part->sent_high_watermark &&
                       part->result->out.last_stable_offset == part->sent_high_watermark;
     part->sent_lowest_clean = part->result->out.lowest_clean_offset;
     part->sent_lowest_in_sync_clean = part->result->out.lowest_in_sync_clean_offset;
-    if (!error) {
+    if (!is_ignored) {
         part->known_high_watermark = part->result->out.high_watermark;
     }
 }
