@@ -180,7 +180,10 @@ void request_metrics_write_failure(const struct request *request, const struct u
     case KAFKA_UNKNOWN_SERVER_ERROR:
         failure.kind = CLIENT_FAILURE_FAILED_WRITE;
         break;
-    default: /* This includes REQUEST_TIMED_OUT, because the client chooses the timeout. */
+    case KAFKA_REQUEST_TIMED_OUT: /* The client chooses the timeout, so this is no warning. */
+        failure.kind = CLIENT_FAILURE_TIMED_OUT_WRITE;
+        break;
+    default:
         break;
     }
     if (topic != NULL && is_failure(error)) {

@@ -9,6 +9,8 @@ enum client_failure_kind {
     CLIENT_FAILURE_QUOTA,
     CLIENT_FAILURE_VERSION,
     CLIENT_FAILURE_LOGIN,
+    /* The leader has appended the batch, but the client's timeout has ended before the commit. */
+    CLIENT_FAILURE_TIMED_OUT_WRITE,
     CLIENT_FAILURE_KINDS
 };
 
@@ -25,6 +27,6 @@ static inline const char *client_failure_kind_name(enum client_failure_kind kind
 {
     static const char *const NAMES[CLIENT_FAILURE_KINDS] = {
         "exhausted limit", "failed write",        "rejected write", "denied access",
-        "exceeded quota",  "unsupported request", "failed login"};
+        "exceeded quota",  "unsupported request", "failed login",   "timed-out write"};
     return NAMES[kind];
 }

@@ -140,6 +140,23 @@ def test_failing_writes_are_a_warning():
         check_until(cluster.broker(1), 'writes failing for client shop', 'NOT_ENOUGH_REPLICAS for orders')
 
 
+@pytest.mark.slow
+def test_writes_that_time_out_are_not_called_rejected():
+    """Release 0.12.0 said "writes rejected" while it stored every retry."""
+    cluster = Cluster(2, controllers=1)
+    cluster.broker(2).settings += ['replica.fetch.min.bytes=50000000', 'replica.fetch.wait.max.ms=5000']
+    cluster.start()
+    with cluster.broker(1).connect() as admin:
+        admin.call('CreateTopics', 5, TimeoutMs=30000, Topics=[dict(Name='meters', NumPartitions=-1, ReplicationFactor=-1,
+                                                                    Assignments=[dict(PartitionIndex=0, BrokerIds=[1, 2])])])
+    cluster.wait_in_sync('meters', 1, replicas=2)
+    with repeating(producer(cluster.broker(1), 'gateway', 'meters', batch(1, 10), timeout_ms=1)):
+        done = check_until(cluster.broker(1), 'writes timing out for client gateway', 'may be stored', 'duplicates')
+    assert 'rejected' not in done.stdout
+    assert 'timed-out write' in console(cluster.broker(1), 'client', 'list-failures').stdout
+    assert cluster.kcat('-C', '-t', 'meters', '-c', '2', '-f', '%o ') == b'0 1 '
+
+
 @pytest.mark.long
 @pytest.mark.tenants
 def test_quota_starves_pipelined_requests(broker):

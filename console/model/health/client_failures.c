@@ -12,7 +12,8 @@ static const enum model_reason_id REASONS[CLIENT_FAILURE_KINDS] = {
     [CLIENT_FAILURE_DENIED] = MODEL_REASON_ACCESS_DENIED,
     [CLIENT_FAILURE_QUOTA] = MODEL_REASON_QUOTA_STARVES,
     [CLIENT_FAILURE_VERSION] = MODEL_REASON_UNSUPPORTED_REQUESTS,
-    [CLIENT_FAILURE_LOGIN] = MODEL_REASON_FAILED_LOGINS};
+    [CLIENT_FAILURE_LOGIN] = MODEL_REASON_FAILED_LOGINS,
+    [CLIENT_FAILURE_TIMED_OUT_WRITE] = MODEL_REASON_WRITES_TIME_OUT};
 
 /* These are more specific than the advice of the condition. */
 static const struct {
@@ -22,7 +23,6 @@ static const struct {
     {"MESSAGE_TOO_LARGE", "send smaller batches, or raise the topic's max.message.bytes"},
     {"RECORD_LIST_TOO_LARGE", "send smaller batches, or raise the topic's segment.bytes"},
     {"INVALID_TIMESTAMP", "compare the producer's clock and timestamps with the broker's clock"},
-    {"REQUEST_TIMED_OUT", "check the followers, and the producer's request.timeout.ms"},
     {"THROTTLING_QUOTA_EXCEEDED", "make the application reuse its producers; its idle ones are "
                                   "evicted gradually after 15 minutes"},
     {"UNKNOWN_TOPIC_OR_PARTITION", "create the topic, or correct its name in the client"},
@@ -153,6 +153,19 @@ static void add_untrusted(char out[TEXT_MAX], const char *prefix, const char *te
     }
 }
 
+static bool is_write(const struct model_client_failure *f)
+{
+    return f->kind == CLIENT_FAILURE_FAILED_WRITE || f->kind == CLIENT_FAILURE_REJECTED_WRITE ||
+           f->kind == CLIENT_FAILURE_TIMED_OUT_WRITE;
+}
+
+/* The leader returns these errors after it has appended the batch, and does not remove it. */
+static bool may_be_stored(const struct model_client_failure *f)
+{
+    return f->kind == CLIENT_FAILURE_TIMED_OUT_WRITE ||
+           str_equal(f->error, "NOT_ENOUGH_REPLICAS_AFTER_APPEND");
+}
+
 void client_failure_describe(const struct model *m, const struct model_client_failure *f,
                              const char *advice, struct model_cause *out)
 {
@@ -170,12 +183,14 @@ void client_failure_describe(const struct model *m, const struct model_client_fa
     cause_add_broker(out, f->broker);
     if (str_equal(f->error, "GROUP_AUTHORIZATION_FAILED")) {
         cause_add_object(out, CAUSE_GROUP, f->object, 0);
-    } else if (f->kind == CLIENT_FAILURE_FAILED_WRITE || f->kind == CLIENT_FAILURE_REJECTED_WRITE ||
-               str_equal(f->error, "TOPIC_AUTHORIZATION_FAILED")) {
+    } else if (is_write(f) || str_equal(f->error, "TOPIC_AUTHORIZATION_FAILED")) {
         cause_add_object(out, CAUSE_TOPIC, f->object, 0);
     }
     /* For the common errors of Produce, the broker's message only repeats the remedy. */
-    if (f->kind != CLIENT_FAILURE_REJECTED_WRITE || remedy == advice) {
+    if (may_be_stored(f)) {
+        text_add(out->symptoms, "; the records may be stored, so retries without idempotence are "
+                                "duplicates");
+    } else if (f->kind != CLIENT_FAILURE_REJECTED_WRITE || remedy == advice) {
         add_untrusted(out->symptoms, "; ", f->detail);
     }
     text_format(out->remedy, "%s; see%s: barnabas client list-failures", remedy,

@@ -1245,6 +1245,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "failures", .name = "recent",
         .count_of = client_failures_count, .describe = describe_failures,
         .no_alert = "A restart can cause this. Continuous failures have their own alerts."},
+    [MODEL_REASON_WRITES_TIME_OUT] = {
+        .key = "writes_timing_out", .severity = MODEL_HEALTH_OK,
+        .what = "writes timing out",
+        .cause = "the replicas store a batch only after its producer has stopped waiting",
+        .advice = "check the followers, the disks and the producer's request.timeout.ms",
+        .view = "failures", .name = "timeouts",
+        .count_of = client_failures_count, .describe = describe_failures,
+        .no_alert = "The producer chooses its timeout. Slow replicas have their own alerts."},
     [MODEL_REASON_WRITES_REJECTED] = {
         .key = "writes_rejected", .severity = MODEL_HEALTH_OK,
         .what = "writes rejected",

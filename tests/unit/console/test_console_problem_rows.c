@@ -266,7 +266,8 @@ static bool raise_by_client(struct model *m, enum model_reason_id id)
     if (id == MODEL_REASON_ACCESS_DENIED) {
         f->error = "GROUP_AUTHORIZATION_FAILED";
         f->object = "billing";
-    } else if (id == MODEL_REASON_WRITES_FAIL || id == MODEL_REASON_WRITES_REJECTED) {
+    } else if (id == MODEL_REASON_WRITES_FAIL || id == MODEL_REASON_WRITES_REJECTED ||
+               id == MODEL_REASON_WRITES_TIME_OUT) {
         f->object = "orders";
     }
     while (f->kind < CLIENT_FAILURE_KINDS && client_failure_reason(f) != id) {
