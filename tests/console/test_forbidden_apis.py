@@ -41,7 +41,11 @@ class ForbiddenApis(unittest.TestCase):
                         errors = self.run_command(mock, listing).stderr
                         self.assertRegex(errors, f'{api}.*{cause}')
                         self.assertEqual(sum(api in line for line in errors.splitlines()), 1, errors)
-                for line in 'cluster check', 'topic list', 'topic describe-config orders', 'group reset idle earliest', 'partition elect':
+                # Another user may have the missing right, whereas nobody can use a missing API.
+                for line in 'cluster check', 'cluster check --wait':
+                    with self.subTest(cause, line=line):
+                        self.run_command(mock, line, 3 if cause == 'CLUSTER_AUTHORIZATION_FAILED' else 0)
+                for line in 'topic list', 'topic describe-config orders', 'group reset idle earliest', 'partition elect':
                     with self.subTest(cause, line=line):
                         self.run_command(mock, line, 0)
                 for line in ('broker describe-config 1', 'broker alter-config 1 log.retention.ms=999999999', 'partition reassign orders:0 3,2',
@@ -73,13 +77,13 @@ class ForbiddenApis(unittest.TestCase):
             words = ['env', f'XDG_STATE_HOME={folder}', f'XDG_CONFIG_HOME={folder}', BARNABAS, '-b', mock.bootstrap, '--interval', '0.5']
             consoles.append((mock, self.enterContext(contextlib.closing(Terminal(shlex.join(words), 160)))))
         deadline = time.monotonic() + 120
-        for mock, terminal in consoles:
+        for cause, (mock, terminal) in zip(WAYS, consoles):
             while (counts := mock.counts()).get('OffsetFetch', 0) < 7:
                 self.assertLess(time.monotonic(), deadline)
                 time.sleep(0.2)
             for api in LISTINGS:
                 self.assertLess(counts.get(api, 0) / (3 if api == 'DescribeLogDirs' else 1), 5, counts)
-            terminal.expect(r'(?i)\bok\b', 20)
+            terminal.expect(r'^unknown' if cause == 'CLUSTER_AUTHORIZATION_FAILED' else r'(?i)\bok\b', 20)
             terminal.keys(':quorum', 'Enter')
             terminal.expect(r'\((not available|hidden by ACLs)\)', 20)
             self.assertEqual(sum('DescribeQuorum' in line for line in terminal.screen().splitlines()), 1, terminal.screen())

@@ -259,7 +259,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, **fault}]) as mock, \
                         tempfile.TemporaryDirectory() as folder:
                     done = command(mock, folder, 'cluster', 'check')
-                    self.assertEqual((done.returncode, message in done.stdout), (3 if 'mute' in fault else 0, True), (broker, fault, done.stdout))
+                    self.assertEqual((done.returncode, message in done.stdout), (3, True), (broker, fault, done.stdout))
 
     def test_context_health_matches_overview(self):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]

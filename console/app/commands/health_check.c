@@ -218,7 +218,8 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
             broker_ms = o->sample_ms + o->sample_ms / 4;
         }
     }
-    if (o->wait_healthy) {
+    if (o->wait_healthy &&
+        !(of_cluster && health == MODEL_HEALTH_UNKNOWN && model_health_is_denied(m))) {
         bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;
         return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
                                                           : o->timeout_ms;

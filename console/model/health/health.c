@@ -168,7 +168,9 @@ static int add_unread(const struct model *m, struct model_reason *out)
                 .cause = denied ? "not checked, because this user lacks a required ACL"
                          : model_part_is_refused(p) ? "not checked"
                                                     : "",
-                .advice = denied ? "see barnabas --help=man" : "",
+                .advice = denied ? "allow this user Describe and DescribeConfigs on the cluster, "
+                                   "its topics and its groups"
+                                 : "",
             };
         }
     }
@@ -234,6 +236,13 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
     return count + add_unread(m, out + count);
 }
 
+bool model_health_is_denied(const struct model *m)
+{
+    return FIND_INDEX(i, MODEL_PART_COUNT,
+                      (MODEL_HEALTH_PARTS >> i & 1) != 0 &&
+                          m->parts[i].state == MODEL_UNAUTHORIZED) >= 0;
+}
+
 enum model_health model_evaluate_health(const struct model *m)
 {
     return model_evaluate_health_without(m, MODEL_REASON_COUNT);
@@ -256,8 +265,9 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
      * be down, report the health as unknown unless it is already critical. */
     enum model_state quorum = m->parts[MODEL_QUORUM].state;
     bool metadata_current = quorum != MODEL_FAILED && !(quorum == MODEL_UNREAD && unresponsive);
-    bool complete = !m->loading;
+    bool complete = !m->loading && !model_health_is_denied(m);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        /* No user can read what the server does not offer, so that leaves the health known. */
         complete =
             complete && ((MODEL_HEALTH_PARTS >> i & 1) == 0 || m->parts[i].state != MODEL_FAILED ||
                          model_part_is_refused(&m->parts[i]));

@@ -17,7 +17,9 @@ enum {
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
  * data that could reveal one is missing. */
 enum model_health model_evaluate_health(const struct model *m);
-/* Does the same as if the conditions from `ignored` on did not hold. */
+/* Returns true if the ACLs hide some of that data from this user. Waiting will not reveal it. */
+bool model_health_is_denied(const struct model *m);
+/* Does what model_evaluate_health() does, as if the conditions from `ignored` on did not hold. */
 enum model_health model_evaluate_health_without(const struct model *m,
                                                 enum model_reason_id ignored);
 

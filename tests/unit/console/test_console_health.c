@@ -291,8 +291,11 @@ static void test_quorum_problems_and_missing_data(void **state)
     draft->parts[MODEL_CONFIGS].error = "DescribeConfigs: no";
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "DescribeConfigs: no"));
-    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK); /* It is only not checked. */
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->parts[MODEL_CONFIGS].state = MODEL_FAILED;
+    draft->parts[MODEL_CONFIGS].is_unsupported = true;
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK); /* It is only not checked. */
+    draft->parts[MODEL_CONFIGS].is_unsupported = false;
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
     draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, .error = NULL};
