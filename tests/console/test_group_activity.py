@@ -59,6 +59,9 @@ def test_offsets_of_an_unsubscribed_topic_are_deleted_while_the_group_runs():
     for words in ('none', 'new'), ('none',), ('latest', 'old'):
         with pytest.raises(AssertionError, match='1 active member'):
             cluster.command('group', 'reset', GROUP, *words)
+    for target in 'latest', '2099-01-01T00:00:00':
+        with pytest.raises(AssertionError, match='offset 10 -> 50'):
+            cluster.command('group', 'reset', GROUP, target, 'old', '--dry-run')
     cluster.command('group', 'reset', GROUP, 'none', 'old')
     assert [o['topic'] for o in describe(cluster)['offsets']] == ['new']
 

@@ -92,6 +92,24 @@ static void test_preview_rows(void **state)
     }
 }
 
+static void test_running_group_shows_its_targets(void **state)
+{
+    (void)state;
+    struct action a = {0};
+    struct cluster_state s = defaults;
+    s.members = 3;
+    s.ends_unread = true;
+    open_with(&a, s, "earliest");
+    assert_true(panel_contains(&a, "the group has 3 active members"));
+    assert_true(a.plan.pending);
+    s.ends_unread = false;
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "the group has 3 active members"));
+    assert_true(panel_contains(&a, "offset 50 -> 10"));
+    assert_false(a.plan.pending || a.plan.possible);
+    action_free(&a);
+}
+
 static void test_impossible_plan_shows_reason(void **state)
 {
     (void)state;
@@ -102,9 +120,6 @@ static void test_impossible_plan_shows_reason(void **state)
         "Waiting for the log start and end", "partition a-0 does not exist",
         "all offsets are already at the target", "partition a-9 does not exist"};
     cases[0].members = 3;
-    /* Resetting a group with active members must be rejected at once, even before the log offsets
-     * are known. */
-    cases[0].ends_unread = true;
     cases[1].ends_unread = true;
     cases[2].topic_gone = true;
     for (int i = 0; i < 5; i++) {
@@ -449,6 +464,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_parsing),
         cmocka_unit_test(test_preview_rows),
+        cmocka_unit_test(test_running_group_shows_its_targets),
         cmocka_unit_test(test_impossible_plan_shows_reason),
         cmocka_unit_test(test_confirmation_requires_last_row),
         cmocka_unit_test(test_scrolling),

@@ -451,6 +451,8 @@ static void validate(const struct planner *pl)
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
                  g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
     } else if (is_blocked_by_members(pl)) {
+        /* The operator wants to check the targets before stopping the consumers. */
+        plan->pending = pl->waits && pl->blocker[0] == '\0';
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, text_plural(g->member_count));
