@@ -66,6 +66,19 @@ def test_offsets_of_an_unsubscribed_topic_are_deleted_while_the_group_runs():
     assert [o['topic'] for o in describe(cluster)['offsets']] == ['new']
 
 
+def test_the_lag_of_a_topic_ignores_abandoned_groups():
+    cluster = start()
+
+    def readers_and_lag():
+        row = next(row for row in cluster.console('topic list') if row['topic'] == 'old')
+        return row['readers'], row['consumer_lag']
+    assert describe(cluster)['diagnosis']['cause'] == 'idle'
+    assert readers_and_lag() == (1, None)
+    cluster.kcat('-G', 'live', 'old', '-o', 'beginning', '-e')
+    cluster.kcat('-P', '-t', 'old', data=b'x\n' * 3)
+    assert readers_and_lag() == (2, 3)
+
+
 def test_a_rebalance_names_the_awaited_member_and_the_reasons():
     endpoint = Endpoint()
     cluster = start(endpoint.setting)

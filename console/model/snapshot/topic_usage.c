@@ -2,6 +2,7 @@
 
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/totals.h"
 
 struct topic_progress topic_usage_of_group(const struct model *m, const struct model_group *g,
@@ -35,13 +36,19 @@ struct topic_progress topic_usage_of_group(const struct model *m, const struct m
 static void add_group(const struct model *m, const struct model_group *g,
                       struct topic_readers *by_topic)
 {
+    /* The lag of such a group grows for as long as its offsets are kept, and would hide all others.
+     */
+    bool is_abandoned = g->muted || group_diagnosis_of(g)->cause == GROUP_CAUSE_IDLE;
     for (int i = 0; i < g->offset_count;) {
         const struct model_topic *t = model_find_topic(m, g->offsets[i].topic);
         struct topic_progress p = topic_usage_of_group(m, g, g->offsets[i].topic);
         i += MAX(p.partition_count, 1);
-        if (t != NULL) {
-            struct topic_readers *of = &by_topic[t - m->topics];
-            of->count.number++;
+        if (t == NULL) {
+            continue;
+        }
+        struct topic_readers *of = &by_topic[t - m->topics];
+        of->count.number++;
+        if (!is_abandoned && !p.is_unsubscribed) {
             of->slowest = of->slowest == NULL || p.lag.number > of->lag.number ? g : of->slowest;
             value_raise(&of->lag, p.lag);
         }

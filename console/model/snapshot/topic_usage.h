@@ -8,7 +8,9 @@
  * topic_fields. */
 struct topic_readers {
     const struct model *m;
-    const struct model_group *slowest; /* The group with the most lag on this topic, or NULL. */
+    /* The group with the most lag on this topic, or NULL. Groups that are idle, muted or no longer
+     * subscribed are counted, but are never the slowest. */
+    const struct model_group *slowest;
     struct field_value lag;
     struct field_value count; /* A lower bound unless all groups were read. */
     bool has_connectors;

@@ -67,7 +67,9 @@ static void groups_value(const struct row *row, struct cell *c)
 {
     const struct topic_readers *of = row->owner;
     cell_text(c, of->slowest == NULL ? "" : of->slowest->group);
-    if (of->count.number > 1) {
+    if (of->slowest == NULL && of->count.number > 0) {
+        cell_styled(c, STYLE_DIM, TEXT_FORMAT("(%d inactive)", (int)of->count.number));
+    } else if (of->count.number > 1) {
         text_add(c->text, " (of %d)", (int)of->count.number);
     }
 }

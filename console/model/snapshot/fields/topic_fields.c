@@ -242,7 +242,7 @@ struct field_table topic_fields = TABLE(
     {DERIVED(get_topic_readers), OUTPUT("readers", COUNT, "readers",
         "Groups with committed offsets or assigned partitions in the topic")},
     {DERIVED(get_topic_consumer_lag),
-        OUTPUT("consumer_lag", COUNT, "consumer lag", "The largest lag of one of those groups")},
+        OUTPUT("consumer_lag", COUNT, "consumer lag", "The largest lag of one of those groups that is not idle, muted or unsubscribed")},
     {0, AT(overrides), FIELD_OPTIONAL, .of = &setting_list_fields, .get = get_topic_overrides,
         OUTPUT("overrides", MAP, "overrides", "The topic-level settings")},
     {DERIVED(get_topic_state), OUTPUT("state", TEXT, "state",
