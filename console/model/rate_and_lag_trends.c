@@ -560,7 +560,10 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
     int64_t lag = model_group_lag(g);
     g->lag_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
+    const struct model_group *previous =
+        h->last == NULL ? NULL : model_find_group(h->last, g->group);
     const struct model_offset *largest = NULL;
+    group_progress_update_positions(g, previous);
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         update_time_lag(h, draft, o);
         if (o->is_unsubscribed) {
@@ -573,7 +576,7 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
     if (largest != NULL && !model_known(largest->lag_ms)) {
         g->lag_ms = MODEL_UNKNOWN;
     }
-    group_progress_update(draft, g, h->last == NULL ? NULL : model_find_group(h->last, g->group));
+    group_progress_update(draft, g, previous);
     struct time_series *sums = model_known(lag) && name_fits_key(g->group)
                                    ? get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "")
                                    : NULL;

@@ -7,6 +7,7 @@
 #include "common/wire/messages/delete_share_group_offsets.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/find_coordinator.h"
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/offset_delete.h"
@@ -15,6 +16,7 @@
 #include "common/wire/messages/share_group_heartbeat.h"
 #include "common/wire/messages/update_features.h"
 #include "common/wire/messages/write_share_group_state.h"
+#include "common/wire/statistics.h"
 #include "tests/broker/consumer_group_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -552,6 +554,28 @@ static void test_disabled_feature(void **state)
     group_fixture_free(f);
 }
 
+static int64_t empty_age_ms(struct group_fixture *f)
+{
+    const struct describe_statistics_response *r =
+        call(f, WIRE_DESCRIBE_STATISTICS, 0,
+             &(struct describe_statistics_request){.sections = STATISTICS_GROUPS});
+    assert_int_equal(r->groups.count, 1);
+    return r->groups.items->activity->empty_age_ms;
+}
+
+/* Without that time, the console calls a group idle as soon as its workers have died. */
+static void test_statistics_say_when_the_last_member_left(void **state)
+{
+    (void)state;
+    struct group_fixture *f = fixture_new(NULL);
+    start_empty_group(f);
+    wait_ms(f, 40000);
+    assert_in_range(empty_age_ms(f), 40000, 41000);
+    reload(f);
+    assert_in_range(empty_age_ms(f), 40000, 46000);
+    group_fixture_free(f);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -568,6 +592,7 @@ TEST_MAIN()
         cmocka_unit_test(test_simple_assignor),
         cmocka_unit_test(test_partitions_are_charged),
         cmocka_unit_test(test_disabled_feature),
+        cmocka_unit_test(test_statistics_say_when_the_last_member_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -544,6 +544,7 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
         o->history = previous->history;
         if (o->committed == previous->committed) {
             o->backlog = previous->backlog;
+            o->in_order_offset = previous->in_order_offset;
             o->commit_ms = previous->commit_ms;
             o->commit_interval_ms = previous->commit_interval_ms;
             o->unchanged_ms = previous->unchanged_ms;

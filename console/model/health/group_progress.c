@@ -43,6 +43,12 @@ static bool is_sampled(const struct model_offset *o)
     return model_known(o->committed) && model_known(o->lag) && !o->is_unsubscribed;
 }
 
+/* Returns the offset whose changes count as commits. */
+static int64_t progress_offset(const struct model_offset *o)
+{
+    return model_known(o->in_order_offset) ? o->in_order_offset : o->committed;
+}
+
 /* A share group has no start offset until it fetches, and then starts where its configs say. */
 static bool is_uncommitted(const struct model_group *g, const struct model_offset *o)
 {
@@ -90,7 +96,7 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
     if (o->lag == 0) {
         h.caught_up_ms = at_ms;
         h.has_trend = true;
-        add_position(&h.commits, (struct commit_position){at_ms, o->committed, 0});
+        add_position(&h.commits, (struct commit_position){at_ms, progress_offset(o), 0});
         h.reads = h.commits;
     } else {
         h.waiting_since_ms = h.lag_since_ms = at_ms;
@@ -179,7 +185,7 @@ static void add_commit(struct commit_history *h, const struct step *s)
     const struct model_offset *o = s->offset;
     bool is_timed = o->commit_ms > s->previous_ms && o->commit_ms <= s->now_ms;
     int64_t commit_ms = is_timed ? o->commit_ms : s->now_ms;
-    int64_t consumed = o->committed - s->previous->committed;
+    int64_t consumed = progress_offset(o) - progress_offset(s->previous);
     /* The commit happened between two polls, and left a lag from `least` to o->lag. */
     int64_t least = s->previous->lag - MAX(consumed, 0);
     if (consumed < 0) {
@@ -196,7 +202,7 @@ static void add_commit(struct commit_history *h, const struct step *s)
     h->has_stalled = false;
     h->commit_ms = h->waiting_since_ms = h->lag_since_ms = commit_ms;
     h->unseen_commit_ms = 0;
-    add_position(&h->commits, (struct commit_position){commit_ms, o->committed, o->lag});
+    add_position(&h->commits, (struct commit_position){commit_ms, progress_offset(o), o->lag});
 }
 
 static void add_sample(struct commit_history *h, const struct step *s)
@@ -210,10 +216,10 @@ static void add_sample(struct commit_history *h, const struct step *s)
     }
     h->end_offset = o->end_offset;
     h->has_bursts = h->has_bursts || s->now_ms - h->written_ms >= BURST_GAP_MS;
-    if (o->committed != s->previous->committed) {
+    if (progress_offset(o) != progress_offset(s->previous)) {
         add_commit(h, s);
     } else if (o->lag == 0) {
-        add_position(&h->commits, (struct commit_position){s->now_ms, o->committed, 0});
+        add_position(&h->commits, (struct commit_position){s->now_ms, progress_offset(o), 0});
     } else if (o->lag > s->previous->lag) {
         h->lag_grew_ms = s->now_ms;
     }
@@ -252,13 +258,14 @@ static void update_history(struct model *draft, const struct step *s, bool resta
     struct model_offset *o = s->offset;
     const struct model_offset *previous = restarts ? NULL : s->previous;
     /* The lag is unknown for a moment whenever the partition's leader changes. */
-    bool resumes =
-        !restarts && o->history != NULL && o->history->committed == o->committed && o->lag > 0;
+    bool resumes = !restarts && o->history != NULL && o->history->committed == progress_offset(o) &&
+                   o->lag > 0;
     const struct commit_history *old = previous != NULL ? previous->history
                                        : resumes        ? o->history
                                                         : NULL;
-    bool is_idle = o->lag == 0 && (previous == NULL ||
-                                   (previous->lag == 0 && previous->committed == o->committed));
+    bool is_idle =
+        o->lag == 0 && (previous == NULL ||
+                        (previous->lag == 0 && progress_offset(previous) == progress_offset(o)));
     if ((is_idle && (old == NULL || s->now_ms - MAX(old->commit_ms, old->first_ms) > IDLE_MS)) ||
         (o->history == NULL && draft->arena.used_bytes > draft->max_bytes)) {
         o->history = NULL;
@@ -270,7 +277,7 @@ static void update_history(struct model *draft, const struct step *s, bool resta
     if (previous != NULL) {
         add_sample(&h, s);
     }
-    h.committed = o->committed;
+    h.committed = progress_offset(o);
     if (o->lag > 0 && h.waiting_since_ms == 0) {
         h.waiting_since_ms = h.lag_since_ms = s->now_ms;
     }
@@ -450,7 +457,8 @@ static void update_read_windows(struct model_group *g)
             h->reads = (struct position_window){0};
         }
         if (is_new) {
-            add_aligned_position(&h->reads, (struct commit_position){at_ms, o->committed, o->lag});
+            add_aligned_position(&h->reads,
+                                 (struct commit_position){at_ms, progress_offset(o), o->lag});
             h->was_busy = is_busy;
         }
     }
@@ -471,6 +479,48 @@ static const struct model_offset *previous_offset(const struct model_group *prev
     return same != NULL && is_sampled(same) ? same : NULL;
 }
 
+static int64_t most_finished(const struct model_offset *o)
+{
+    return MAX(o->committed, model_known(o->end_offset) ? o->end_offset - o->lag : 0);
+}
+
+/* One long job holds a share group's start offset back while it finishes all later ones, so its
+ * progress is the end offset minus the lag. But the two are not read together. Suppose that the end
+ * is 150 in one poll and 160 in the next, and that the lag is 55 in between. The group has then
+ * reached an offset from 95 to 105, and a stuck group would seem to move within such ranges. Only a
+ * range that lies wholly above a recent one proves progress. */
+static bool has_finished_records(const struct model_offset *o, const struct model_offset *old)
+{
+    int64_t least_finished = model_known(old->end_offset) ? old->end_offset - o->lag : 0;
+    return o->committed > old->committed || o->lag < old->lag ||
+           (model_known(old->earlier_finished) && least_finished > old->earlier_finished);
+}
+
+static int64_t find_in_order_offset(const struct model_offset *o, const struct model_offset *old)
+{
+    if (old == NULL || !model_known(old->in_order_offset) || o->committed < old->committed) {
+        return most_finished(o);
+    }
+    if (o->lag == 0) {
+        return MAX(most_finished(o), old->in_order_offset);
+    }
+    return has_finished_records(o, old) ? MAX(most_finished(o), old->in_order_offset + 1)
+                                        : old->in_order_offset;
+}
+
+void group_progress_update_positions(struct model_group *g, const struct model_group *previous)
+{
+    for (int i = 0; group_type_of(g)->has_share_state && i < g->offset_count; i++) {
+        struct model_offset *o = &g->offsets[i];
+        const struct model_offset *old = previous_offset(previous, i, o);
+        int64_t offset = is_sampled(o) ? find_in_order_offset(o, old) : MODEL_UNKNOWN;
+        o->backlog = offset == o->in_order_offset ? o->backlog : NULL;
+        o->in_order_offset = offset;
+        o->earlier_finished =
+            old != NULL && model_known(old->end_offset) ? most_finished(old) : MODEL_UNKNOWN;
+    }
+}
+
 static void update_histories(struct model *draft, struct model_group *g,
                              const struct model_group *previous)
 {
@@ -489,7 +539,8 @@ static void update_histories(struct model *draft, struct model_group *g,
         if (o->history != NULL && o->history->interval_samples == RELIABLE_SAMPLES) {
             g->commit_interval_ms = MAX(g->commit_interval_ms, o->history->interval_ms);
         }
-        bool is_idle = o->lag == 0 && s.previous != NULL && s.previous->committed == o->committed &&
+        bool is_idle = o->lag == 0 && s.previous != NULL &&
+                       progress_offset(s.previous) == progress_offset(o) &&
                        (s.now_ms > s.previous_ms || s.previous->rate_milli == 0);
         o->rate_milli = o->write_milli = is_idle ? 0 : MODEL_UNKNOWN;
         o->history = o->is_unsubscribed ? NULL : o->history;

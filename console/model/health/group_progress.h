@@ -15,6 +15,9 @@ enum {
     GROUP_DEFAULT_STALL_MS = 75000
 };
 
+/* Sets in_order_offset in a share group, on which its time lag depends. `previous` is the same
+ * group in the previous snapshot, or NULL. */
+void group_progress_update_positions(struct model_group *g, const struct model_group *previous);
 /* Sets the status and rate of `g` and of each of its offsets, whose lag and time lag must be
  * current. `previous` is the same group in the previous snapshot, or NULL. */
 void group_progress_update(struct model *draft, struct model_group *g,

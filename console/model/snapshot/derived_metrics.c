@@ -32,7 +32,7 @@ bool model_below_log_start(const struct model_offset *o)
 int64_t model_position(const struct model_offset *o)
 {
     int64_t next = model_backlog_of(o)->next_offset;
-    next = MAX(o->log_start_offset, next);
+    next = MAX(MAX(o->log_start_offset, o->in_order_offset), next);
     return model_known(o->committed) && next > o->committed ? next : o->committed;
 }
 

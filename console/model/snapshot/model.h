@@ -447,6 +447,11 @@ struct model_offset {
     /* The offsets from model_position() to end_offset, which is an upper bound on the unread
      * records. For a share group it is the lag that the broker reports (KIP-1226). */
     int64_t lag;
+    /* For a share group, the offset that it would have reached by finishing as many records in
+     * order, and an upper bound of that offset in the previous sample. Otherwise they are
+     * MODEL_UNKNOWN. They are not recorded. */
+    int64_t in_order_offset;
+    int64_t earlier_finished;
     int member;          /* Index of the assigned group member, or -1. */
     int64_t rate_milli;  /* The consume rate, in thousandths of a record per second. */
     int64_t write_milli; /* The partition's produce rate over a similar time. */

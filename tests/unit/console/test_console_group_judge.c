@@ -11,6 +11,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/model/derive.h"
 #include "console/model/health/group_causes.h"
+#include "console/model/health/group_progress.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_activity.h"
@@ -442,6 +443,81 @@ static void test_bursts_and_deployments_are_no_problem(void **state)
     }
 }
 
+/* A share group whose start offset stays at 0, as behind one long job. In each poll, the console
+ * reads the lag, a random part of that poll's writes arrives, and it reads the end offset. */
+struct job_queue {
+    struct rng rng;
+    struct trends *trends;
+    const struct model *last;
+    int64_t now_ms;
+    int64_t end_offset;
+    int64_t finished_count;
+    bool is_in_order; /* There is no long job, so the start offset follows. */
+};
+
+static const struct model_group *poll_queue(struct job_queue *q, int written, int finished)
+{
+    int early_count = (int)rng_below(&q->rng, (uint64_t)written + 1);
+    struct model *m = q->last == NULL ? model_new() : model_copy(q->last);
+    struct model_group *g = add_cluster(m, q->now_ms += POLL_S * 1000, 1, 1);
+    q->end_offset += early_count;
+    q->finished_count = MIN(q->finished_count + finished, q->end_offset - 1);
+    g->type = "share";
+    g->offset_count = 1;
+    g->offsets->committed = q->is_in_order ? q->finished_count : 0;
+    g->offsets->lag = q->end_offset - q->finished_count;
+    m->topics->partitions->high_watermark = q->end_offset += written - early_count;
+    model_derive(m);
+    trends_update(q->trends, m);
+    model_freeze(m);
+    trends_keep_snapshot(q->trends, m);
+    model_unref(q->last);
+    return (q->last = m)->groups;
+}
+
+/* Release 0.12.0 watched only the start offset. Kafka 4.4.0 reports the same offsets and lags. */
+static void test_share_group_advances_out_of_order(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct job_queue q = {.trends = trends_new(), .now_ms = START_MS, .end_offset = 5};
+        int written = seed % 3 == 0 ? 1 : seed % 3 == 1 ? 10 : 1000;
+        rng_seed(&q.rng, seed);
+        for (int second = 0; second < 300; second += POLL_S) {
+            const struct model_group *g = poll_queue(&q, written, 2 * written);
+            expect("working", g, GROUP_CAUSE_NONE, "");
+            assert_true(g->lag_ms < 10000);
+        }
+        /* The workers hang, and the writes go on. */
+        for (int second = 0; second < 300; second += POLL_S) {
+            const struct model_group *g = poll_queue(&q, written, 0);
+            if (second > GROUP_MIN_STALL_MS / 1000 + 4 * POLL_S) {
+                expect(TEXT_FORMAT("seed %d, hanging for %d s", (int)seed, second), g,
+                       GROUP_CAUSE_STUCK, "is among these");
+            }
+        }
+        model_unref(q.last);
+        trends_free(q.trends);
+    }
+}
+
+/* Its progress is far less than the writes between two requests of the console. */
+static void test_slow_share_group_is_not_stuck(void **state)
+{
+    (void)state;
+    struct job_queue q = {.trends = trends_new(), .now_ms = START_MS, .is_in_order = true};
+    rng_seed(&q.rng, 1);
+    q.end_offset = 5;
+    for (int second = 0; second < 300; second += POLL_S) {
+        const struct model_group *g = poll_queue(&q, 1000, 1);
+        if (second >= 60) {
+            expect(TEXT_FORMAT("at %d s", second), g, GROUP_CAUSE_FALLS_BEHIND, "");
+        }
+    }
+    model_unref(q.last);
+    trends_free(q.trends);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -449,6 +525,8 @@ TEST_MAIN()
         cmocka_unit_test(test_idle_groups_fold_below_the_most_urgent_ones),
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
+        cmocka_unit_test(test_share_group_advances_out_of_order),
+        cmocka_unit_test(test_slow_share_group_is_not_stuck),
         cmocka_unit_test(test_single_burst_is_no_problem),
         SLOW_TEST(cmocka_unit_test(test_bursts_and_deployments_are_no_problem)),
     };

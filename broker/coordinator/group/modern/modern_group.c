@@ -59,6 +59,11 @@ bool modern_member_has_owned(const struct modern_member *member, struct partitio
     return entry != NULL && entry->epoch <= epoch;
 }
 
+int64_t modern_group_emptied_ms(const struct modern_group *group)
+{
+    return group->epoch > EPOCH_INITIAL ? group->epoch_timestamp_ms : 0;
+}
+
 struct group_summary modern_group_summarize(const struct group *base)
 {
     const struct modern_group *group = base->membership;
@@ -70,8 +75,7 @@ struct group_summary modern_group_summarize(const struct group *base)
                                   .protocol_type = base->type->name,
                                   .member_count = (int32_t)HASH_COUNT(group->members),
                                   .empty = group->members == NULL,
-                                  .emptied_ms =
-                                      group->epoch > EPOCH_INITIAL ? group->epoch_timestamp_ms : 0};
+                                  .emptied_ms = modern_group_emptied_ms(group)};
 }
 
 enum kafka_error modern_wrong_epoch_error(const struct modern_member *member)

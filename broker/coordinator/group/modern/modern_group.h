@@ -232,6 +232,8 @@ enum kafka_error modern_wrong_epoch_error(const struct modern_member *member);
 /* Functions for struct group_type. The summary's protocol type is the type's name, and its state is
  * Empty, Assigning, Reconciling or Stable. */
 struct group_summary modern_group_summarize(const struct group *base);
+/* For an empty group, returns the Unix time at which its last member left, or 0 if it had none. */
+int64_t modern_group_emptied_ms(const struct modern_group *group);
 enum kafka_error modern_group_check_commit(struct group *base, const struct committer *committer);
 enum kafka_error modern_group_check_fetch(struct group *base, struct wire_str member_id,
                                           int32_t member_epoch);

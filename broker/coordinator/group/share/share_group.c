@@ -32,6 +32,7 @@ static struct group_summary summarize(const struct group *base)
                                   .protocol_type = "share",
                                   .member_count = (int32_t)HASH_COUNT(group->members),
                                   .empty = group->members == NULL,
+                                  .emptied_ms = modern_group_emptied_ms(group),
                                   .retention_start_ms = INT64_MAX};
 }
 

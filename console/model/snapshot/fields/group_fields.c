@@ -330,6 +330,8 @@ struct field_table offset_fields = TABLE(
     {11, AT(member), FIELD_NUMBER, -1},
     {14, AT(lag_read), FIELD_FLAG},
     {15, AT(backlog), FIELD_OPTIONAL, .of = &backlog_fields},
+    {0, AT(in_order_offset), FIELD_NUMBER, MODEL_UNKNOWN},
+    {0, AT(earlier_finished), FIELD_NUMBER, MODEL_UNKNOWN},
     {0, AT(history), FIELD_OPTIONAL, .of = &history_fields},
 );
 #undef OWNER

@@ -286,9 +286,15 @@ static void explain_stall(const struct subject *s, struct group_explanation *out
     if (!model_known(next)) {
         return;
     }
-    advice_add(out->remedy, "; see %s record: barnabas topic consume --from %lld --to %lld %s:%d",
-               has_commit ? "its next" : "the first", (long long)next, (long long)next,
-               ADVICE_NAME(o->topic), (int)o->partition);
+    /* Kafka's APIs do not say which of a share group's records are finished. */
+    int64_t first = has_commit && group_type_of(s->group)->has_share_state
+                        ? MAX(o->committed, o->log_start_offset)
+                        : next;
+    advice_add(out->remedy, "; %s: barnabas topic consume --from %lld --to %lld %s:%d",
+               first < next ? "its oldest unfinished record is among these"
+               : has_commit ? "see its next record"
+                            : "see the first record",
+               (long long)first, (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
     /* The offset is absolute, so that repeating the command skips no more. */
     if (s->diagnosis->may_skip) {
         add_reset(s, has_commit ? "to skip it" : "to read all records after it",
