@@ -49,8 +49,8 @@ static const struct command commands[] = {
     {"cluster describe", "", "show the cluster's health and totals", .view = &view_overview},
     {"cluster check", "",
      "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
-     .run = health_check_run, .is_check = true, .options = "wait",
-     .example = "--wait --timeout 5m"},
+     .run = health_check_run, .prepare = health_check_prepare_cluster, .is_check = true,
+     .options = "wait applications", .example = "--wait --timeout 5m"},
     {"cluster what-if", "",
      "show what the failure of a rack or of some nodes would affect, and the moves that would "
      "prevent it; exits with 0 (nothing), 2 (something) or 3 (unknown)",

@@ -27,6 +27,7 @@ enum { CHECK_OK = 0, CHECK_WARNING = 1, CHECK_CRITICAL = 2, CHECK_UNKNOWN = 3 };
  * up to o->timeout_ms for the cluster to become healthy. */
 int health_check_run(const struct options *o);
 /* These make the command's argument the subject of the check. */
+enum err health_check_prepare_cluster(struct options *o, struct err_text *text);
 enum err health_check_prepare_broker(struct options *o, struct err_text *text);
 enum err health_check_prepare_group(struct options *o, struct err_text *text);
 

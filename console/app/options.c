@@ -219,6 +219,8 @@ static const struct option_row rows[] = {
      OFFSET(redact)},
     {"wait", 0, NULL, "first wait until the check passes or --timeout expires",
      OFFSET(wait_healthy)},
+    {"applications", 0, NULL, "also exit with 1 if a group that is not muted has a problem",
+     OFFSET(counts_applications)},
     {"filter", 0, "FILTER",
      "select the rows that match all terms, such as 'orders size>1GB'. A term is a pattern, or "
      "a column with =, !=, <, <=, >, >= or ~ and a value; ! negates it",

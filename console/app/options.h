@@ -118,7 +118,8 @@ struct options {
     bool no_recording; /* --no-recording: do not save poll results to disk for later playback. */
     bool redact;       /* --redact: hash topic, group, host and client names in the recording. */
     bool wait_healthy; /* --wait */
-    enum view_id view; /* The command's view, if it has one. */
+    bool counts_applications; /* --applications */
+    enum view_id view;        /* The command's view, if it has one. */
     enum output_format format;
     int64_t timeout_ms;
     bool has_timeout; /* --timeout was given. */

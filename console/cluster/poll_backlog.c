@@ -9,6 +9,8 @@
 #include "console/cluster/poller_internal.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/health/group_judge.h"
+#include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/storage/tiering.h"
 
@@ -91,8 +93,11 @@ static void select_group(const struct poll *p, const struct model_group *g, int3
                          struct selection *s)
 {
     bool opened = p->scope.group_count == 1 && strcmp(p->scope.groups[0].name, g->group) == 0;
-    /* The age of the next record tells when retention can delete it. */
-    bool has_left = group_diagnosis_of(g)->cause == GROUP_CAUSE_MEMBERS_LEFT;
+    /* The age of the next record tells when retention can delete it, and whether it was already
+     * waiting during the group's last runs. */
+    int64_t empty_since_ms = group_activity_of(g)->empty_since_ms;
+    bool has_left = group_diagnosis_of(g)->cause == GROUP_CAUSE_MEMBERS_LEFT ||
+                    (empty_since_ms != 0 && g->offsets_read_ms - empty_since_ms < GROUP_IDLE_MS);
     FOR_EACH(o, g->offsets, g->offset_count) {
         const struct model_partition *part =
             o->lag > 0 ? model_find_partition(p->draft, o->topic, o->partition) : NULL;

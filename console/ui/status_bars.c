@@ -174,7 +174,8 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
     }
 }
 
-/* Names the worst problem, or only counts the problems if the overview lists them. */
+/* Names the worst problem, or only counts the problems if the overview lists them. A healthy
+ * cluster can still have failing applications. */
 static enum style describe_causes(const struct ui *ui, char out[TEXT_MAX])
 {
     if (ui->worst_cause[0] != '\0' && ui_view(ui)->ops->object != OBJECT_CLUSTER) {
@@ -184,6 +185,12 @@ static enum style describe_causes(const struct ui *ui, char out[TEXT_MAX])
         }
     } else if (ui->worst_cause[0] != '\0') {
         text_add(out, "%d problem%s", ui->problem_count, text_plural(ui->problem_count));
+        if (ui->symptoms[0] != '\0') {
+            text_add(out, " %s %s", glyph(GLYPH_DOT), ui->symptoms);
+        }
+    } else if (ui->symptoms[0] != '\0') {
+        text_add(out, "%s", ui->symptoms);
+        return STYLE_WARNING;
     } else if (ui->notice_count > 0) {
         text_add(out, "%d notice%s", ui->notice_count, text_plural(ui->notice_count));
         return STYLE_NOTICE;

@@ -1,3 +1,4 @@
+#include "console/model/health/group_causes.h"
 #include "console/ui/ui.h"
 
 #include "common/base/uninitialized.h"
@@ -94,6 +95,7 @@ static void summarize_causes(struct ui *ui)
     }
     bool unhealthy = count > 0 && model_evaluate_health(m) > MODEL_HEALTH_OK;
     text_sanitize(unhealthy ? causes[0].what : "", ui->worst_cause);
+    text_format(ui->symptoms, "%s", m == NULL ? "" : model_describe_symptoms(m, TEXT_BUFFER));
 }
 
 void ui_show(struct ui *ui, const struct model *m)

@@ -66,6 +66,7 @@ struct ui {
     char worst_cause[TEXT_MAX]; /* Why the displayed cluster is unhealthy, or "". Sanitized. */
     int problem_count;          /* The number of its causes that are warnings or critical. */
     int notice_count;
+    char symptoms[TEXT_MAX]; /* From model_describe_symptoms(). */
     struct ui_display display;
     /* True if no input has arrived since the last frame, so that its click targets are valid. */
     bool frame_is_current;

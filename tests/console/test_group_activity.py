@@ -1,7 +1,9 @@
 """Tests what the console learns of a group's rebalances, refused writes and subscriptions."""
 import json
+import os
 import random
 import struct
+import subprocess
 
 import pytest
 
@@ -9,6 +11,7 @@ from tests.support.cluster import Cluster
 from tests.support.downloads import confluent_kafka
 from tests.support.kafka_client import text
 from tests.support.metrics_fixture import Endpoint
+from tests.support.programs import BARNABAS
 
 GROUP = 'billing'
 
@@ -77,6 +80,25 @@ def test_the_lag_of_a_topic_ignores_abandoned_groups():
     cluster.kcat('-G', 'live', 'old', '-o', 'beginning', '-e')
     cluster.kcat('-P', '-t', 'old', data=b'x\n' * 3)
     assert readers_and_lag() == (2, 3)
+
+
+def test_a_failing_application_changes_the_exit_status_only_on_request():
+    cluster = start()
+
+    def check(*options):
+        return subprocess.run([BARNABAS, '-b', cluster.bootstrap, 'cluster', 'check', *options], capture_output=True, text=True,
+                              timeout=120, env=dict(os.environ, XDG_STATE_HOME=cluster.root, XDG_CONFIG_HOME=cluster.root))
+    assert check('--applications').returncode == 0  # The group is only idle.
+    cluster.kcat('-G', 'live', 'old', '-o', 'beginning', '-c', '5')
+    cluster.command('topic', 'truncate', 'old', '--confirm', 'old')
+    for options, status in ((), 0), (('--applications',), 1):
+        done = check(*options)
+        assert (done.returncode, 'applications: 1 losing records' in done.stdout.splitlines()[0]) == (status, True), done
+    assert 'remove one of the two' in check('--applications', '--wait').stderr
+    subprocess.run([BARNABAS, '-b', cluster.bootstrap, 'group', 'mute', 'live'], check=True,
+                   env=dict(os.environ, XDG_STATE_HOME=cluster.root, XDG_CONFIG_HOME=cluster.root))
+    done = check('--applications')
+    assert (done.returncode, 'applications' in done.stdout) == (0, False), done
 
 
 def test_a_rebalance_names_the_awaited_member_and_the_reasons():

@@ -143,6 +143,33 @@ static bool lacks_evidence(const struct options *o, const struct model *m)
                          !(o->wait_healthy && broker_pauses_of(b)->is_self_reported));
 }
 
+/* Adds the groups' symptoms to the cluster's summary. They change the result only on request. */
+static enum model_health check_applications(const struct options *o, const struct model *m,
+                                            enum model_health health, char summary[TEXT_MAX])
+{
+    const char *symptoms = model_describe_symptoms(m, TEXT_BUFFER);
+    text_add(summary, "%s%s", symptoms[0] != '\0' ? "; " : "", symptoms);
+    if (!o->counts_applications || health > MODEL_HEALTH_OK) {
+        return health;
+    }
+    if (ARRAY_ANY(g, m->groups, m->group_count,
+                  !g->muted && group_diagnosis_of(g)->cause > GROUP_CAUSE_MAY_BE_STUCK)) {
+        return MODEL_HEALTH_WARNING;
+    }
+    struct model_freshness listing =
+        model_freshness_of(m, 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS);
+    const struct model_group *doubted =
+        ARRAY_FIND(g, m->groups, m->group_count,
+                   !g->muted && (g->error != NULL ||
+                                 group_diagnosis_of(g)->cause == GROUP_CAUSE_MAY_BE_STUCK));
+    if (doubted != NULL) {
+        text_add(summary, "; the status of group %s is not known", doubted->group);
+    } else if (!listing.complete) {
+        text_add(summary, "; not all groups were read: %s", text_or(listing.why, "no response"));
+    }
+    return doubted != NULL || !listing.complete ? MODEL_HEALTH_UNKNOWN : health;
+}
+
 /* Returns the result for the broker, group or cluster that the options select. */
 static enum model_health check(const struct options *o, const struct model *m,
                                char summary[TEXT_MAX])
@@ -156,7 +183,8 @@ static enum model_health check(const struct options *o, const struct model *m,
     }
     text_add(summary, "cluster %s", text_or(m->cluster_id, glyph(GLYPH_MISSING)));
     if (!o->wait_healthy) {
-        return confirm_health(o, m, model_evaluate_health(m), summary);
+        return check_applications(o, m, confirm_health(o, m, model_evaluate_health(m), summary),
+                                  summary);
     }
     /* Waiting does not add replicas, and their number is the same before and after a restart. */
     enum model_health health = model_evaluate_health_without(m, MODEL_REASON_FEW_REPLICAS);
@@ -304,6 +332,17 @@ static void print_omitted_remedy(const struct options *o, const struct model *m,
     if (g != NULL && model_group_cause(g, &cause) && strstr(summary, cause.remedy) == NULL) {
         print_advice(cause.remedy, &o->target, stdout);
     }
+}
+
+enum err health_check_prepare_cluster(struct options *o, struct err_text *text)
+{
+    if (o->counts_applications && (o->wait_healthy || o->sample_ms == 0)) {
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "--applications must observe the groups, which %s prevents; remove one of the two",
+            o->wait_healthy ? "--wait" : "--sample 0");
+    }
+    return ERR_NONE;
 }
 
 enum err health_check_prepare_broker(struct options *o, struct err_text *text)

@@ -147,6 +147,22 @@ int model_group_causes(const struct model *m, const struct model_reason *r, stru
     return count;
 }
 
+char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX])
+{
+    int counts[GROUP_SYMPTOM_COUNT] = {0};
+    FOR_EACH(g, m->groups, m->unreachable_ms == 0 ? m->group_count : 0) {
+        counts[group_diagnosis_symptom(g)] += !g->muted;
+    }
+    out[0] = '\0';
+    for (enum group_symptom s = GROUP_SYMPTOM_COUNT - 1; s > GROUP_SYMPTOM_NONE; s--) {
+        if (counts[s] > 0) {
+            text_add(out, "%s%s %s", out[0] == '\0' ? "applications: " : ", ",
+                     TEXT_COUNT(counts[s]), group_diagnosis_symptom_name(s));
+        }
+    }
+    return out;
+}
+
 void model_describe_idle_groups(const struct model *m, struct model_cause *out)
 {
     int count = ARRAY_SUM(int, g, m->groups, m->group_count, group_is_idle(g));

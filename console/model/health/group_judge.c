@@ -1,6 +1,8 @@
-/* The rules run in the order of the table at the end, and the first that applies gives the cause. A
- * cause precedes its symptoms: the partitions of a group that cannot finish a rebalance look
- * stalled, but no record is at fault. */
+/* group_progress.c has found each partition's symptom, and the rules here only explain it. They run
+ * in the order of the table at the end, and the first that applies gives the cause. For example,
+ * the partitions of a group that cannot finish a rebalance are stalled, but no record is at fault.
+ * Such a cause still names the stalled partition, and judge_progress() reports a symptom that no
+ * earlier rule explains. */
 #include "console/model/health/group_judge.h"
 
 #include <math.h>
@@ -8,6 +10,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/model/health/group_outage.h"
 #include "console/model/health/group_progress.h"
+#include "console/model/health/group_runs.h"
 #include "console/model/health/member_load.h"
 #include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/snapshot/groups/group_activity.h"
@@ -18,7 +21,8 @@ enum {
     SHORT_MEMBERSHIP_MS = 45000,
     PEER_LAG_MS = 7500, /* A member with the default commit interval stays below this. */
     MIN_JOB_PAUSE_MS = 10000,
-    LOOP_WINDOW_MS = 600000, /* Earlier triggers are not part of the same loop. */
+    MAX_JOB_DELAY_MS = 60000, /* A job that ends early has a longer pause. */
+    LOOP_WINDOW_MS = 600000,  /* Earlier triggers are not part of the same loop. */
     REJOIN_WINDOW_MS = 120000,
     REJOIN_ROUND_MS = 5000, /* Within one heartbeat interval, all members may rejoin once. */
     MAX_COMMIT_INTERVAL_MS = 600000 /* Commits that are further apart are no series. */
@@ -148,14 +152,24 @@ static const struct {
     [LOOP_REJOIN] = {is_rejoin, REJOIN_WINDOW_MS, TRIGGERS_KEPT, 4},
 };
 
-/* A job that runs alone, commits, leaves and then pauses disturbs no other member. */
+/* Kafka's APIs give no commit times, so the console relies on the changes that it has seen. */
+static bool has_kept_up_since(const struct model_offset *o, int64_t since_ms)
+{
+    return model_known(o->commit_ms)
+               ? o->commit_ms >= since_ms
+               : o->history != NULL && o->history->unmoved_since_ms >= since_ms;
+}
+
+/* A job that runs alone, commits, leaves and then pauses disturbs no other member. A commit of one
+ * partition does not excuse another that is stalled. */
 static bool is_periodic_job(const struct model_group *g, const struct rebalance_trigger *t,
                             int64_t period_ms)
 {
     return t->kind == TRIGGER_LEFT && t->returned_ms == 0 && g->member_count <= 1 &&
+           g->progress != MODEL_STALLED &&
            period_ms - (t->at_ms - t->joined_ms) >= MIN_JOB_PAUSE_MS &&
            (model_group_lag(g) == 0 ||
-            ARRAY_ANY(o, g->offsets, g->offset_count, o->commit_ms >= t->joined_ms));
+            ARRAY_ANY(o, g->offsets, g->offset_count, has_kept_up_since(o, t->joined_ms)));
 }
 
 static bool find_loop(const struct facts *f, struct group_diagnosis *d)
@@ -252,7 +266,10 @@ static enum group_cause judge_absence(const struct facts *f, struct group_diagno
     }
     bool has_expired =
         d->trigger >= 0 && f->activity->triggers[d->trigger].kind == TRIGGER_SESSION_EXPIRED;
-    bool is_overdue = d->duration_ms >= MAX(GROUP_RESTART_MS, last.interval_ms * 5 / 2);
+    int64_t pause_ms = group_runs_usual_pause_ms(g);
+    bool is_overdue =
+        d->duration_ms >= MAX(pause_ms + MIN(pause_ms / 8, MAX_JOB_DELAY_MS) + GROUP_RESTART_MS,
+                              last.interval_ms * 5 / 2);
     if (d->trigger >= 0 && is_poll_timeout(&f->activity->triggers[d->trigger])) {
         d->count = 1; /* The consumer still runs, so starting it is no remedy. */
         return GROUP_CAUSE_KEEPS_REBALANCING;
@@ -443,6 +460,19 @@ static int64_t find_first_deletion_ms(const struct model *m, const struct model_
     return isinf(first_ms) ? MODEL_NONE : model_from_double(first_ms);
 }
 
+/* Names the worst partition in a diagnosis whose cause concerns the whole group. */
+static void add_symptom(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    struct group_diagnosis symptom = group_diagnosis_new(GROUP_CAUSE_NONE);
+    bool has_symptom = g->progress == MODEL_FALLS_BEHIND || g->progress >= MODEL_STALLED;
+    if (has_symptom && blame_worst_offset(f, &symptom, d->cause) != GROUP_CAUSE_NONE) {
+        blame_oldest_record(g, &symptom);
+        d->offset = symptom.offset;
+        d->symptom_count = symptom.count;
+    }
+}
+
 /* A rule returns its cause and fills in the evidence, or returns GROUP_CAUSE_NONE. */
 static enum group_cause (*const rules[])(const struct facts *f, struct group_diagnosis *d) = {
     judge_cluster, judge_refusal, judge_loop, judge_wait, judge_absence, judge_progress};
@@ -455,6 +485,9 @@ struct group_diagnosis group_judge(const struct model *m, const struct model_gro
     for (size_t i = 0; i < ARRAY_LENGTH(rules); i++) {
         struct group_diagnosis d = group_diagnosis_new(GROUP_CAUSE_NONE);
         d.cause = rules[i](&f, &d);
+        if (d.cause > GROUP_CAUSE_UNAVAILABLE && d.offset < 0) {
+            add_symptom(&f, &d);
+        }
         if (d.cause > GROUP_CAUSE_REWOUND && d.cause < GROUP_CAUSE_RECORDS_DELETED) {
             d.deletion_in_ms = find_first_deletion_ms(m, g);
         }

@@ -3,6 +3,7 @@
  * time without a commit is compared with the group's own commit interval. */
 #include "console/model/health/group_progress.h"
 #include "console/model/health/group_readiness.h"
+#include "console/model/health/group_runs.h"
 #include "console/model/health/member_load.h"
 #include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/snapshot/groups/group_activity.h"
@@ -277,6 +278,10 @@ static void update_history(struct model *draft, const struct step *s, bool resta
     if (previous != NULL) {
         add_sample(&h, s);
     }
+    const struct commit_history *last = s->previous != NULL ? s->previous->history : o->history;
+    bool is_unmoved =
+        last != NULL && last->committed == progress_offset(o) && last->unmoved_since_ms != 0;
+    h.unmoved_since_ms = o->lag == 0 ? 0 : is_unmoved ? last->unmoved_since_ms : s->now_ms;
     h.committed = progress_offset(o);
     if (o->lag > 0 && h.waiting_since_ms == 0) {
         h.waiting_since_ms = h.lag_since_ms = s->now_ms;
@@ -333,6 +338,39 @@ static bool expects_commit(const struct model_group *g, const struct model_offse
     return assigns_itself && interval_ms > 0 && g->offsets_read_ms - since_ms < limit_ms;
 }
 
+/* Without access to the log, one unread record cannot be told from a transaction marker. */
+static bool may_be_marker(const struct model_offset *o)
+{
+    return o->lag == 1 && model_backlog_of(o)->record_ms == MODEL_DENIED;
+}
+
+/* Returns the time since which the partition has had its offset and a record to read. */
+static int64_t find_unmoved_since_ms(const struct model_group *g, const struct model_offset *o)
+{
+    int64_t since_ms = o->history->unmoved_since_ms;
+    if (o->commit_ms > 0 && model_known(o->lag_ms)) {
+        since_ms =
+            MIN(since_ms, MAX(o->commit_ms - o->unchanged_ms, g->offsets_read_ms - o->lag_ms));
+    }
+    return MAX(since_ms, g->outage_ms);
+}
+
+/* A consumer that fails on offset 798 and restarts every 14 seconds is never a member for long
+ * enough to be stalled, and commits its other partitions like a periodic job. The difference is
+ * that a job reads the records that were waiting when it started. Returns true if two successive
+ * runs have left this partition's next record unread, and another run can be expected. */
+static bool outlasts_restarts(const struct model_group *g, const struct model_offset *o)
+{
+    int64_t since_ms = find_unmoved_since_ms(g, o);
+    if (g->offsets_read_ms - since_ms < GROUP_DEFAULT_STALL_MS) {
+        return false;
+    }
+    struct group_runs runs = group_runs_since(g, since_ms);
+    /* Kubernetes doubles the pause after each crash. */
+    int64_t overdue_ms = runs.ended_ms + MAX(runs.pause_ms * 5 / 2, GROUP_DEFAULT_STALL_MS);
+    return runs.count >= 2 && (g->member_count > 0 || g->offsets_read_ms < overdue_ms);
+}
+
 /* Evaluates a partition that has lag and a commit history. */
 static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
 {
@@ -344,6 +382,9 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
     bool was_active = h->has_committed || h->caught_up_ms != 0;
     if (h->rewound_ms != 0 && now_ms - h->rewound_ms <= REWOUND_MS) {
         return MODEL_REWOUND;
+    }
+    if (outlasts_restarts(g, o) && !model_at_open_transaction(o) && !may_be_marker(o)) {
+        return MODEL_STALLED;
     }
     if (o->member < 0 && !is_committing && !expects_commit(g, o) &&
         g->members_state == MODEL_READ && !model_group_is_rebalancing(g)) {
@@ -363,9 +404,7 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
                : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
                                                                   : MODEL_PROGRESS_UNKNOWN;
     }
-    /* Without access to the log, one unread record cannot be told from a transaction marker. */
-    bool unreadable = model_backlog_of(o)->record_ms == MODEL_DENIED;
-    return o->lag == 1 && unreadable      ? MODEL_PROGRESS_UNKNOWN
+    return may_be_marker(o)               ? MODEL_PROGRESS_UNKNOWN
            : model_at_open_transaction(o) ? MODEL_BLOCKED
                                           : MODEL_STALLED;
 }
@@ -624,6 +663,9 @@ static void find_longest_wait(struct model_group *g)
     g->waiting_ms = 0;
     g->may_be_stalled = false;
     FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->progress == MODEL_STALLED && is_sampled(o) && outlasts_restarts(g, o)) {
+            g->waiting_ms = MAX(g->waiting_ms, now_ms - find_unmoved_since_ms(g, o));
+        }
         if (o->history != NULL && o->progress == g->progress &&
             now_ms - o->history->first_ms >= GROUP_MIN_OBSERVED_MS) {
             g->waiting_ms = MAX(g->waiting_ms, waiting_ms_of(o, now_ms));

@@ -149,6 +149,13 @@ static const struct {
         TRIGGERS(TRIGGER(TRIGGER_LEFT, 40, JAVA_REASON, AGO(900), 0, 10000))}},
     {"crash loop", GROUP_CAUSE_KEEPS_REBALANCING, "left 8s after it joined", 1, MODEL_STALLED,
         .waiting_s = 90, .activity = {TRIGGERS(LEFT(25, 33), LEFT(15, 23), LEFT(5, 13))}},
+    {"crash loop names its record", GROUP_CAUSE_KEEPS_REBALANCING, "--from 900 --to 900 orders:0", 0,
+        MODEL_STALLED, .commit_s = 6, .activity = {
+        .empty_since_ms = AGO(5), TRIGGERS(LEFT(45, 50), LEFT(25, 30), LEFT(5, 10))}},
+    {"a loop hides no loss", GROUP_CAUSE_KEEPS_REBALANCING, "orders-0 has lost the unread offsets", 1,
+        MODEL_BELOW_START, .activity = {TRIGGERS(LEFT(25, 33), LEFT(15, 23), LEFT(5, 13))}},
+    {"a long rebalance hides no stall", GROUP_CAUSE_AWAITS_MEMBER, "offset 900, lag 100, like 2 more", 2,
+        MODEL_STALLED, 2, .activity = {true, .waiting_since_ms = AGO(80)}},
     {"deployment", GROUP_CAUSE_NONE, "", 3, MODEL_KEEPS_UP,
         .activity = {TRIGGERS(LEFT(25, 900), LEFT(15, 900), LEFT(5, 900))}},
     {"deployment and rollback", GROUP_CAUSE_NONE, "", 3, MODEL_KEEPS_UP,
@@ -443,6 +450,134 @@ static void test_bursts_and_deployments_are_no_problem(void **state)
     }
 }
 
+/* A consumer that runs for 4 s at a time, and commits all partitions when it leaves. */
+struct restarting {
+    int pause_s;
+    int pause_factor; /* 2 under Kubernetes, whose longest pause is 300 s. */
+    bool is_on_kafka;
+    bool has_quiet_partition; /* Partition 0 receives a record only every tenth minute. */
+    bool is_failing;          /* It no longer passes the next record of partition 0. */
+    bool has_stopped;
+    int second;
+    int start_s;
+    int64_t ends[PARTITIONS];
+    int64_t commits[PARTITIONS];
+    int64_t changed_ms[PARTITIONS];
+    int64_t commit_ms;
+    struct rebalance_trigger departures[TRIGGERS_KEPT];
+    int departure_count;
+    struct trends *trends;
+    const struct model *last;
+};
+
+static void end_run(struct restarting *r, int64_t now_ms)
+{
+    for (int i = r->is_failing; i < PARTITIONS; i++) {
+        r->changed_ms[i] = r->commits[i] == r->ends[i] ? r->changed_ms[i] : now_ms;
+        r->commits[i] = r->ends[i];
+    }
+    r->commit_ms = now_ms;
+    if (r->departure_count == TRIGGERS_KEPT) {
+        ARRAY_REMOVE(r->departures, r->departure_count, 0, 1);
+    }
+    r->departures[r->departure_count++] = (struct rebalance_trigger)LEFT(-r->second, -r->start_s);
+    r->start_s = r->has_stopped ? INT_MAX - 4 : r->second + r->pause_s;
+    r->pause_s = r->is_failing ? MIN(r->pause_s * r->pause_factor, 300) : r->pause_s;
+}
+
+static const struct model_group *poll_restarting(struct restarting *r)
+{
+    r->second += POLL_S;
+    int64_t now_ms = START_MS + r->second * 1000;
+    for (int i = 0; i < PARTITIONS; i++) {
+        r->ends[i] += i > 0 || !r->has_quiet_partition || r->second % 600 == 2;
+    }
+    if (r->second >= r->start_s + 4) {
+        end_run(r, now_ms);
+    }
+    struct model *m = r->last == NULL ? model_new() : model_copy(r->last);
+    struct group_activity *observed = m->group_count > 0 ? m->groups->activity : NULL;
+    struct model_group *g = add_cluster(m, now_ms, r->second >= r->start_s, 1);
+    for (int i = 0; i < PARTITIONS; i++) {
+        m->topics->partitions[i].high_watermark = r->ends[i];
+        g->offsets[i].committed = r->commits[i];
+        if (!r->is_on_kafka && r->commit_ms != 0) {
+            g->offsets[i].commit_ms = r->commit_ms;
+            g->offsets[i].unchanged_ms = (int32_t)(r->commit_ms - r->changed_ms[i]);
+        }
+    }
+    if (r->is_on_kafka) { /* The console notices the departures by itself. */
+        g->members->member_id = arena_printf(&m->arena, "m%d", r->start_s);
+        g->activity = observed;
+    } else {
+        struct group_activity a = {true, .empty_since_ms = g->member_count == 0 ? r->commit_ms : 0,
+                                   .triggers =
+                                       arena_dup(&m->arena, r->departures, sizeof r->departures),
+                                   r->departure_count};
+        g->activity = arena_dup(&m->arena, &a, sizeof a);
+    }
+    model_derive(m);
+    trends_update(r->trends, m);
+    model_freeze(m);
+    trends_keep_snapshot(r->trends, m);
+    model_unref(r->last);
+    return (r->last = m)->groups;
+}
+
+static void expect_symptom(struct restarting *r, int from_s, int to_s, enum group_symptom symptom)
+{
+    for (int start_s = r->second; r->second < start_s + to_s;) {
+        const struct model_group *g = poll_restarting(r);
+        bool is_right = group_diagnosis_symptom(g) == symptom &&
+                        group_diagnosis_is_problem(g) == (symptom != GROUP_SYMPTOM_NONE);
+        if (r->second >= start_s + from_s && !is_right) {
+            fail_msg("pause %d s, on Kafka %d: after %d s, the cause is %d and the symptom %d "
+                     "instead of %d",
+                     r->pause_s, r->is_on_kafka, r->second - start_s,
+                     (int)group_diagnosis_of(g)->cause, (int)group_diagnosis_symptom(g),
+                     (int)symptom);
+        }
+    }
+}
+
+/* Release 0.12.0 named such a group in 3 of 50 samples, because it committed its other partitions.
+ */
+static void test_crash_loop_is_always_stuck(void **state)
+{
+    (void)state;
+    for (int variant = 0; variant < 12; variant++) {
+        struct restarting r = {(int[]){2, 12, 26}[variant % 3], 1 + variant / 3 % 2, variant >= 6,
+                               .trends = trends_new()};
+        while (r.second < 60) {
+            poll_restarting(&r);
+        }
+        r.is_failing = true;
+        expect_symptom(&r, 120, 1800, GROUP_SYMPTOM_STUCK);
+        assert_int_equal(group_diagnosis_offset(r.last->groups)->partition, 0);
+        assert_string_equal(model_describe_symptoms(r.last, TEXT_BUFFER), "applications: 1 stuck");
+        r.has_stopped = true;
+        expect_symptom(&r, 0, 1200, GROUP_SYMPTOM_STUCK);
+        expect("stopped", r.last->groups, GROUP_CAUSE_MEMBERS_LEFT, "start its consumers");
+        model_unref(r.last);
+        trends_free(r.trends);
+    }
+}
+
+static void test_periodic_job_is_quiet_until_it_is_overdue(void **state)
+{
+    (void)state;
+    for (int variant = 0; variant < 12; variant++) {
+        int pause_s = (int[]){12, 60, 900}[variant % 3];
+        struct restarting r = {pause_s, 1, variant >= 6, variant / 3 % 2 == 1,
+                               .trends = trends_new()};
+        expect_symptom(&r, 4 * (pause_s + 4), 4 * (pause_s + 4) + 2000, GROUP_SYMPTOM_NONE);
+        r.has_stopped = true;
+        expect_symptom(&r, 2 * pause_s + 120, 2 * pause_s + 200, GROUP_SYMPTOM_STUCK);
+        model_unref(r.last);
+        trends_free(r.trends);
+    }
+}
+
 /* A share group whose start offset stays at 0, as behind one long job. In each poll, the console
  * reads the lag, a random part of that poll's writes arrives, and it reads the end offset. */
 struct job_queue {
@@ -525,6 +660,8 @@ TEST_MAIN()
         cmocka_unit_test(test_idle_groups_fold_below_the_most_urgent_ones),
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
+        cmocka_unit_test(test_crash_loop_is_always_stuck),
+        cmocka_unit_test(test_periodic_job_is_quiet_until_it_is_overdue),
         cmocka_unit_test(test_share_group_advances_out_of_order),
         cmocka_unit_test(test_slow_share_group_is_not_stuck),
         cmocka_unit_test(test_single_burst_is_no_problem),

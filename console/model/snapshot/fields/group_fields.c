@@ -245,6 +245,7 @@ static struct field_table obstacle_fields = TABLE(
 
 #define OWNER struct group_diagnosis /* Its parent is a model_group. */
 GETTER(get_diagnosis_cause, group_diagnosis_name(it->cause))
+GETTER(get_diagnosis_symptom, group_diagnosis_symptom_name(group_diagnosis_symptom(at->parent)))
 GETTER(get_diagnosis_explanation, explain(at)->what)
 GETTER(get_diagnosis_remedy, explain(at)->remedy)
 GETTER(get_diagnosis_client_id, group_diagnosis_client_id(at->parent))
@@ -254,6 +255,8 @@ GETTER(get_diagnosis_partition,
 static struct field_table diagnosis_fields = TABLE(
     {0, AT(cause), FIELD_NUMBER, .get = get_diagnosis_cause,
         JSON("cause", TEXT, "One of [these causes](consumer-lag.md#causes)")},
+    {DERIVED(get_diagnosis_symptom),
+        JSON("symptom", TEXT, "One of [these symptoms](consumer-lag.md#symptoms), or `null`")},
     {DERIVED(get_diagnosis_explanation), JSON("description", TEXT, "The cause with its evidence")},
     {DERIVED(get_diagnosis_remedy), JSON("remedy", TEXT, "A suggested action")},
     {DERIVED(get_diagnosis_client_id), JSON("client_id", TEXT, "The member at fault, if any")},
@@ -265,6 +268,7 @@ static struct field_table diagnosis_fields = TABLE(
     {0, AT(member), FIELD_NUMBER},
     {0, AT(trigger), FIELD_NUMBER},
     {0, AT(count), FIELD_NUMBER},
+    {0, AT(symptom_count), FIELD_NUMBER},
     {0, AT(duration_ms), FIELD_NUMBER},
     {0, AT(loop), FIELD_NUMBER},
     {0, AT(read_milli), FIELD_NUMBER},

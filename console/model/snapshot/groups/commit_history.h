@@ -29,9 +29,11 @@ struct commit_history {
     int64_t rewound_ms;
     int64_t
         lag_since_ms; /* As waiting_since_ms, but an outage or a new member does not restart it. */
-    int64_t end_offset;        /* The high watermark of the last sample. */
-    int64_t written_ms;        /* When it last rose. */
-    int64_t pause_ms;          /* The last long time without a write. */
+    int64_t
+        unmoved_since_ms; /* As lag_since_ms, but the last member's departure does not either. */
+    int64_t end_offset;   /* The high watermark of the last sample. */
+    int64_t written_ms;   /* When it last rose. */
+    int64_t pause_ms;     /* The last long time without a write. */
     int64_t backlog_commit_ms; /* The last commit that left an old backlog. */
     int64_t last_gap_ms;       /* The time between the last two commits. */
     /* The last commit caught up after about this long, so such a wait may be the group's interval.

@@ -39,6 +39,31 @@ bool group_diagnosis_is_problem(const struct model_group *g)
     return group_diagnosis_of(g)->cause > GROUP_CAUSE_CATCHING_UP;
 }
 
+enum group_symptom group_diagnosis_symptom(const struct model_group *g)
+{
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    /* A partition without a member is a symptom only once a restart would have ended. */
+    bool cannot_consume = cause == GROUP_CAUSE_MEMBERS_LEFT || cause == GROUP_CAUSE_UNASSIGNED ||
+                          cause == GROUP_CAUSE_UNAVAILABLE || cause == GROUP_CAUSE_NOT_READY;
+    if (!group_diagnosis_is_problem(g)) {
+        return GROUP_SYMPTOM_NONE;
+    }
+    return g->progress == MODEL_BELOW_START ? GROUP_SYMPTOM_LOSES_RECORDS
+           : cannot_consume || g->progress == MODEL_STALLED || g->progress == MODEL_BLOCKED
+               ? GROUP_SYMPTOM_STUCK
+           : g->progress == MODEL_FALLS_BEHIND ? GROUP_SYMPTOM_FALLS_BEHIND
+                                               : GROUP_SYMPTOM_NONE;
+}
+
+const char *group_diagnosis_symptom_name(enum group_symptom symptom)
+{
+    static const char *const names[GROUP_SYMPTOM_COUNT] = {
+        [GROUP_SYMPTOM_FALLS_BEHIND] = "falling behind",
+        [GROUP_SYMPTOM_STUCK] = "stuck",
+        [GROUP_SYMPTOM_LOSES_RECORDS] = "losing records"};
+    return names[symptom];
+}
+
 static struct subject subject_of(const struct model_group *g)
 {
     const struct group_diagnosis *d = group_diagnosis_of(g);
@@ -268,6 +293,28 @@ static void explain_slow_member(const struct subject *s, struct group_explanatio
     add_group_lag(s, out->evidence);
 }
 
+/* Advises reading the record at which the partition waits. Returns its offset, or a sentinel. */
+static int64_t add_next_record(const struct subject *s, char out[TEXT_MAX])
+{
+    const struct model_offset *o = s->offset;
+    /* Without a commit, the consumer may have started at the end, and a reset would rewind it. */
+    bool has_commit = model_known(o->committed);
+    int64_t next = has_commit ? model_position(o) : o->log_start_offset;
+    if (!model_known(next)) {
+        return next;
+    }
+    /* Kafka's APIs do not say which of a share group's records are finished. */
+    int64_t first = has_commit && group_type_of(s->group)->has_share_state
+                        ? MAX(o->committed, o->log_start_offset)
+                        : next;
+    advice_add(out, "; %s: barnabas topic consume --from %lld --to %lld %s:%d",
+               first < next ? "its oldest unfinished record is among these"
+               : has_commit ? "see its next record"
+                            : "see the first record",
+               (long long)first, (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
+    return next;
+}
+
 static void explain_stall(const struct subject *s, struct group_explanation *out)
 {
     const struct model_offset *o = s->offset;
@@ -280,24 +327,10 @@ static void explain_stall(const struct subject *s, struct group_explanation *out
     if (s->member != NULL && s->member->instance_id != NULL && !s->diagnosis->may_skip) {
         text_add(out->remedy, ", and whether this static member is running");
     }
-    /* Without a commit, the consumer may have started at the end, and a reset would rewind it. */
-    bool has_commit = model_known(o->committed);
-    int64_t next = has_commit ? model_position(o) : o->log_start_offset;
-    if (!model_known(next)) {
-        return;
-    }
-    /* Kafka's APIs do not say which of a share group's records are finished. */
-    int64_t first = has_commit && group_type_of(s->group)->has_share_state
-                        ? MAX(o->committed, o->log_start_offset)
-                        : next;
-    advice_add(out->remedy, "; %s: barnabas topic consume --from %lld --to %lld %s:%d",
-               first < next ? "its oldest unfinished record is among these"
-               : has_commit ? "see its next record"
-                            : "see the first record",
-               (long long)first, (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
+    int64_t next = add_next_record(s, out->remedy);
     /* The offset is absolute, so that repeating the command skips no more. */
-    if (s->diagnosis->may_skip) {
-        add_reset(s, has_commit ? "to skip it" : "to read all records after it",
+    if (s->diagnosis->may_skip && model_known(next)) {
+        add_reset(s, model_known(o->committed) ? "to skip it" : "to read all records after it",
                   TEXT_NUMBER(model_sum(next, 1)), out->remedy);
     }
 }
@@ -358,6 +391,9 @@ static void explain_loop(const struct subject *s, struct group_explanation *out)
                  TEXT_AGE(d->duration_ms));
     } else {
         text_add(out->evidence, " %s ago, and has not returned", TEXT_AGE(d->duration_ms));
+    }
+    if (s->offset != NULL && s->offset->progress == MODEL_STALLED && d->loop != LOOP_REJOIN) {
+        (void)add_next_record(s, out->remedy);
     }
 }
 
@@ -505,6 +541,28 @@ static void disable_commands(char text[TEXT_MAX])
     }
 }
 
+/* Begins the evidence of a cause that concerns the whole group. */
+static void add_symptom(const struct subject *s, char out[TEXT_MAX])
+{
+    const struct model_offset *o = s->offset;
+    int others = s->diagnosis->symptom_count - 1;
+    text_add(out, "%s-%d ", o->topic, (int)o->partition);
+    if (o->progress == MODEL_BELOW_START) {
+        text_add(out, "has lost the unread offsets %s to %s", TEXT_NUMBER(o->committed),
+                 TEXT_NUMBER(o->log_start_offset - 1));
+    } else if (o->progress == MODEL_FALLS_BEHIND) {
+        text_add(out, "falls behind, lag %s", TEXT_COUNT(o->lag));
+    } else if (model_known(o->committed)) {
+        text_add(out, "stays at offset %s, lag %s", TEXT_NUMBER(o->committed), TEXT_COUNT(o->lag));
+    } else {
+        text_add(out, "has no commit");
+    }
+    if (others > 0) {
+        text_add(out, ", like %s more partition%s", TEXT_COUNT(others), text_plural(others));
+    }
+    text_add(out, "; ");
+}
+
 void group_diagnosis_explain(const struct model_group *g, struct group_explanation *out)
 {
     const struct subject s = subject_of(g);
@@ -513,6 +571,9 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
     text_format(out->what, "group %s %s", g->group, causes[d->cause].predicate);
     text_format(out->remedy, "%s", text_or(causes[d->cause].remedy, ""));
     out->evidence[0] = '\0';
+    if (d->symptom_count > 0) {
+        add_symptom(&s, out->evidence);
+    }
     causes[d->cause].explain(&s, out);
     if (model_known(d->deletion_in_ms) && d->deletion_in_ms < NOTABLE_DELETION_MS) {
         text_add(out->evidence, "%sretention can delete unread records %s",

@@ -34,6 +34,15 @@ enum group_cause {
     GROUP_CAUSE_COUNT
 };
 
+/* What a group's problem means for its application, whatever the cause. The worst is last. */
+enum group_symptom {
+    GROUP_SYMPTOM_NONE,
+    GROUP_SYMPTOM_FALLS_BEHIND,
+    GROUP_SYMPTOM_STUCK, /* A partition does not advance while records wait. */
+    GROUP_SYMPTOM_LOSES_RECORDS,
+    GROUP_SYMPTOM_COUNT
+};
+
 /* What repeats in a group that keeps rebalancing. */
 enum rebalance_loop { LOOP_POLL_TIMEOUT, LOOP_SHORT_MEMBERSHIP, LOOP_REJOIN };
 
@@ -44,7 +53,9 @@ struct group_diagnosis {
     int offset;
     int member;
     int trigger;
-    int count;           /* The partitions, members or triggers like the one named. */
+    int count; /* The partitions, members or triggers like the one named. */
+    /* If the cause concerns the whole group: the partitions with the same symptom as `offset`. */
+    int symptom_count;
     int64_t duration_ms; /* For how long the cause has held. */
     enum rebalance_loop loop;
     bool may_skip; /* A live member of a stable group is stuck at this offset and no other. */
@@ -65,6 +76,9 @@ struct group_diagnosis group_diagnosis_new(enum group_cause cause);
 bool group_diagnosis_is_problem(const struct model_group *g);
 /* Returns the cause's value in JSON, such as "hot partition", or NULL for GROUP_CAUSE_NONE. */
 const char *group_diagnosis_name(enum group_cause cause);
+enum group_symptom group_diagnosis_symptom(const struct model_group *g);
+/* Returns a phrase such as "losing records", or NULL for GROUP_SYMPTOM_NONE. */
+const char *group_diagnosis_symptom_name(enum group_symptom symptom);
 /* These return the partition and the client id that the diagnosis names, or NULL. */
 const struct model_offset *group_diagnosis_offset(const struct model_group *g);
 const char *group_diagnosis_client_id(const struct model_group *g);

@@ -1,0 +1,31 @@
+#include "console/model/health/group_runs.h"
+
+#include "console/model/snapshot/groups/group_activity.h"
+
+enum { PAUSE_JITTER_MS = 10000 };
+
+struct group_runs group_runs_since(const struct model_group *g, int64_t since_ms)
+{
+    const struct group_activity *a = group_activity_of(g);
+    struct group_runs runs = {0};
+    FOR_EACH(t, a->triggers, a->trigger_count) {
+        if (!trigger_is_departure(t->kind) || t->joined_ms == 0 || t->joined_ms < since_ms) {
+            continue;
+        }
+        if (t->joined_ms >= runs.ended_ms) {
+            runs.earlier_pause_ms = runs.pause_ms;
+            runs.pause_ms = runs.count++ == 0 ? 0 : t->joined_ms - runs.ended_ms;
+        }
+        runs.ended_ms = t->at_ms;
+    }
+    return runs;
+}
+
+int64_t group_runs_usual_pause_ms(const struct model_group *g)
+{
+    struct group_runs runs = group_runs_since(g, 0);
+    int64_t longer_ms = MAX(runs.pause_ms, runs.earlier_pause_ms);
+    int64_t shorter_ms = MIN(runs.pause_ms, runs.earlier_pause_ms);
+    return runs.count >= 3 && longer_ms - shorter_ms <= PAUSE_JITTER_MS + longer_ms / 4 ? longer_ms
+                                                                                        : 0;
+}

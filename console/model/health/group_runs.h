@@ -1,0 +1,19 @@
+/* The runs of a group whose consumers come and go, such as a periodic job or a crash loop. A run
+ * lasts from a member's join to its departure. Members whose times overlap belong to one run. */
+#pragma once
+
+#include "console/model/snapshot/model.h"
+
+/* Times are on the console's clock. Each field is 0 if there are too few runs. */
+struct group_runs {
+    int count;
+    int64_t ended_ms;         /* The last departure. */
+    int64_t pause_ms;         /* Between the last two runs. */
+    int64_t earlier_pause_ms; /* Between the two runs before that pause. */
+};
+
+/* Returns the finished runs that began at or after `since_ms`, as far as the group's triggers
+ * reach. */
+struct group_runs group_runs_since(const struct model_group *g, int64_t since_ms);
+/* Returns the pause between the runs of a periodic job, or 0 unless its last two pauses agree. */
+int64_t group_runs_usual_pause_ms(const struct model_group *g);
