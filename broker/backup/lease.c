@@ -53,8 +53,10 @@ static const char *explain_loss(enum store_lease_status status)
         "The lease in the store is missing or damaged; check that the store is mounted and that "
         "rsm.config.key.prefix is unchanged. Then run `barnabas backup claim` if no other cluster "
         "needs the objects, and otherwise `barnabas backup fork`"};
-    ASSERT(store_lease_is_lost(status) && (size_t)status < ARRAY_LENGTH(messages));
-    return messages[status];
+    ASSERT(store_lease_is_lost(status));
+    return (size_t)status < ARRAY_LENGTH(messages) ? messages[status]
+                                                   : LOST_LEASE
+               "A later release has recorded the reason; upgrade this broker";
 }
 
 static void drop_permission(struct tier *tier)
@@ -84,13 +86,14 @@ void lease_review(struct tier *tier)
     struct stored_lease row;
     (void)store_lease_read(tier->config.image, &arena, &row);
     notice_pause(tier);
-    if ((int8_t)lease->status != row.status && store_lease_is_lost(row.status)) {
-        env_error(tier->env, "tiered storage: %s", explain_loss(row.status));
+    enum store_lease_status status = (enum store_lease_status)row.status;
+    if (lease->status != status && store_lease_is_lost(status)) {
+        env_error(tier->env, "tiered storage: %s", explain_loss(status));
     }
-    if (store_lease_is_lost(lease->status) != store_lease_is_lost(row.status)) {
+    if (store_lease_is_lost(lease->status) != store_lease_is_lost(status)) {
         lease->waiting_since_ms = env_now_ms(tier->env);
     }
-    lease->status = row.status;
+    lease->status = status;
     lease->was_claimed = !uuid_is_zero(&row.claim_id);
     lease->is_fork_pending = !str_equal(wire_str_dup(&arena, row.fork_folder), fork_folder(tier));
     if (store_lease_is_lost(lease->status) || lease->is_fork_pending) {

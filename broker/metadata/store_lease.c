@@ -86,7 +86,8 @@ struct lease_verdict store_lease_judge(const struct stored_lease *row,
         }
         /* A copy that starts at once still finds the token that it has inherited. */
         if (!facts->has_watched) {
-            return (struct lease_verdict){LEASE_WATCH, .status = row->status};
+            return (struct lease_verdict){LEASE_WATCH,
+                                          .status = (enum store_lease_status)row->status};
         }
     }
     /* A token is replaced only once the store has it. Otherwise a copy whose puts fail would count

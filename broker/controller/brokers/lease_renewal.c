@@ -340,7 +340,8 @@ enum kafka_error lease_renewal_check_held(const struct controller *controller,
 {
     LOCAL_ARENA(arena);
     struct stored_lease row;
-    if (store_lease_read(controller->image, &arena, &row) && store_lease_is_lost(row.status)) {
+    if (store_lease_read(controller->image, &arena, &row) &&
+        store_lease_is_lost((enum store_lease_status)row.status)) {
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
                         "this cluster does not hold the lease on its objects in the store, so it "
                         "erases none; see `barnabas cluster check`");
