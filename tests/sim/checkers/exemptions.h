@@ -91,6 +91,8 @@
       "With flush.messages above 1, a record counts as stored before its fsync.")                  \
     X(DAMAGED_TAIL, SKIPPED,                                                                       \
       "The high watermark of a follower may fall when it truncates damage to fetch it again.")     \
+    X(TRUNCATION_INTO_GAP, SKIPPED,                                                                \
+      "A follower that truncates a loss in a compacted log may fall back to its last batch.")      \
     X(RESTARTING_LOG, SKIPPED,                                                                     \
       "The high watermark of a replica without committed local records may fall.")                 \
     X(REPLACED_LOG, SKIPPED,                                                                       \

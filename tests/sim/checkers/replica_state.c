@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
@@ -269,6 +270,36 @@ static int64_t retained_high_watermark(const struct replica *replica)
     return exempt(EXEMPT_DAMAGED_TAIL, may_truncate) ? tail->first_offset : high;
 }
 
+struct batch_search {
+    int64_t limit_offset;
+    int64_t end_offset; /* That of the last batch up to the limit. */
+};
+
+static void find_last_batch(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct batch_search *search = ctx;
+    struct batch batch;
+    int64_t base_offset = 0;
+    if (!segment_name_parse(strrchr(path, '/') + 1, ".log", &base_offset)) {
+        return;
+    }
+    for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        if (batch_next_offset(&batch) <= search->limit_offset) {
+            search->end_offset = MAX(search->end_offset, batch_next_offset(&batch));
+        }
+    }
+}
+
+/* A follower truncates to offset 5, where a loss begins, but compaction has removed its offsets 3
+ * and 4. Its log ends at 5 at first, and at 3 once the files have been cut. Returns the latter. */
+static int64_t find_end_before_gap(const struct server *server, const struct log *log)
+{
+    struct batch_search search = {log_end(log), log_start(log)};
+    sim_disk_walk(server->node, log->path, find_last_batch, &search);
+    return search.end_offset;
+}
+
 /* Returns the offset below which the high watermark must not fall in this leader epoch. */
 static int64_t lowest_next_high_watermark(const struct replica *replica,
                                           const struct server *server, int tracked)
@@ -335,6 +366,11 @@ static void check_replica(void *ctx, struct replica *replica)
         return; /* Nothing is committed until the topic opens to clients. */
     }
     cursor->high = lowest_next_high_watermark(replica, visit->server, at);
+    if (tracked->compacted && replica->role != REPLICA_LEADER && cursor->high == divergence &&
+        log_end(replica_log(replica)) == divergence) {
+        int64_t end = find_end_before_gap(visit->server, replica_log(replica));
+        cursor->high = exempt(EXEMPT_TRUNCATION_INTO_GAP, end < divergence) ? end : divergence;
+    }
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
