@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "broker/controller/brokers/broker_failover.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"
@@ -96,8 +97,10 @@ static bool count_short_isrs(void *ctx, const struct image_topic *topic)
                                  partition->isr.ids[k], topic->name, i);
             }
         }
-        census->short_count +=
-            partition->isr.count < elr_min_isr(census->controller, image, topic->name);
+        /* The same change may complete an operator's reassignment to a single replica. */
+        census->short_count += partition->isr.count <
+                               min_isr_required(elr_min_isr(census->controller, image, topic->name),
+                                                partition->replicas.count);
     }
     return true;
 }
