@@ -460,6 +460,39 @@ static void test_rebuilds_only_the_failed_directory(void **state)
     assert_int_equal(replicas_on(3), 2);
 }
 
+/* Fails a directory of broker 2, and returns the partition that has lost its replica there. */
+static int32_t fail_directory(const char *path)
+{
+    sim_disk_fail(node(2)->node, SIM_ANY_OP, path, 1, ERR_IO, true);
+    for (int32_t i = 0; i < partition_count(); i++) {
+        assert_int_equal(produce(i), KAFKA_NONE);
+    }
+    run(1000);
+    int32_t lost = FIND_INDEX(i, partition_count(), partition(i)->isr.count == 1);
+    assert_true(lost >= 0);
+    return lost;
+}
+
+/* Seed 102002905 of --tiering: the second disk failed 0.5 s after the first had been dealt with. */
+static void test_a_second_disk_between_two_plans_gets_the_delay(void **state UNUSED)
+{
+    start("aaa", "12 12 12", "log.dirs=/data/a,/data/b,/data/c");
+    int32_t first = fail_directory("/data/b");
+    run(DELAY_MS - 8000);
+    struct healing *healing = node(0)->broker->controller->healing;
+    void (*run_step)(struct env_timer *) = healing->timer.fire;
+    healing->timer.fire = skip_step;
+    reassign(first, "13");
+    AWAIT(replicas_on(2) == 2);
+    int32_t second = fail_directory("/data/c");
+    healing->timer.fire = run_step;
+    healing_on_commit(healing->controller);
+    run(DELAY_MS - 2000);
+    assert_false(ids_contain(partition(second)->replicas, 3));
+    run(8000);
+    assert_true(ids_contain(partition(second)->replicas, 3));
+}
+
 static void test_rebuilds_an_unregistered_broker(void **state)
 {
     (void)state;
@@ -1319,6 +1352,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_a_return_between_two_steps_restarts_the_delay, stop),
         cmocka_unit_test_teardown(test_a_replaced_disk_needs_no_move, stop),
         cmocka_unit_test_teardown(test_rebuilds_only_the_failed_directory, stop),
+        cmocka_unit_test_teardown(test_a_second_disk_between_two_plans_gets_the_delay, stop),
         cmocka_unit_test_teardown(test_rebuilds_an_unregistered_broker, stop),
         cmocka_unit_test_teardown(test_says_once_that_no_broker_is_spare, stop),
         cmocka_unit_test_teardown(test_halts_when_several_brokers_vanish, stop),

@@ -47,11 +47,20 @@ static inline void blocked_add(struct blocked_partitions *blocked, struct partit
     *blocked = (struct blocked_partitions){true, blocked->count + 1, partition};
 }
 
+enum { LOST_DIRS_MAX = 8 };
+
+/* The failed log directories of one broker that still have replicas, or the first few of them. */
+struct lost_dirs {
+    struct uuid ids[LOST_DIRS_MAX];
+    int count;
+};
+
 /* A broker that is registered or has replicas. */
 struct healing_broker {
     int32_t id;
     int32_t replica_count; /* as of the last plan, like lost_count */
     int32_t lost_count;    /* replicas in failed log directories */
+    struct lost_dirs lost_dirs;
     bool was_down_when_counted;
     enum cause absence;
     int64_t absent_ms;  /* for how long controllers have observed `absence` */

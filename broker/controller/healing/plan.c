@@ -24,6 +24,7 @@ struct counted_broker {
     const struct dir_usage *dirs;
     int32_t replica_count;
     int32_t lost_count;
+    struct lost_dirs lost_dirs;
     bool is_expected_back;  /* It is in maintenance, or has been down for less than the delay. */
     struct goal_plan *goal; /* its goal among those that are being planned together, or NULL */
     UT_hash_handle hh;
@@ -79,13 +80,29 @@ static bool is_lost(const struct counted_broker *broker, const struct uuid *dire
            !held_directory_is_unconfirmed(directory);
 }
 
+static bool has_lost_dir(const struct lost_dirs *dirs, const struct uuid *id)
+{
+    return ARRAY_ANY(each, dirs->ids, dirs->count, uuid_equal(each, id));
+}
+
+static void count_lost_replica(struct counted_broker *broker, const struct uuid *directory)
+{
+    struct lost_dirs *dirs = &broker->lost_dirs;
+    broker->lost_count++;
+    if (dirs->count < LOST_DIRS_MAX && !has_lost_dir(dirs, directory)) {
+        dirs->ids[dirs->count++] = *directory;
+    }
+}
+
 static struct placement_replica load_replica(struct plan_job *job,
                                              const struct image_partition *partition, int32_t index)
 {
     int32_t id = partition->replicas.ids[index];
     struct counted_broker *broker = broker_of(job, id);
     broker->replica_count++;
-    broker->lost_count += is_lost(broker, &partition->directories[index]);
+    if (is_lost(broker, &partition->directories[index])) {
+        count_lost_replica(broker, &partition->directories[index]);
+    }
     int dir = broker->input.dir_count - 1;
     while (dir >= 0 && !uuid_equal(&broker->dirs[dir].id, &partition->directories[index])) {
         dir--;
@@ -442,6 +459,16 @@ static void run_job(void *ctx)
     arena_free(&job->scratch);
 }
 
+/* A broker can recover the replicas of disk A and then lose disk B, both between two plans. Returns
+ * true in that case, in which the time that has passed for A must not shorten the delay for B. A
+ * replica that is only marked as lost may be one of A's. */
+static bool has_missed_recovery(const struct lost_dirs *before, const struct lost_dirs *now)
+{
+    const struct uuid unnamed = uuid_from_number(DIRECTORY_LOST);
+    return before->count > 0 && now->count < LOST_DIRS_MAX && !has_lost_dir(now, &unnamed) &&
+           !ARRAY_ANY(id, before->ids, before->count, has_lost_dir(now, id));
+}
+
 static void adopt_plan(void *ctx)
 {
     struct plan_job *job = ctx;
@@ -450,11 +477,17 @@ static void adopt_plan(void *ctx)
     for (struct healing_broker *broker = healing->brokers; broker != NULL;
          broker = broker->hh.next) {
         broker->replica_count = broker->lost_count = 0;
+        if (HASH_GET(job->brokers, &broker->id, sizeof broker->id) == NULL) {
+            broker->lost_dirs.count = 0;
+        }
     }
     for (const struct counted_broker *from = job->brokers; from != NULL; from = from->hh.next) {
         struct healing_broker *broker = healing_broker_of(healing, from->input.id);
         broker->replica_count = from->replica_count;
-        broker->lost_count = from->lost_count;
+        /* The recovery ends the old goal and causes another plan, which finds the new failure. */
+        bool has_recovered = has_missed_recovery(&broker->lost_dirs, &from->lost_dirs);
+        broker->lost_count = has_recovered ? 0 : from->lost_count;
+        broker->lost_dirs = has_recovered ? (struct lost_dirs){0} : from->lost_dirs;
         broker->was_down_when_counted = !from->input.alive;
     }
     for (struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
