@@ -15,25 +15,38 @@ struct epoch_check {
 };
 
 /* Checks the batches from an index entry at or before `from` up to the one that contains `to`. A
- * batch that cannot be read says nothing about the file. */
+ * batch that cannot be read says nothing about the file.
+ *
+ * Neither does a batch that is out of order with a neighbour that agrees with the file, because the
+ * CRC does not cover its epoch. Suppose that three batches have the epochs 0, 0 and 2, and a
+ * flipped bit turns the first into 2. Without the file, the second batch would look like the
+ * damaged one. */
 static void check_batches(struct epoch_check *check, struct index_search *search, int64_t from,
                           int64_t to)
 {
     struct batch_scanner scan;
     struct scanned_batch found;
+    /* The previous batch's epoch is in one of these, if it agrees with the file or contradicts it.
+     */
+    int32_t agreeing = -1;
+    int32_t contradicting = -1;
     batch_scanner_init(&scan, check->fs, search->file, index_file_floor(search, from),
                        search->file_size);
     while (batch_scanner_next(&scan, false, &found, NULL) == ERR_NONE) {
         int64_t last_offset = batch_last_offset(&found.batch);
-        int32_t epoch = found.batch.partition_leader_epoch;
-        if (epoch >= 0 && last_offset >= check->start_offset &&
-            epoch != epochs_at(check->epochs, last_offset)) {
-            check->matches = false;
+        int32_t epoch =
+            last_offset >= check->start_offset ? found.batch.partition_leader_epoch : -1;
+        bool agrees = epoch >= 0 && epoch == epochs_at(check->epochs, last_offset);
+        if (contradicting >= 0 && !(agrees && epoch < contradicting)) {
+            break;
         }
-        if (last_offset >= to) {
+        contradicting = agrees || epoch < agreeing ? -1 : epoch;
+        agreeing = agrees ? epoch : -1;
+        if (last_offset >= to && contradicting < 0) {
             break;
         }
     }
+    check->matches &= contradicting < 0;
     batch_scanner_free(&scan);
 }
 

@@ -952,6 +952,26 @@ static void test_first_segment_and_epochs_are_missing(void **state)
     fixture_free(fx);
 }
 
+/* Batch 8 begins a segment, and batch 10 an epoch. Without the epoch file's copy, batch 8 was
+ * believed and batch 9 was blamed. Source: seed 35 of the simulator with one server. */
+static void test_flipped_epoch_does_not_discredit_epoch_file(UNUSED void **state)
+{
+    enum { FLIPPED = 8, EPOCH_LOW_BYTE = 15 };
+    struct log_fixture *fx = open_filled_log(20);
+    int change = fx->model.items[FLIPPED].bytes->data[EPOCH_LOW_BYTE] ^
+                 fx->model.items[FLIPPED + 2].bytes->data[EPOCH_LOW_BYTE];
+    stop(fx, CLEAN_RESTART);
+    for (int bit = 0; bit < 8; bit++) {
+        if ((change >> bit & 1) != 0) {
+            flip(fx, FLIPPED, EPOCH_LOW_BYTE, bit);
+        }
+    }
+    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint.tmp");
+    start(fx, CLEAN_RESTART);
+    check_damaged(fx, FLIPPED, FLIPPED + 1);
+    fixture_free(fx);
+}
+
 /* A copy of a compacted log has no leader epoch for the offsets before its first batch. */
 static void test_compacted_copy_keeps_its_start(void **state)
 {
@@ -1695,6 +1715,7 @@ TEST_MAIN()
         cmocka_unit_test(test_first_segment_of_unsynced_log_is_removed),
         cmocka_unit_test(test_segment_is_removed_during_its_repair),
         cmocka_unit_test(test_epoch_flips_to_its_successor),
+        cmocka_unit_test(test_flipped_epoch_does_not_discredit_epoch_file),
         cmocka_unit_test(test_retry_waits_after_failed_repair_of_header),
         SLOW_TEST(cmocka_unit_test(test_any_base_offset_flip_after_any_damage)),
         SLOW_TEST(cmocka_unit_test(test_random_flips_in_neighbours)),
