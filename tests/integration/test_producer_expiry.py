@@ -134,7 +134,10 @@ def test_other_brokers_read_the_producers(get_software):
     node = cluster.broker(1)
     cluster.command('topic', 'create', TOPIC, '1', '1')
     node.kcat('-P', '-t', TOPIC, '-X', 'transactional.id=once', data=b'paid\n')
-    wait_for('the marker', lambda: all(producer['CoordinatorEpoch'] >= 0 for producer in describe_producers(node)))
+    # Until the coordinator has stored that the commit is complete, a restart would write the marker again.
+    with node.connect() as conn:
+        wait_for('the end of the commit', lambda: conn.call('DescribeTransactions', 0, TransactionalIds=['once'])[
+            'TransactionStates'][0]['TransactionState'] == 'CompleteCommit')
     before = describe_producers(node)
     assert len(before) == 1 and node.stop() == 0 and saved_times(node)
     software = get_software()
