@@ -278,7 +278,7 @@ static const struct command commands[] = {
      .view = &view_partition, .prompt = prompt_commands_open_row, .prompt_view = &view_partition,
      .options = "filter", .example = "orders-3"},
     {"partition elect", "[TOPIC[-PARTITION]]",
-     "elect preferred leaders for a partition, a topic or the whole cluster",
+     "elect preferred leaders for a partition, a topic, broker=ID or the whole cluster",
      .action = &action_elect, .file_action = &action_elect_file,
      .file_help = "FILE lists partitions, as for kafka-leader-election.sh",
      .file_synopsis = "@FILE", .options = "save-plan force", .example = "orders"},

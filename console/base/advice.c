@@ -43,6 +43,24 @@ void advice_add(char out[TEXT_MAX], const char *format, ...)
     va_end(values);
 }
 
+void advice_propose(struct advice_action *action, char remedy[TEXT_MAX],
+                    enum advice_action_kind kind, const char *purpose, const char *command)
+{
+    size_t start = strlen(remedy);
+    advice_add(remedy, "%s: barnabas %s", purpose, command);
+    if (remedy[start] != '\0') {
+        *action = (struct advice_action){.kind = kind, .text_start = start};
+        text_add(action->command, "%s", command);
+    }
+}
+
+void advice_withdraw(struct advice_action *action, char remedy[TEXT_MAX])
+{
+    ASSERT(action->kind != ADVICE_NO_ACTION && action->text_start < strlen(remedy));
+    remedy[action->text_start] = '\0';
+    *action = (struct advice_action){0};
+}
+
 /* Returns the length of the command, or of its part before an unquoted `stop`. */
 static size_t measure_command(const char *command, const char *stop)
 {

@@ -26,12 +26,19 @@ const char *glyph(enum glyph g)
         const char *ascii;
         const char *unicode;
     } table[GLYPH_COUNT] = {
-        [GLYPH_MISSING] = {"?", "\u2014"},   [GLYPH_DENIED] = {"denied", "\u2298"},
-        [GLYPH_NONE] = {"none", "none"},     [GLYPH_ELLIPSIS] = {"~", "\u2026"},
-        [GLYPH_UP] = {"^", "\u25b2"},        [GLYPH_DOWN] = {"v", "\u25bc"},
-        [GLYPH_MARK] = {"*", "*"},           [GLYPH_BAR] = {"-", "\u2500"},
-        [GLYPH_DOT] = {"|", "\u00b7"},       [GLYPH_GROWING] = {"^", "\u2191"},
+        [GLYPH_MISSING] = {"?", "\u2014"},
+        [GLYPH_DENIED] = {"denied", "\u2298"},
+        [GLYPH_NONE] = {"none", "none"},
+        [GLYPH_ELLIPSIS] = {"~", "\u2026"},
+        [GLYPH_UP] = {"^", "\u25b2"},
+        [GLYPH_DOWN] = {"v", "\u25bc"},
+        [GLYPH_MARK] = {"*", "*"},
+        [GLYPH_BAR] = {"-", "\u2500"},
+        [GLYPH_DOT] = {"|", "\u00b7"},
+        [GLYPH_GROWING] = {"^", "\u2191"},
         [GLYPH_SHRINKING] = {"v", "\u2193"},
+        [GLYPH_BRANCH] = {"-", "\u251c"},
+        [GLYPH_LAST_BRANCH] = {"-", "\u2514"},
     };
     ASSERT((int)g >= 0 && g < GLYPH_COUNT);
     return utf8 ? table[g].unicode : table[g].ascii;

@@ -26,6 +26,8 @@ enum glyph {
     GLYPH_DOT,  /* Separates the items of a status line. */
     GLYPH_GROWING,
     GLYPH_SHRINKING,
+    GLYPH_BRANCH, /* Precedes an item of a tree. */
+    GLYPH_LAST_BRANCH,
     GLYPH_COUNT
 };
 const char *glyph(enum glyph g);

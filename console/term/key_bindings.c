@@ -43,7 +43,7 @@ static const struct key_binding table[] = {
      "choose the partition's leader, or evacuate the broker",
      {'L'},
      3},
-    {INPUT_REMEDY, "remedy", "prepare the command that the selected problem advises", {'*'}, 1},
+    {INPUT_REMEDY, "remedy", "preview the problem's safe remedy, or show its evidence", {'*'}, 1},
     {INPUT_ELECT, "elect", "elect preferred leaders for the selected or marked rows", {'e'}, 3},
     {INPUT_MOVE, "move", "move replicas, or the leaders of a cell of the leader map", {'m'}, 3},
     {INPUT_OFFSET,

@@ -251,7 +251,8 @@ static void handle_view_key(struct ui *ui, int key, int screen_rows_count)
     enum input input = keys_lookup(key);
     struct table *t = &ui_view(ui)->table;
     int page = t->page_rows > 0 ? t->page_rows : page_rows(ui, screen_rows_count);
-    if (table_cursor_has_jumped(t, ui->now_ms) && (input == INPUT_OPEN || input == INPUT_MARK)) {
+    if (table_cursor_has_jumped(t, ui->now_ms) &&
+        (input == INPUT_OPEN || input == INPUT_MARK || input == INPUT_REMEDY)) {
         UI_INFORM(ui, "the selected row has just changed; press the key again");
         return;
     }

@@ -296,13 +296,18 @@ static void mark_range(struct ui *ui, UNUSED const struct object *o)
 
 static const char *require_remedy(const struct object *o)
 {
-    return overview_remedy(o->view, TEXT_BUFFER) != NULL ? NULL : "the row advises no command";
+    return overview_selected_remedy(o->view) != NULL ? NULL : "the row is not a problem";
 }
 
-/* Advice can have conditions and placeholders, so the operator reads the command first. */
-static void prepare_remedy(struct ui *ui, const struct object *o)
+static void offer_remedy(struct ui *ui, const struct object *o)
 {
-    command_open_prompt(ui, overview_remedy(o->view, TEXT_BUFFER));
+    /* The command may replace the view, and with it the remedy. */
+    const char *command = TEXT_FORMAT("%s", overview_selected_remedy(o->view)->command);
+    if (command[0] != '\0') {
+        command_run(ui, command);
+    } else {
+        view_stack_open_selected(ui);
+    }
 }
 
 static void chart_next_series(struct ui *ui, UNUSED const struct object *o)
@@ -500,8 +505,8 @@ const struct row_action row_actions[] = {
     {OBJECT_CLUSTER | OBJECT_GOAL | OBJECT_PARTITION, "throttle replication",
      .line = "cluster throttle "},
     {OBJECT_CLUSTER, "list the links between nodes", "cluster list-links", ONLY_BARNABAS},
-    {OBJECT_CLUSTER, "prepare the advised command", .input = INPUT_REMEDY,
-     .find_obstacle = require_remedy, .run = prepare_remedy},
+    {OBJECT_CLUSTER, "preview the remedy, or show the evidence", .input = INPUT_REMEDY,
+     .find_obstacle = require_remedy, .run = offer_remedy},
     {OBJECT_CLUSTER, "chart the next series", .input = INPUT_FORMAT, .run = chart_next_series,
      .hint = "series"},
     {OBJECT_CLUSTER, "chart a longer time", .input = INPUT_SORT_BACK, .run = chart_longer_time},

@@ -89,9 +89,9 @@ static void summarize_causes(struct ui *ui)
     int count = m == NULL ? 0 : model_causes(m, causes);
     ui->notice_count = ui->problem_count = 0;
     for (int i = 0; i < count; i++) {
-        ui->notice_count +=
-            causes[i].severity == MODEL_HEALTH_OK && causes[i].reason != MODEL_REASON_GROUP_IDLE;
-        ui->problem_count += causes[i].severity != MODEL_HEALTH_OK;
+        if (causes[i].cause_distance == 0 && causes[i].reason != MODEL_REASON_GROUP_IDLE) {
+            ++*(causes[i].severity == MODEL_HEALTH_OK ? &ui->notice_count : &ui->problem_count);
+        }
     }
     bool unhealthy = count > 0 && model_evaluate_health(m) > MODEL_HEALTH_OK;
     text_sanitize(unhealthy ? causes[0].what : "", ui->worst_cause);

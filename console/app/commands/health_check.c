@@ -16,6 +16,7 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/text/causes.h"
+#include "console/model/text/harms.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */
@@ -58,7 +59,7 @@ static enum model_health check_group(const struct model *m, const char *name,
     const struct model_group *g = model_find_group(m, name);
     struct model_cause cause;
     /* An idle group with lag fails its own check, although it is no problem of the cluster. */
-    if (g != NULL && has_verdict(m, g) && model_group_cause(g, &cause)) {
+    if (g != NULL && has_verdict(m, g) && model_explain_group(m, g, &cause)) {
         advice_add(model_cause_text(&cause, summary), "%s%s", cause.remedy[0] != '\0' ? "; " : "",
                    cause.remedy);
         return cause.reason == MODEL_REASON_GROUP_CATCHING_UP ? MODEL_HEALTH_OK
@@ -270,7 +271,9 @@ static void print_causes(const struct model *m, const struct target *t)
     struct model_cause causes[MODEL_MAX_CAUSES];
     int count = model_causes(m, causes);
     FOR_EACH(c, causes, count) {
-        printf("%-8s  %s%s", model_severity_name(c->severity),
+        const struct model_cause *next = c + 1 < causes + count ? c + 1 : NULL;
+        printf("%-8s  %s%s%s", c->cause_distance > 0 ? "" : model_severity_name(c->severity),
+               c->cause_distance > 0 ? TEXT_FORMAT("%s ", harms_glyph(next)) : "",
                TEXT_SAFE(model_cause_text(c, TEXT_BUFFER)), c->remedy[0] == '\0' ? "" : "; ");
         print_advice(c->remedy, t, stdout);
     }
@@ -329,7 +332,7 @@ static void print_omitted_remedy(const struct options *o, const struct model *m,
 {
     const struct model_group *g = model_find_group(m, o->check_group);
     struct model_cause cause;
-    if (g != NULL && model_group_cause(g, &cause) && strstr(summary, cause.remedy) == NULL) {
+    if (g != NULL && model_explain_group(m, g, &cause) && strstr(summary, cause.remedy) == NULL) {
         print_advice(cause.remedy, &o->target, stdout);
     }
 }

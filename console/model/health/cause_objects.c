@@ -1,7 +1,20 @@
-/* Records the objects that the text of a cause names. */
+/* Records the objects and the action that the texts of a cause name. */
 #include "console/model/health/condition_causes.h"
 
 #include "console/model/snapshot/links.h"
+
+void cause_propose(struct model_cause *c, enum advice_action_kind kind, const char *purpose,
+                   const char *command)
+{
+    advice_propose(&c->action, c->remedy, kind, purpose, command);
+}
+
+bool cause_names(const struct model_cause *c, enum cause_object_kind kind, const char *name,
+                 int64_t number)
+{
+    return ARRAY_ANY(o, c->objects, c->object_count,
+                     o->kind == kind && o->number == number && strcmp(o->name, name) == 0);
+}
 
 void cause_add_object(struct model_cause *c, enum cause_object_kind kind, const char *name,
                       int64_t number)

@@ -166,6 +166,16 @@ static bool may_be_stored(const struct model_client_failure *f)
            str_equal(f->error, "NOT_ENOUGH_REPLICAS_AFTER_APPEND");
 }
 
+void client_failure_describe_harm(const struct model_client_failure *f, struct model_cause *out)
+{
+    if (f->kind == CLIENT_FAILURE_TIMED_OUT_WRITE && f->client_id != NULL) {
+        out->what[0] = '\0';
+        add_untrusted(out->what, "writes of ", f->client_id);
+        text_add(out->what, "%s time out, and may be stored twice",
+                 f->is_shared ? " and others" : "");
+    }
+}
+
 void client_failure_describe(const struct model *m, const struct model_client_failure *f,
                              const char *advice, struct model_cause *out)
 {

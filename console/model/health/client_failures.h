@@ -21,6 +21,9 @@ const struct model_client_failure *client_failures_worst(const struct model *m,
 /* Adds the client, the error and the remedy to the cause of the failure's condition. */
 void client_failure_describe(const struct model *m, const struct model_client_failure *f,
                              const char *advice, struct model_cause *out);
+/* Replaces the start of that cause with what the failure means for the producer's records, if its
+ * writes have timed out. This suits a line whose cause is named above it. */
+void client_failure_describe_harm(const struct model_client_failure *f, struct model_cause *out);
 
 /* Returns true if the broker has recently refused connections at one of its limits. */
 bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b);

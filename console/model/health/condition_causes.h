@@ -5,7 +5,7 @@
  * The texts contain names from the cluster and must be sanitized before they are displayed. */
 #pragma once
 
-#include "console/base/text_format.h"
+#include "console/base/advice.h"
 #include "console/model/health/health.h"
 
 enum cause_object_kind {
@@ -36,6 +36,9 @@ struct model_cause {
     const char *connector;       /* Like `group`. */
     const char *diagnosis;       /* The group_diagnosis_name() of the affected groups, or NULL. */
     bool is_reported;            /* A node reports it, and no view lists its objects. */
+    struct advice_action action; /* Final once model_causes() has checked its preconditions. */
+    /* 0, unless this is a harm of the cause that stands this many entries before it. */
+    int cause_distance;
     /* The objects that the texts name. The views list them as problems. */
     struct cause_object objects[CAUSE_MAX_OBJECTS];
     int object_count;
@@ -54,6 +57,12 @@ enum {
 };
 
 /* cause_objects.c */
+
+/* Calls advice_propose() for the cause's action and remedy. */
+void cause_propose(struct model_cause *c, enum advice_action_kind kind, const char *purpose,
+                   const char *command);
+bool cause_names(const struct model_cause *c, enum cause_object_kind kind, const char *name,
+                 int64_t number);
 
 /* Call one of these for each object that a text names, unless the condition's predicate selects it.
  * A NULL name, and objects beyond the limit, are ignored. */

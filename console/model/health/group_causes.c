@@ -73,6 +73,7 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
                                                      : MODEL_REASON_GROUP_BEHIND,
         .severity = MODEL_HEALTH_OK,
         .group = g->group,
+        .action = texts.action,
         .diagnosis = group_diagnosis_name(cause)};
     text_add(out->what, "%s", texts.what);
     text_add(out->symptoms, "%s", texts.evidence);

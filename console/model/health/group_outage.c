@@ -41,6 +41,18 @@ int group_find_unreadable(const struct model *m, const struct model_group *g)
     return -1;
 }
 
+const struct model_partition *group_find_blocking_partition(const struct model *m,
+                                                            const struct model_group *g)
+{
+    int index = group_find_unreadable(m, g);
+    if (index < 0) {
+        return model_coordinator_partition(m, "__consumer_offsets", g->group);
+    }
+    const struct model_offset *o = &g->offsets[index];
+    const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
+    return is_readable(m, p) ? model_share_state_partition(m, g, p) : p;
+}
+
 void group_flag_outages(struct model *draft)
 {
     bool has_failure = ARRAY_ANY(b, draft->brokers, draft->broker_count,

@@ -1,9 +1,7 @@
 #include "console/model/health/health.h"
 
-#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/health_conditions.h"
-#include "console/model/snapshot/links.h"
 
 const char *model_reason_name(enum model_reason_id id)
 {
@@ -184,20 +182,6 @@ void model_count_reasons(struct model *draft)
     count_all(draft, draft->counted);
 }
 
-/* Replaces the advice to elect while followers or clients may not reach a preferred leader. */
-static void withhold_election(const struct model *m, struct model_reason *reason)
-{
-    if (links_any_broker_unreachable(m)) {
-        reason->cause = "leadership leaves a broker that its followers cannot reach";
-        reason->advice = "repair the links before moving leaders back";
-    } else if (client_failures_find_outdated_login(m) != NULL ||
-               ARRAY_ANY(b, m->brokers, m->broker_count,
-                         b->alive && (b->unresponsive_since_ms != 0 ||
-                                      client_failures_at_connection_limit(m, b)))) {
-        reason->advice = "move them back once clients can connect to every broker";
-    }
-}
-
 int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASONS])
 {
     int64_t counts[MODEL_REASON_COUNT] = {0};
@@ -227,9 +211,6 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
                                                .what = c->what,
                                                .cause = c->cause,
                                                .advice = c->advice};
-            if (id == MODEL_REASON_NOT_PREFERRED) {
-                withhold_election(m, &out[count]);
-            }
             name_brokers(m, &out[count++]);
         }
     }

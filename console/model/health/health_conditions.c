@@ -130,10 +130,13 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
     out->remedy[0] = '\0';
     FOR_EACH(t, m->topics, m->topic_count) {
         if (has_few_replicas(t)) {
+            char *command = TEXT_FORMAT("topic set-replicas %s %d", t->name, t->advised_replicas);
             text_add(out->what, "%s%s", count == 0 ? "" : " and ", t->name);
-            text_add(out->remedy, "%sbarnabas topic set-replicas %s %d",
-                     count == 0 ? "run: " : "; and: ", t->name, t->advised_replicas);
-            count++;
+            if (count++ == 0) {
+                cause_propose(out, ADVICE_ADD_REPLICAS, "run", command);
+            } else {
+                advice_add(out->remedy, "; and: barnabas %s", command);
+            }
         }
     }
     text_add(out->what, " %s too few replicas", count == 1 ? "has" : "have");
@@ -153,14 +156,15 @@ static int describe_unsafe_cleanup(const struct model *m, const struct model_rea
         *c = (struct model_cause){r->id, r->severity, .since_ms = r->since_ms};
         text_add(c->what, "%s can lose %s", t->name, topic->contents);
         text_add(c->symptoms, "it has");
-        text_add(c->remedy, "run: barnabas topic alter-config %s", t->name);
+        char *command = TEXT_FORMAT("topic alter-config %s", t->name);
         for (int id = 0; id < CLEANUP_SETTINGS; id++) {
             if ((t->unsafe_cleanup >> id & 1) != 0) {
                 text_add(c->symptoms, " %s=%s", cleanup_setting_names[id],
                          text_or(t->cleanup[id], "(not recorded)"));
-                text_add(c->remedy, " %s=%s", cleanup_setting_names[id], topic->safe_values[id]);
+                text_add(command, " %s=%s", cleanup_setting_names[id], topic->safe_values[id]);
             }
         }
+        cause_propose(c, ADVICE_ALTER_CONFIG, "run", command);
     }
     return count;
 }
@@ -345,6 +349,15 @@ static void describe_missing_backups(const struct model *m, struct model_cause *
         out->remedy, "run: barnabas %s",
         others > 0 ? "cluster alter-config remote.backup.target.ms=15m"
                    : TEXT_FORMAT("topic alter-config %s remote.backup.target.ms=15m", first->name));
+}
+
+static void describe_throttles(const struct model *m, struct model_cause *out)
+{
+    const struct health_condition *condition = health_condition_of(out->reason);
+    text_add(out->what, "%s (%s)", condition->what, TEXT_COUNT(m->counted[out->reason]));
+    text_add(out->symptoms, "%s", condition->cause);
+    out->remedy[0] = '\0';
+    cause_propose(out, ADVICE_REMOVE_THROTTLE, "remove it with", "cluster throttle off");
 }
 
 static void describe_two_voters(UNUSED const struct model *m, struct model_cause *out)
@@ -1313,7 +1326,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "leader_not_preferred", .severity = MODEL_HEALTH_OK,
         .what = "leaders not preferred",
         .cause = "a leader was replaced, or the replicas were reordered",
-        .advice = "run: barnabas partition elect",
+        .advice = "once their brokers are healthy, run: barnabas partition elect",
         .view = "partitions", .name = "moved",
         .of_partition = has_moved_leader,
         .alerts[0] = {.name = "BarnabasLeadersNotPreferred", .duration = "20m",
@@ -1336,7 +1349,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .cause = "a replication throttle is set and slows follower recovery",
         .advice = "remove it with: barnabas cluster throttle off",
         .view = "topics", .name = "throttled",
-        .of_topic = is_throttled,
+        .of_topic = is_throttled, .describe = describe_throttles,
         .no_alert = "No metric has the settings of topics."},
     [MODEL_REASON_REASSIGNING] = {
         .key = "reassignment_running", .severity = MODEL_HEALTH_OK,

@@ -83,6 +83,44 @@ void cluster_series_list(const struct model *m, enum series_kind kind, int64_t s
     }
 }
 
+DEFINE_ORDER(by_value, int64_t, COMPARE(*a, *b));
+
+/* A single low value, as when few requests arrived, does not end a rise. */
+static struct series_rise find_rise(struct series_points *points, int min_low_count)
+{
+    enum { RISE_RATIO = 5 };
+    int known = 0;
+    for (int i = 0; i < points->count; i++) {
+        points->times_ms[known] = points->times_ms[i];
+        points->values[known] = points->values[i];
+        known += points->values[i] >= 0;
+    }
+    int low_count = 0;
+    for (int i = known - 1; i >= 0; i--) {
+        low_count = points->values[i] < points->values[known - 1] / RISE_RATIO ? low_count + 1 : 0;
+        if (low_count == min_low_count) {
+            int earlier = i + low_count;
+            ARRAY_SORT(points->values, earlier, by_value);
+            return (struct series_rise){points->times_ms[earlier - 1], points->values[earlier / 2]};
+        }
+    }
+    return (struct series_rise){0};
+}
+
+struct series_rise cluster_series_find_rise(const struct model *m, enum series_kind kind)
+{
+    static const int min_low_counts[SERIES_RESOLUTIONS] = {[SERIES_FINE] = 3, [SERIES_COARSE] = 2};
+    struct series_rise rise = {0};
+    for (enum series_resolution r = 0; r < SERIES_RESOLUTIONS && rise.since_ms == 0; r++) {
+        if (cluster_series_has(m, kind)) {
+            struct series_points points;
+            cluster_series_list(m, kind, series_interval_ms(r) * series_interval_count(r), &points);
+            rise = find_rise(&points, min_low_counts[r]);
+        }
+    }
+    return rise;
+}
+
 int64_t cluster_series_incomplete_until_ms(const struct model *m, int32_t *broker)
 {
     int64_t until_ms = 0;

@@ -20,6 +20,13 @@ struct series_points {
 void cluster_series_list(const struct model *m, enum series_kind kind, int64_t span_ms,
                          struct series_points *out);
 
+struct series_rise {
+    int64_t since_ms; /* 0 if the series has no earlier time with much lower values. */
+    int64_t usual;    /* The median before that time. */
+};
+/* Finds the time since which the values have been several times their usual level. */
+struct series_rise cluster_series_find_rise(const struct model *m, enum series_kind kind);
+
 /* A broker's series end with its process. Returns the time before which the cluster's values lack
  * some broker, and stores that broker's id; or returns 0. */
 int64_t cluster_series_incomplete_until_ms(const struct model *m, int32_t *broker);

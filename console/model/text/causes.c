@@ -17,6 +17,8 @@
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/security.h"
 #include "console/model/text/broker_advice.h"
+#include "console/model/text/cause_actions.h"
+#include "console/model/text/harms.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */
 enum { CURRENT_DISK_MS = 10000 };
@@ -321,11 +323,12 @@ static bool explain_diverged_metadata(const struct model *m, struct model_cause 
     return true;
 }
 
-static bool has_healthy_successor(const struct model *m, const struct model_broker *b)
+/* Most stops are restarts, and the console knows only of those that it has seen begin. */
+static bool may_be_restarting(const struct model *m, const struct model_cause *c)
 {
-    return ARRAY_ANY(other, m->brokers, m->broker_count,
-                     other != b && (fault_of(other) == NO_FAULT || fault_of(other) == EVACUATED) &&
-                         !model_is_in_maintenance(m, other->id));
+    enum { RESTART_MS = 120000 };
+    return c->since_ms > m->first_ms && model_age_ms(m, c->since_ms) < RESTART_MS &&
+           c->severity < MODEL_HEALTH_CRITICAL;
 }
 
 /* Completes the remedy with the command for `b`, which has the fault. */
@@ -333,6 +336,9 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
                         struct model_cause *c)
 {
     if (fault == DOWN || fault == SILENT) {
+        if (may_be_restarting(m, c)) {
+            text_format(c->remedy, "wait if it is restarting; otherwise %s", faults[fault].remedy);
+        }
         if (!explain_diverged_metadata(m, c)) {
             broker_advice_add_for_down(m, b, c->remedy);
         }
@@ -348,9 +354,11 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
                     (int)b->id);
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
-    } else if (c->reason == MODEL_REASON_SLOW_BROKER && has_healthy_successor(m, b)) {
-        text_add(c->remedy, ", or move its leaders away with: barnabas broker evacuate %d",
-                 (int)b->id);
+    } else if (fault == PAUSED || fault == SLOW || fault == DISK_SLOW) {
+        /* An evacuation would mark the broker, which is then not rebuilt if it fails for good. */
+        cause_propose(c, ADVICE_TRANSFER_LEADERS, "; to move its leaders away",
+                      TEXT_FORMAT("broker transfer-leaders %d", (int)b->id));
+        c->action.broker = b->id;
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
         text_add(c->remedy, ": barnabas cluster rebalance");
     }
@@ -401,6 +409,11 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
                   health_condition_of(faults[fault].reason)->severity, faults[fault].remedy);
     text_add(c->what, "broker%s %s %s", text_plural(count), ids,
              count == 1 ? faults[fault].singular : faults[fault].plural);
+    FOR_EACH(b, d->m->brokers, d->m->broker_count) {
+        if (fault_of(b) == fault) {
+            cause_add_broker(c, b->id);
+        }
+    }
     add_partition_symptoms(d, fault, c, c->symptoms);
     add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");
     add_slowness(worst, fault, c);
@@ -523,24 +536,6 @@ static int rank_of(const struct model_cause *c)
     return c->severity == MODEL_HEALTH_OK ? -1 : (int)c->severity;
 }
 
-/* Moves the line for blocked groups under the outage, and gives it the outage's severity. */
-static void place_blocked_groups(struct diagnosis *d)
-{
-    int under = -1;
-    for (int i = 0; i < d->count; i++) {
-        struct model_cause c = d->causes[i];
-        if (c.reason == MODEL_REASON_GROUP_OUTAGE && under >= 0) {
-            c.severity = d->causes[under].severity;
-            memmove(&d->causes[under + 2], &d->causes[under + 1],
-                    (size_t)(i - under - 1) * sizeof c);
-            d->causes[under + 1] = c;
-        } else if (health_condition_of(c.reason)->is_symptom && c.severity > MODEL_HEALTH_OK &&
-                   (under < 0 || c.severity == MODEL_HEALTH_CRITICAL)) {
-            under = i;
-        }
-    }
-}
-
 /* Adds one cause for the nodes that report the condition, and returns their number. */
 static int add_reported_cause(struct diagnosis *d, const struct model_reason *r)
 {
@@ -580,7 +575,11 @@ static int add_reported_causes(struct diagnosis *d, struct model_reason *reasons
 static void add_each_cause(struct diagnosis *d, const struct model_reason *r, int reserved)
 {
     struct model_cause causes[MODEL_MAX_CAUSES_EACH];
-    int count = health_condition_of(r->id)->describe_each(d->m, r, causes);
+    /* The table of conditions lies below the ranking of leaders, so it cannot name this function.
+     */
+    int count = r->id == MODEL_REASON_NOT_PREFERRED
+                    ? cause_actions_describe_elections(d->m, r, causes)
+                    : health_condition_of(r->id)->describe_each(d->m, r, causes);
     ASSERT(count <= MODEL_MAX_CAUSES_EACH && d->count + reserved < MODEL_MAX_CAUSES);
     for (int i = 0; i < count && d->count + reserved < MODEL_MAX_CAUSES; i++) {
         d->causes[d->count++] = causes[i];
@@ -604,7 +603,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
     count = add_reported_causes(&d, reasons, count);
     FOR_EACH(r, reasons, count) {
         const struct health_condition *condition = health_condition_of(r->id);
-        if (condition->describe_each != NULL) {
+        if (condition->describe_each != NULL || r->id == MODEL_REASON_NOT_PREFERRED) {
             add_each_cause(&d, r, (int)(reasons + count - r));
         } else if (condition->describe != NULL) {
             condition->describe(m, add_cause(&d, r->id, r->severity, r->advice));
@@ -635,8 +634,25 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             out[j - 1] = moved;
         }
     }
-    place_blocked_groups(&d);
-    return d.count;
+    cause_actions_check(m, out, d.count);
+    return harms_arrange(m, out, d.count);
+}
+
+bool model_explain_group(const struct model *m, const struct model_group *g,
+                         struct model_cause *out)
+{
+    UNINITIALIZED struct model_cause causes[MODEL_MAX_CAUSES];
+    int count = group_is_behind(g) ? model_causes(m, causes) : 0;
+    const struct model_cause *harm = ARRAY_FIND(
+        c, causes, count,
+        c->cause_distance > 0 && c->reason == MODEL_REASON_GROUP_BEHIND && c->group == g->group);
+    if (harm == NULL || !group_diagnosis_blames_speed(g)) {
+        return model_group_cause(g, out);
+    }
+    *out = *harm;
+    text_add(out->remedy, "its consumers wait because %s; see: barnabas cluster check",
+             (harm - harm->cause_distance)->what);
+    return true;
 }
 
 static void visit_selected(const struct model *m, const struct model_cause *c, cause_visitor *visit,

@@ -6,9 +6,12 @@
 
 #include "console/model/health/group_causes.h"
 
-/* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their
- * number. A healthy cluster has none. */
+/* Fills `out` with the causes in the frozen snapshot `m`, most severe first and each followed by
+ * its harms (harms.h), and returns their number. A healthy cluster has none. */
 int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]);
+/* Does what model_group_cause() does, but blames a slow broker if that explains the group's lag. */
+bool model_explain_group(const struct model *m, const struct model_group *g,
+                         struct model_cause *out);
 /* Calls `visit`, at least once, for each object that a cause names or that its condition selects.
  */
 typedef void cause_visitor(void *ctx, struct cause_object object);

@@ -229,6 +229,8 @@ GETTER(get_cause_severity, model_severity_name(it->severity))
 GETTER(get_cause_explanation, it->what)
 GETTER(get_cause_symptoms, it->symptoms)
 GETTER(get_cause_remedy, it->remedy)
+GETTER(get_cause_action, it->action.kind != ADVICE_NO_ACTION ? it->action.command : NULL)
+GETTER(get_caused_by, it->cause_distance > 0 ? (it - it->cause_distance)->what : NULL)
 static struct field_table cause_fields = TABLE(
     {DERIVED(get_cause_key), JSON("key", TEXT, "The key of the underlying condition")},
     {DERIVED(get_cause_severity), JSON("severity", TEXT, "That of the worst finding")},
@@ -237,6 +239,11 @@ static struct field_table cause_fields = TABLE(
     {DERIVED(get_cause_remedy), JSON("remedy", TEXT, "A suggested action")},
     {DERIVED(list_commands), JSON("commands", VALUES,
         "The shell commands in `remedy`, without connection options. It says when each applies")},
+    {DERIVED(get_cause_action), JSON("action", TEXT,
+        "The command that `*` offers, without `barnabas`, if one is safe and right without a "
+        "further condition")},
+    {DERIVED(get_caused_by), JSON("caused_by", TEXT,
+        "For a harm, the `description` of its cause, which precedes it and has the remedy")},
     {MEMBER(group), JSON("group", TEXT, "The affected group, if any")},
     {MEMBER(diagnosis), JSON("diagnosis", TEXT, "The `diagnosis.cause` of the affected groups")},
 );

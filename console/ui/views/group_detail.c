@@ -216,7 +216,7 @@ static void explain_unsubscribed(const struct model_group *g, struct view_head *
     }
 }
 
-void group_detail_explain(const struct model_group *g, struct view_head *h)
+void group_detail_explain(const struct model *m, const struct model_group *g, struct view_head *h)
 {
     struct model_cause cause;
     char text[TEXT_MAX] = "";
@@ -227,7 +227,7 @@ void group_detail_explain(const struct model_group *g, struct view_head *h)
         HEAD_LINE(h, STYLE_NORMAL, "remedy: %s", group_obstacle_remedy(g->obstacle));
     } else if (!is_problem && group_describe_rebalance(g, text)) {
         view_head_text(h, STYLE_NOTICE, text);
-    } else if (model_group_cause(g, &cause)) {
+    } else if (model_explain_group(m, g, &cause)) {
         view_head_text(h, is_problem ? STYLE_NOTICE : STYLE_NORMAL, model_cause_text(&cause, text));
         if (cause.remedy[0] != '\0') {
             advice_add(text_format(text, "remedy: "), "%s", cause.remedy);
@@ -305,7 +305,7 @@ void group_detail_head(const struct view *v, struct view_head *h)
         HEAD_LINE(h, STYLE_WARNING, "data is %s old: waiting for the group coordinator",
                   TEXT_AGE(model_age_ms(v->model, g->offsets_read_ms)));
     } else {
-        group_detail_explain(g, h);
+        group_detail_explain(v->model, g, h);
     }
 }
 

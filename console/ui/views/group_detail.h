@@ -19,7 +19,7 @@ void group_detail_head(const struct view *v, struct view_head *h);
 /* Appends the group's state, members and lag. */
 void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX]);
 /* Adds the group's diagnosis and its remedy, if there are any. */
-void group_detail_explain(const struct model_group *g, struct view_head *h);
+void group_detail_explain(const struct model *m, const struct model_group *g, struct view_head *h);
 /* Shows the group's status, unless its problem is in another topic. */
 void group_detail_topic_status(struct cell *c, const struct model *m,
                                const struct topic_progress *p);

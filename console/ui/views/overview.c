@@ -18,7 +18,9 @@ DEFINE_ROW_TEST(has_problem, struct overview_line, it->cause.reason != MODEL_REA
 static void severity_value(const struct row *row, struct cell *c)
 {
     const struct overview_line *l = row->item;
-    cell_text(c, has_problem(row) ? model_severity_name(l->cause.severity) : "");
+    cell_text(c, !has_problem(row)             ? ""
+                 : l->cause.cause_distance > 0 ? "harm"
+                                               : model_severity_name(l->cause.severity));
     cell_sort_by(c, (int64_t)l->cause.severity);
 }
 
@@ -108,6 +110,40 @@ static void add_hot_partition(struct view *v, struct overview_line *l)
     }
 }
 
+/* Returns the partition at whose next record the line's group is stuck, or NULL. */
+static const struct model_offset *find_stuck_offset(const struct model *m,
+                                                    const struct model_cause *c)
+{
+    const struct model_group *g = c->group == NULL ? NULL : model_find_group(m, c->group);
+    const struct model_offset *o = g == NULL ? NULL : group_diagnosis_offset(g);
+    return o != NULL && o->progress == MODEL_STALLED && model_known(o->committed) &&
+                   c->cause_distance == 0
+               ? o
+               : NULL;
+}
+
+static struct overview_remedy choose_remedy(const struct model *m, const struct overview_line *l)
+{
+    /* The lines of causes are one array, so a harm finds the action of its incident. */
+    const struct advice_action *action = &(l - l->cause.cause_distance)->cause.action;
+    const struct model_offset *stuck = find_stuck_offset(m, &l->cause);
+    struct overview_remedy remedy = {0};
+    if (action->kind != ADVICE_NO_ACTION) {
+        const char *verb = strchr(action->command, ' ') + 1;
+        text_add(remedy.command, "%s", action->command);
+        text_add(remedy.label, "%.*s", (int)strcspn(verb, " "), verb);
+    } else if (stuck != NULL) {
+        text_add(remedy.command, "topic consume --from %lld %s:%d",
+                 (long long)MAX(stuck->committed, stuck->log_start_offset),
+                 ADVICE_NAME(stuck->topic), (int)stuck->partition);
+        text_add(remedy.label, "records");
+    } else if (l->opens == VIEW_OVERVIEW && l->cause.reason != MODEL_REASON_NONE) {
+        text_add(remedy.command, "cluster list-events");
+        text_add(remedy.label, "events");
+    }
+    return remedy;
+}
+
 static void load(struct view *v)
 {
     UNINITIALIZED struct model_cause causes[MODEL_MAX_CAUSES];
@@ -126,6 +162,7 @@ static void load(struct view *v)
                    : l->cause.connector != NULL ? VIEW_CONNECTOR
                    : l->cause.is_reported       ? VIEW_OVERVIEW
                                                 : detail_view(l->cause.reason);
+        l->remedy = choose_remedy(v->model, l);
         table_add(&v->table, (struct row){{l->cause.what, 1}, l, v->model});
     }
     add_hot_partition(v, &o->hot_line);
@@ -149,21 +186,11 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
     return l->opens != VIEW_OVERVIEW;
 }
 
-char *overview_advised_command(const struct model_cause *c, char out[TEXT_MAX])
-{
-    size_t size;
-    const char *command = advice_find_command(c->remedy, &size);
-    size_t skipped = strlen("barnabas ");
-    return command == NULL
-               ? NULL
-               : text_sanitize(TEXT_FORMAT("%.*s", (int)(size - skipped), command + skipped), out);
-}
-
-char *overview_remedy(const struct view *v, char out[TEXT_MAX])
+const struct overview_remedy *overview_selected_remedy(const struct view *v)
 {
     const struct row *row = v->id == VIEW_OVERVIEW ? object_selected(v, OBJECT_OF_ROW).row : NULL;
     const struct overview_line *l = row != NULL ? row->item : NULL;
-    return l != NULL ? overview_advised_command(&l->cause, out) : NULL;
+    return l == NULL || l->is_total ? NULL : &l->remedy;
 }
 
 static void header_line(const struct view *v, struct view_head *h)

@@ -4,6 +4,7 @@
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/totals.h"
 #include "console/model/text/causes.h"
+#include "console/model/text/harms.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
@@ -11,6 +12,7 @@
 
 enum {
     SEVERITY_CELLS = 11,
+    BRANCH_CELLS = 2,
     SINCE_CELLS = 6,
     KEY_GAP_CELLS = 2,
     MAX_TEXT_ROWS = 3,
@@ -38,10 +40,16 @@ static const struct overview_line *shown_line(const struct table *t, size_t inde
     return t->rows[t->shown[index]].item;
 }
 
-static struct area text_area(struct area entry)
+static bool is_harm(const struct model_cause *c)
 {
-    return (struct area){entry.row, entry.column + SEVERITY_CELLS, MIN(entry.rows, MAX_TEXT_ROWS),
-                         entry.columns - SEVERITY_CELLS - SINCE_CELLS};
+    return c->cause_distance > 0;
+}
+
+static struct area text_area(struct area entry, const struct model_cause *c)
+{
+    int indent = SEVERITY_CELLS + (is_harm(c) ? BRANCH_CELLS : 0);
+    return (struct area){entry.row, entry.column + indent, MIN(entry.rows, MAX_TEXT_ROWS),
+                         entry.columns - indent - SINCE_CELLS};
 }
 
 /* Formats a cause, with separators in its lag. Other numbers may be ids or offsets. */
@@ -87,12 +95,11 @@ static int draw_keys(const struct overview_line *l, struct screen *s, int row, i
                      bool selected)
 {
     int at = end;
-    char command[TEXT_MAX];
-    if (overview_advised_command(&l->cause, command) != NULL) {
-        char *verb = command + strcspn(command, " ");
-        verb += strspn(verb, " ");
-        verb[strcspn(verb, " ")] = '\0';
-        at = draw_key(s, row, at, INPUT_REMEDY, verb, selected);
+    if (is_harm(&l->cause) && !selected) {
+        return 0;
+    }
+    if (l->remedy.label[0] != '\0') {
+        at = draw_key(s, row, at, INPUT_REMEDY, l->remedy.label, selected);
     }
     if (l->opens != view_id_of(&view_overview)) {
         at = draw_key(s, row, at, INPUT_OPEN, view_ops_of(l->opens)->name, selected);
@@ -106,7 +113,7 @@ static int draw_in_full(const struct overview_line *l, struct screen *s, struct 
                         bool selected)
 {
     char text[TEXT_MAX];
-    struct area last = text_area(area);
+    struct area last = text_area(area, &l->cause);
     struct area remedy_area = last;
     remedy_area.columns += area.columns < OVERVIEW_WIDE_COLUMNS ? SINCE_CELLS : 0;
     const char *remedy = TEXT_FORMAT("%s %s", text_is_utf8() ? "\u2192" : "->", l->cause.remedy);
@@ -120,7 +127,7 @@ static int draw_in_full(const struct overview_line *l, struct screen *s, struct 
         text_format(text, "%s", remedy);
         rows += panel_draw_text(s, last, selected ? STYLE_NORMAL : STYLE_DIM, text);
     }
-    int cells = draw_keys(l, NULL, 0, 0, false);
+    int cells = draw_keys(l, NULL, 0, 0, selected);
     rows += cells > free_cells(text, last);
     if (rows <= area.rows) {
         draw_keys(l, s, area.row + rows - 1, last.column + last.columns, selected);
@@ -186,11 +193,12 @@ static bool needs_action(const struct model_cause *c)
     return c->reason != MODEL_REASON_NONE && c->reason != MODEL_REASON_GROUP_CATCHING_UP;
 }
 
-static void draw_entry(const struct view *v, const struct entry *e, struct screen *s,
-                       struct area area)
+/* `next` is the cause in the following rows, or NULL. */
+static void draw_entry(const struct view *v, const struct entry *e, const struct model_cause *next,
+                       struct screen *s, struct area area)
 {
     struct cell since = {0};
-    struct area right = text_area(area);
+    struct area right = text_area(area, e->cause);
     struct overview_line l =
         shorten_names(v->model, *shown_line(&v->table, e->index), right.columns);
     const struct model_cause *c = &l.cause;
@@ -205,9 +213,13 @@ static void draw_entry(const struct view *v, const struct entry *e, struct scree
         screen_put(s, area.row, area.column, STYLE_EMPHASIS, text_is_utf8() ? "\u25b8" : ">");
     }
     draw_in_full(&l, s, area, selected);
-    screen_put(s, area.row, area.column + 2, style,
-               l.partition != NULL ? "traffic" : model_severity_name(c->severity));
-    screen_restyle(s, area.row, right.column, MIN(text_cells(c->what), right.columns), style);
+    if (is_harm(c)) {
+        screen_put(s, area.row, area.column + SEVERITY_CELLS, style, harms_glyph(next));
+    } else {
+        screen_put(s, area.row, area.column + 2, style,
+                   l.partition != NULL ? "traffic" : model_severity_name(c->severity));
+        screen_restyle(s, area.row, right.column, MIN(text_cells(c->what), right.columns), style);
+    }
     overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);
     screen_put(s, area.row, right.column + right.columns, STYLE_DIM,
                text_fit(since.text, SINCE_CELLS, TEXT_RIGHT, TEXT_BUFFER));
@@ -225,13 +237,19 @@ static void list_entries(const struct table *t, int columns, struct entries *out
             const struct model_cause *c = &l->cause;
             if (!l->is_total && (c->severity == MODEL_HEALTH_OK) == notices) {
                 struct overview_line brief =
-                    shorten_names(t->model, *l, text_area(unlimited).columns);
+                    shorten_names(t->model, *l, text_area(unlimited, c).columns);
                 out->selected = i == t->selected ? out->count : out->selected;
-                out->at[out->count++] =
-                    (struct entry){i, c, MAX(draw_in_full(&brief, NULL, unlimited, false), 1), 0};
+                out->at[out->count++] = (struct entry){
+                    i, c, MAX(draw_in_full(&brief, NULL, unlimited, is_harm(c)), 1), 0};
             }
         }
     }
+}
+
+/* A harm takes one row unless it is selected. */
+static int usual_rows(const struct entry *e)
+{
+    return is_harm(e->cause) ? 1 : e->full_rows;
 }
 
 /* Lets an entry have up to `rows` rows, taken from *left. */
@@ -249,8 +267,11 @@ static void share_rows(struct entries *e, int left, bool cursor_moved)
     if (expands) {
         grant_rows(selected, 1, &left);
     }
-    for (int i = 0; i < e->problems; i++) {
-        grant_rows(&e->at[i], 1, &left);
+    /* The harms of one incident must not hide another incident. */
+    for (int harms = 0; harms < 2; harms++) {
+        for (int i = 0; i < e->problems; i++) {
+            grant_rows(&e->at[i], is_harm(e->at[i].cause) == harms, &left);
+        }
     }
     if (expands) {
         grant_rows(selected, selected->full_rows, &left);
@@ -259,7 +280,7 @@ static void share_rows(struct entries *e, int left, bool cursor_moved)
     int reserved = MIN(MIN(e->count - e->problems, USUAL_NOTICES), left);
     left -= reserved;
     for (int i = 0; i < e->problems; i++) {
-        grant_rows(&e->at[i], e->at[i].full_rows, &left);
+        grant_rows(&e->at[i], usual_rows(&e->at[i]), &left);
     }
     left += reserved;
     /* The notices that are shown are consecutive, and include the selected one. */
@@ -268,8 +289,8 @@ static void share_rows(struct entries *e, int left, bool cursor_moved)
         grant_rows(&e->at[i], 1, &left);
     }
     for (int i = e->problems; i < e->count; i++) {
-        if (e->at[i].rows > 0 && e->at[i].full_rows - e->at[i].rows <= left) {
-            grant_rows(&e->at[i], e->at[i].full_rows, &left);
+        if (e->at[i].rows > 0 && usual_rows(&e->at[i]) - e->at[i].rows <= left) {
+            grant_rows(&e->at[i], usual_rows(&e->at[i]), &left);
         }
     }
 }
@@ -291,11 +312,13 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
     for (int i = 0; i < e.count; i++) {
         int *extra = i < e.problems ? &problem_extra : &notice_extra;
         *extra = MAX(*extra, e.at[i].full_rows - 1);
-        problem_rows += i < e.problems ? e.at[i].full_rows : 0;
+        problem_rows += i < e.problems ? usual_rows(&e.at[i]) : 0;
     }
     int notices = e.count - e.problems;
     /* Lines that need no action must not cost the only other line its remedy. */
     int actionable = ARRAY_SUM(int, entry, e.at, e.count, needs_action(entry->cause));
+    bool is_on_harm = e.selected >= 0 && e.selected < e.problems && is_harm(e.at[e.selected].cause);
+    problem_rows += is_on_harm ? e.at[e.selected].full_rows - 1 : 0;
     bool is_one_group = actionable == 1 && e.at[0].cause->group != NULL;
     int cursor_extra =
         (v->table.moved && e.selected >= e.problems) || is_one_group ? notice_extra : 0;
@@ -371,7 +394,7 @@ void overview_draw_health(const struct view *v, struct screen *s, struct area ar
     for (int i = 0; i < e.count; next.row += e.at[i++].rows) {
         next.rows = e.at[i].rows;
         if (next.rows > 0) {
-            draw_entry(v, &e.at[i], s, next);
+            draw_entry(v, &e.at[i], i + 1 < e.count ? e.at[i + 1].cause : NULL, s, next);
         }
     }
     panel_draw(s, area, (struct panel_frame){"Health", note, count_omitted(o, &e, note), boxed});

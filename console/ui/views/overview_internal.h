@@ -4,7 +4,7 @@
 
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/throughput.h"
-#include "console/ui/views/view.h"
+#include "console/ui/views/overview.h"
 
 enum { OVERVIEW_TOTALS = 5, OVERVIEW_MIN_BROKERS = 5, OVERVIEW_MAX_RANKED = 32 };
 enum { OVERVIEW_WIDE_COLUMNS = 120 };
@@ -16,6 +16,7 @@ struct overview_line {
     struct model_cause cause;
     bool is_total;
     enum view_id opens;
+    struct overview_remedy remedy;
     const struct model_partition *partition; /* The hot partition, or NULL. */
 };
 
@@ -44,8 +45,6 @@ void overview_draw(struct view *v, struct screen *s, struct area area);
 /* Formats how long the problem of an overview_line has lasted. */
 void overview_since_value(const struct row *row, struct cell *c);
 
-/* Returns the first command of a cause's remedy, sanitized and without "barnabas", or NULL. */
-char *overview_advised_command(const struct model_cause *c, char out[TEXT_MAX]);
 int64_t overview_chart_span_ms(const struct view *v);
 /* Returns true for a problem of the cluster, and false for a change or an application's problem. */
 bool overview_is_incident(const struct model_event *e);

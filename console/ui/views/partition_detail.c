@@ -519,7 +519,7 @@ static int draw_diagnosis(const struct view *v, struct screen *s, struct area bo
     }
     struct view_head h = {0};
     if (row != NULL && participant_of(row)->group != NULL) {
-        group_detail_explain(participant_of(row)->progress.group, &h);
+        group_detail_explain(v->model, participant_of(row)->progress.group, &h);
     }
     int rows = MAX(body.rows - (int)t->row_count - 2, body.rows / 3);
     if (h.count == 0 || rows < 3) {

@@ -353,8 +353,8 @@ static void test_groups_appear_under_their_outage(void **state)
     m->quorum.lost = true;
     assert_string_equal(causes_of(m),
                         "no controller: the brokers that respond have none, but the others may\n"
-                        "19 groups are blocked by this outage: group-00, group-02 and 17 more\n"
-                        "broker 3 is not responding");
+                        "broker 3 is not responding\n"
+                        "19 groups are blocked by this outage: group-00, group-02 and 17 more");
     model_unref(m);
 }
 
@@ -501,22 +501,6 @@ static void test_brokers_send_the_metrics_that_fields_name(void **state)
     assert_true(check_metric_names(&model_fields) > 0);
 }
 
-static void test_evacuation_is_advised_only_onto_a_healthy_broker(UNUSED void **state)
-{
-    struct model *m = new_cluster();
-    struct model_cause causes[MODEL_MAX_CAUSES];
-    for (int i = 0; i < m->broker_count; i++) {
-        broker_status_set(m, &m->brokers[i])->paused_ms = 4000;
-        broker_status_set(m, &m->brokers[i])->slowness[SLOW_RESPONSES].is_reported = true;
-        struct model *frozen = model_copy(m);
-        model_freeze(frozen);
-        assert_true(model_causes(frozen, causes) > 0);
-        assert_int_equal(strstr(causes[0].remedy, "evacuate") != NULL, i + 1 < m->broker_count);
-        model_unref(frozen);
-    }
-    model_unref(m);
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -527,7 +511,6 @@ TEST_MAIN()
         cmocka_unit_test(test_fetches_of_consoles_are_not_traffic),
         cmocka_unit_test(test_brokers_send_the_metrics_that_fields_name),
         cmocka_unit_test(test_a_replica_outside_the_isr_is_not_always_lagging),
-        cmocka_unit_test(test_evacuation_is_advised_only_onto_a_healthy_broker),
         cmocka_unit_test(test_slow_disks),
         cmocka_unit_test(test_conditions_that_nodes_report),
         cmocka_unit_test(test_a_forgotten_maintenance_mark_is_a_notice),

@@ -192,8 +192,7 @@ static bool choose_entry(const struct row_action *a)
         keys("\n");
     }
     if (ui.prompt.open) {
-        return resolve(ui.prompt.text) ==
-               (a->input == INPUT_REMEDY ? resolve("partition elect-unclean") : c);
+        return resolve(ui.prompt.text) == c;
     }
     if (c != NULL && c->action != NULL) {
         /* The change journal is empty here. test_undo.py previews the undo of a real change. */

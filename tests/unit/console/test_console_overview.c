@@ -71,7 +71,8 @@ static void test_problems_stay_while_notices_scroll(void **state)
         for (int i = 0; i < count - notices; i++) {
             assert_true(shows(causes[i].what));
         }
-        assert_true(shows(strrchr(causes[selected].remedy, ' ')));
+        assert_true(causes[selected].cause_distance > 0 ||
+                    shows(strrchr(causes[selected].remedy, ' ')));
         int omitted = notices - count_in_screen(" notice  ");
         text_add(note, " %d notice%s not shown", omitted, omitted == 1 ? "" : "s");
         assert_true(omitted == 0 ? !shows("not shown") : shows(note));
@@ -129,16 +130,15 @@ static void test_only_a_hot_partition_has_a_line(void **state)
     assert_false(shows("orders-1 is hot"));
 }
 
-static void test_a_key_prepares_the_advised_command(UNUSED void **state)
+static void test_the_remedy_key_shows_the_records_of_a_stuck_group(UNUSED void **state)
 {
     show(with_stalled_groups());
     keys("/service-3\n");
-    assert_true(shows("* consume"));
+    assert_true(shows("* records"));
     keys("*");
-    assert_true(ui.prompt.open && starts_with(ui.prompt.text, "topic consume --from "));
-    keys("\033");
-    keys("/controller\nG*");
-    assert_true(!ui.prompt.open && shows("advises no command"));
+    assert_int_equal(ui_view(&ui)->id, VIEW_MESSAGES);
+    keys("1/controller\nG*");
+    assert_true(shows("the row is not a problem"));
 }
 
 static void test_counts_in_sentences_have_separators(void **state)
@@ -265,7 +265,8 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_a_title_loses_the_shared_prefix_of_its_name, start,
                                         stop),
         cmocka_unit_test_setup_teardown(test_counts_in_sentences_have_separators, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_key_prepares_the_advised_command, start, stop),
+        cmocka_unit_test_setup_teardown(test_the_remedy_key_shows_the_records_of_a_stuck_group,
+                                        start, stop),
         cmocka_unit_test_setup_teardown(test_two_keys_show_the_latency_of_an_hour_ago, start, stop),
         cmocka_unit_test_setup_teardown(test_the_chart_offers_only_what_the_cluster_supplies, start,
                                         stop),

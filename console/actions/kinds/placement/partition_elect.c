@@ -232,6 +232,10 @@ ACTION_REGISTER(elect_one);
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
+    /* No topic name has an equals sign. */
+    if (spec->arg_count > 0 && starts_with(spec->args[0], "broker=")) {
+        return action_spec_set_broker(spec, spec->args[0] + strlen("broker="), text);
+    }
     enum err e = spec->arg_count == 0
                      ? ERR_NONE
                      : action_spec_set_topic_or_partition(spec, spec->args[0], text);

@@ -39,6 +39,13 @@ bool group_diagnosis_is_problem(const struct model_group *g)
     return group_diagnosis_of(g)->cause > GROUP_CAUSE_CATCHING_UP;
 }
 
+bool group_diagnosis_blames_speed(const struct model_group *g)
+{
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    return cause == GROUP_CAUSE_FALLS_BEHIND || cause == GROUP_CAUSE_SLOW_CONSUMERS ||
+           cause == GROUP_CAUSE_TOO_FEW_CONSUMERS || cause == GROUP_CAUSE_SLOW_MEMBER;
+}
+
 enum group_symptom group_diagnosis_symptom(const struct model_group *g)
 {
     enum group_cause cause = group_diagnosis_of(g)->cause;
@@ -345,7 +352,8 @@ static void explain_transaction(const struct subject *s, struct group_explanatio
     explain_position(s, out);
     if (b->hanging) {
         text_format(out->remedy, "it is hanging, so it must be aborted");
-        advice_add(out->remedy, ": barnabas transaction abort %s", name);
+        advice_propose(&out->action, out->remedy, ADVICE_ABORT_HANGING, "",
+                       TEXT_FORMAT("transaction abort %s", name));
     } else if (b->transactional_id != NULL) {
         advice_add(out->remedy, "; if the producer is gone: barnabas transaction abort %s", name);
     }
@@ -442,9 +450,9 @@ static void explain_refusal(const struct subject *s, struct group_explanation *o
     int64_t limit = (MIN(a->refused_bytes, INT32_MAX / 4) * 2 / MIB + 1) * MIB;
     text_add(out->evidence, "%s exceeds max.message.bytes of __consumer_offsets",
              TEXT_SIZE(a->refused_bytes));
-    advice_add(out->remedy,
-               "raise it: barnabas topic alter-config __consumer_offsets max.message.bytes=%lld",
-               (long long)limit);
+    advice_propose(&out->action, out->remedy, ADVICE_ALTER_CONFIG, "raise it",
+                   TEXT_FORMAT("topic alter-config __consumer_offsets max.message.bytes=%lld",
+                               (long long)limit));
 }
 
 static void explain_deletion(const struct subject *s, struct group_explanation *out)
@@ -531,8 +539,7 @@ static void name_connector(const struct subject *s, struct group_explanation *ou
     }
 }
 
-/* Clients choose their names and reasons, which must not pass for the console's advice. */
-static void disable_commands(char text[TEXT_MAX])
+void group_diagnosis_disable_commands(char text[TEXT_MAX])
 {
     for (char *at = text; (at = strstr(at, "barnabas ")) != NULL; at++) {
         if (at == text || at[-1] == '`' || (at > text + 1 && at[-2] == ':')) {
@@ -571,6 +578,7 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
     text_format(out->what, "group %s %s", g->group, causes[d->cause].predicate);
     text_format(out->remedy, "%s", text_or(causes[d->cause].remedy, ""));
     out->evidence[0] = '\0';
+    out->action = (struct advice_action){0};
     if (d->symptom_count > 0) {
         add_symptom(&s, out->evidence);
     }
@@ -584,6 +592,6 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
     if (g->connector != NULL) {
         name_connector(&s, out);
     }
-    disable_commands(out->what);
-    disable_commands(out->evidence);
+    group_diagnosis_disable_commands(out->what);
+    group_diagnosis_disable_commands(out->evidence);
 }

@@ -2,7 +2,7 @@
  * health/group_judge.h makes the diagnosis. Recordings hold only the facts that it comes from. */
 #pragma once
 
-#include "console/base/text_format.h"
+#include "console/base/advice.h"
 #include "console/model/snapshot/model.h"
 
 /* In the order of urgency, the lowest first. */
@@ -74,6 +74,8 @@ const struct group_diagnosis *group_diagnosis_of(const struct model_group *g);
 /* Returns a diagnosis without evidence. */
 struct group_diagnosis group_diagnosis_new(enum group_cause cause);
 bool group_diagnosis_is_problem(const struct model_group *g);
+/* Returns true if the cause rests only on the consumers' speed, which a slow broker lowers too. */
+bool group_diagnosis_blames_speed(const struct model_group *g);
 /* Returns the cause's value in JSON, such as "hot partition", or NULL for GROUP_CAUSE_NONE. */
 const char *group_diagnosis_name(enum group_cause cause);
 enum group_symptom group_diagnosis_symptom(const struct model_group *g);
@@ -91,9 +93,12 @@ struct group_explanation {
     char what[TEXT_MAX];     /* Such as "group billing is stalled". */
     char evidence[TEXT_MAX]; /* This and the remedy may be "". */
     char remedy[TEXT_MAX];   /* advice.h has the syntax of its commands. */
+    struct advice_action action;
 };
 
 /* The cause must not be GROUP_CAUSE_NONE. */
 void group_diagnosis_explain(const struct model_group *g, struct group_explanation *out);
+/* Alters the names and reasons that clients have chosen, so that none passes for a command. */
+void group_diagnosis_disable_commands(char text[TEXT_MAX]);
 /* Appends " ID" of the transaction that blocks the partition, if it is known. */
 void group_diagnosis_add_transaction(const struct model_offset *o, char out[TEXT_MAX]);
