@@ -4,19 +4,14 @@
 #include "console/app/options.h"
 #include "console/cluster/session.h"
 #include "console/records/partitioner.h"
+#include "console/records/topic_limits.h"
 
 struct record_producer;
 
 struct destination {
     const struct record_options *options;
     const struct topic_client *client;
-    /* The topic's settings. Each limit is INT64_MAX if there is none or it is unknown. */
-    int64_t retention_ms;
-    int64_t before_max_ms;
-    int64_t after_max_ms;
-    int64_t max_message_bytes;
-    bool is_compacted;
-    bool uses_append_time;
+    struct topic_limits limits;
     int64_t expired; /* The accepted records that are older than retention_ms. */
 };
 
