@@ -29,12 +29,12 @@ module(console_records FOLDERS records USES console_cluster console_protobuf reg
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZLIB ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_change_journal FOLDERS actions/change_journal USES console_engine LINKS PkgConfig::JANSSON)
-module(console_kinds FOLDERS actions/kinds actions/kinds/backup actions/kinds/connect actions/kinds/groups actions/kinds/placement
-  actions/kinds/security actions/kinds/topics
-  USES console_change_journal regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
-module(console_manifest FOLDERS manifest USES console_kinds wire LINKS PkgConfig::JANSSON PkgConfig::YAML)
 module(console_actions FOLDERS actions USES console_change_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
+module(console_kinds FOLDERS actions/kinds actions/kinds/backup actions/kinds/connect actions/kinds/groups actions/kinds/placement
+  actions/kinds/security actions/kinds/topics
+  USES console_actions regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
+module(console_manifest FOLDERS manifest USES console_kinds wire LINKS PkgConfig::JANSSON PkgConfig::YAML)
 module(console_restart FOLDERS restart USES console_change_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_provision FOLDERS provision USES console_config LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_views FOLDERS ui/views USES console_change_journal console_records console_term)

@@ -31,6 +31,10 @@ void executor_init(struct executor *executor, struct change_journal *journal,
 static void on_response(void *ctx, const struct action_response *response)
 {
     struct executor *executor = ctx;
+    if (executor->shows_progress) {
+        executor->action->moves.wait_reason[0] = '\0';
+        executor->shows_progress = false;
+    }
     change_journal_write_response(executor->journal, executor->action, response);
     executor->callback(executor->ctx, response);
 }
@@ -104,6 +108,10 @@ void executor_advance(struct executor *executor)
         } else {
             action_abort(executor->action, text.text);
         }
+    }
+    if (executor->request.progress[0] != '\0') {
+        text_format(executor->action->moves.wait_reason, "%s", executor->request.progress);
+        executor->shows_progress = true;
     }
     executor_query(executor);
     change_journal_write_outcome(executor->journal, executor->action);

@@ -39,6 +39,7 @@ struct record_producer {
     struct topic_client client;
     bool has_fresh_leaders;
     struct change_journal *journal; /* NULL until the first batch is due. */
+    bool is_in_action;
     bool is_partial;
     char source[TEXT_MAX];
     int64_t producer_id;
@@ -107,7 +108,7 @@ static void on_metadata(void *ctx, const struct client_result *result)
     struct err_text error;
     enum err e = topic_client_update(&p->client, result, &error);
     if (e != ERR_NONE) {
-        fail(p, e == ERR_BUSY, error.text);
+        fail(p, e == ERR_BUSY || (e == ERR_NOT_FOUND && p->is_in_action), error.text);
         return;
     }
     p->queues = mem_realloc(p->queues, (size_t)p->client.partition_count * sizeof *p->queues);
@@ -333,7 +334,7 @@ static void advance(uv_timer_t *timer)
     } else if (!p->partitioned) {
         assign_partitions(p);
         proceed(p);
-    } else if (p->journal == NULL) {
+    } else if (p->journal == NULL && !p->is_in_action) {
         struct unplanned_change change = {
             "produce", TEXT_FORMAT("Produce records to %s%s", p->topic, p->source),
             "produced records cannot be withdrawn", p->client.cluster_id, p->target->bootstrap};
@@ -385,6 +386,11 @@ void record_producer_set_partitioner(struct record_producer *p, enum partitioner
 void record_producer_keep_timestamps(struct record_producer *p)
 {
     p->keeps_timestamps = true;
+}
+
+void record_producer_run_in_action(struct record_producer *p)
+{
+    p->is_in_action = true;
 }
 
 void record_producer_set_source(struct record_producer *p, const char *source)

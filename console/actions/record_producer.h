@@ -41,6 +41,9 @@ const struct produce_result *record_producer_result(const struct record_producer
 void record_producer_set_partitioner(struct record_producer *p, enum partitioner partitioner);
 /* Makes the producer send each record's timestamp instead of the current time. */
 void record_producer_keep_timestamps(struct record_producer *p);
+/* For a step of an action, which the change journal has recorded: the producer writes no entry of
+ * its own. It also waits for the topic to appear, which the action may just have created. */
+void record_producer_run_in_action(struct record_producer *p);
 /* For the audit log: names the origin of copied records, and notes that the caller stopped early.
  */
 void record_producer_set_source(struct record_producer *p, const char *source);

@@ -420,7 +420,7 @@ static void run_loop(struct runner *p)
     session_catch_signal(&p->session, SIGTERM);
     executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);
     p->executor.timeout_ms = p->timeout_ms;
-    p->executor.host = (struct action_host){&p->session.loop, p->options->target.settings,
+    p->executor.host = (struct action_host){&p->session.loop, &p->options->target,
                                             p->options->target.read_only || p->options->dry_run,
                                             p->options->has_timeout ? p->options->timeout_ms : 0};
     poll_set_interval(p->session.poll, POLL_MIN_GAP_MS);

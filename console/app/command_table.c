@@ -380,6 +380,12 @@ static const struct command commands[] = {
      .file_help = "FILE has the lines group,topic,partition,offset, and all its groups are reset",
      .file_synopsis = "@FILE", .options = SAVE_OPTIONS, .formats = "csv",
      .prepare = options_require_dry_run_for_csv, .example = "billing 2h orders"},
+    {"group skip", "GROUP TOPIC-PARTITION OFFSET [DEAD_LETTER_TOPIC]",
+     "get a group past a bad record: copy the records from its committed offset through OFFSET to "
+     "a dead-letter topic, and commit the next offset when the group has no members. It waits for "
+     "that for 2 minutes, or for --timeout",
+     .action = &action_group_skip, .prepare = options_merge_dead_letter, .options = "dead-letter",
+     .confirm = "GROUP", .example = "billing orders:2 798 --confirm billing"},
     {"group create-share", "NAME TO TOPIC[-PARTITION]",
      "create a share group that starts at TO, which is as in `group reset`",
      .action = &action_create_share_group, .example = "workers earliest jobs"},

@@ -294,6 +294,10 @@ static const struct option_row rows[] = {
      "even out the number of leaders (the default), or their bytes per second, which are first "
      "measured for 10 s",
      OFFSET(measure), .at_prompt = true},
+    {"dead-letter", 0, "TOPIC",
+     "the topic for the copies of skipped records, which is created if it is missing (default: the "
+     "source's name with .dlq)",
+     OFFSET(dead_letter), .at_prompt = true},
     {"prune", 0, NULL,
      "also delete the topics, their settings, ACLs, quotas and policies that the file's sections "
      "omit",
@@ -734,6 +738,15 @@ enum err options_merge_measure(struct options *o, struct err_text *text)
     }
     err_set(text, "the measure is given twice; use either the argument or --by");
     return o->word_count > 1 ? ERR_INVALID : ERR_NONE;
+}
+
+enum err options_merge_dead_letter(struct options *o, struct err_text *text)
+{
+    if (o->dead_letter != NULL) {
+        o->words[o->word_count++] = o->dead_letter;
+    }
+    err_set(text, "the dead-letter topic is given twice; use either the argument or --dead-letter");
+    return o->word_count > 4 ? ERR_INVALID : ERR_NONE;
 }
 
 enum err options_take_replay_argument(struct options *o, UNUSED struct err_text *text)

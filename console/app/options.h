@@ -93,7 +93,8 @@ struct options {
         bool allows_outage;
     } restart;
     bool dry_run;
-    const char *measure; /* --by, or NULL. */
+    const char *measure;     /* --by, or NULL. */
+    const char *dead_letter; /* --dead-letter, or NULL. */
     bool prune;
     const char *prefix; /* --prefix, or NULL. */
     struct action_copy_options copy;
@@ -149,6 +150,8 @@ enum err options_merge_new_topic(struct options *o, struct err_text *text);
 enum err options_merge_prune(struct options *o, struct err_text *text);
 /* Rewrites --by as the only argument. */
 enum err options_merge_measure(struct options *o, struct err_text *text);
+/* Rewrites --dead-letter as the fourth argument. */
+enum err options_merge_dead_letter(struct options *o, struct err_text *text);
 /* Treats the command's argument as the value of --replay. */
 enum err options_take_replay_argument(struct options *o, struct err_text *text);
 enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);

@@ -154,7 +154,7 @@ static bool shows_group(const struct ui *ui)
 static enum object_kind find_omitted(const struct ui *ui, const struct command *c,
                                      const char *const words[], int count)
 {
-    if (takes(c, "GROUP TO") &&
+    if (takes(c, "GROUP TO ") &&
         (count < 2 || (count == 2 && shows_group(ui) &&
                        model_find_group(ui_displayed_model(ui), words[0]) == NULL))) {
         return OBJECT_GROUP;
@@ -170,7 +170,7 @@ static bool takes_marks(const struct ui *ui, const struct command *c, const char
 {
     const struct view *v = ui_view(ui);
     return marked_count(ui) > 0 && (takes(c, "[TOPIC[-PARTITION] ") ||
-                                    (takes(c, "GROUP TO") && v->ops->group_offset != NULL &&
+                                    (takes(c, "GROUP TO ") && v->ops->group_offset != NULL &&
                                      str_equal(v->scope.group, words[0])));
 }
 
@@ -193,7 +193,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     struct action_spec spec;
     /* On a group's screen, @FILE is the target of that group. */
     struct command form =
-        command_form(c, words, takes(c, "GROUP TO") && shows_group(ui) ? 0 : count);
+        command_form(c, words, takes(c, "GROUP TO ") && shows_group(ui) ? 0 : count);
     c = &form;
     enum object_kind omitted = find_omitted(ui, c, words, count);
     if (count == 0 && takes(c, "ID|last")) {

@@ -191,7 +191,7 @@ static bool omits_target(const struct ui *ui, const struct command_words *w)
     }
     const char *synopsis = call.command->synopsis;
     const char *first = call.count > 0 ? call.words[0] : "";
-    if (starts_with(synopsis, "GROUP TO")) {
+    if (starts_with(synopsis, "GROUP TO ")) {
         return object_find(v, OBJECT_GROUP).name != NULL &&
                model_find_group(v->model, first) == NULL;
     }

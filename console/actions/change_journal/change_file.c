@@ -58,7 +58,7 @@ const char *change_file_phase_name(enum action_phase phase)
         [ACTION_PHASE_REPLICAS] = "replicas",  [ACTION_PHASE_LEADERS] = "leaders",
         [ACTION_PHASE_ORDER] = "order",        [ACTION_PHASE_OFFSETS] = "offsets",
         [ACTION_PHASE_RESOURCE] = "resources", [ACTION_PHASE_DIRS] = "log_dirs",
-        [ACTION_PHASE_HEALING] = "healing",
+        [ACTION_PHASE_HEALING] = "healing",    [ACTION_PHASE_RECORDS] = "records",
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
     return names[phase];

@@ -485,7 +485,7 @@ static const char *result_of(const struct action_response *response)
                : response->done > 0                        ? "partial"
                                                            : "rejected";
     }
-    return response->not_sent ? "not sent" : "unknown";
+    return !response->not_sent ? "unknown" : response->done > 0 ? "partial" : "not sent";
 }
 
 static void append_or_log(const struct change_journal *l, const struct action *a, json_t *line)

@@ -430,6 +430,18 @@ static void finish_unknown(struct action *a, const char *why, int done)
     text_add(a->advice, "%s", advice != NULL ? advice : action_resource_unknown);
 }
 
+static void finish_given_up(struct action *a, const struct action_response *response)
+{
+    a->touched = a->touched || response->done > 0;
+    batch_mark_rows(a, ACTION_ROW_FAILED);
+    set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
+    text_add(a->headline, "%s", response->why);
+    text_add(a->advice, "%s", response->advice);
+    if (action_progress(a).done == 0) {
+        a->plan.irreversible = "none of its planned changes was made";
+    }
+}
+
 static const char *advise_on_rejection(const struct action *a,
                                        const struct action_response *response)
 {
@@ -545,6 +557,8 @@ void action_on_response(struct action *a, const struct action_response *response
     if (response->error == ERR_NONE) {
         handle_error_code(a, response);
         leader_moves_advise(a);
+    } else if (response->advice != NULL) {
+        finish_given_up(a, response);
     } else if (!response->not_sent) {
         finish_unknown(a, response->why, 0);
     } else if (!is_first_request(a)) {

@@ -57,6 +57,7 @@ struct change_journal;
 struct poll_scope;
 struct rest_options;
 struct change_entry;
+struct target;
 
 /* A table row that the operator marked: a partition; a whole topic (`number` is -1); or a broker
  * (`topic` is empty and `number` is its id). */
@@ -160,6 +161,7 @@ enum action_phase {
     ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
     ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
     ACTION_PHASE_ORDER,    /* Sends AlterPartitionReassignments again; see action_row.interim. */
+    ACTION_PHASE_RECORDS,  /* Sends Produce, with copies of records that an offset passes over. */
     ACTION_PHASE_OFFSETS,  /* Sends a request such as OffsetCommit or OffsetDelete. */
     /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
     ACTION_PHASE_RESOURCE,
@@ -347,6 +349,8 @@ struct action_response {
     /* One flag per planned change, set if that change failed. NULL if the response has no
      * per-partition results. */
     const bool *failed;
+    /* Not NULL if the kind has given up a step; see admin_request_give_up(). */
+    const char *advice;
 };
 
 /* Returns true if a request that failed with `code` may still have been applied. */
@@ -417,10 +421,10 @@ struct action_intent {
     int64_t state_ms; /* When a poll first showed that state. */
 };
 
-/* What an action needs to reach a REST service; see action_rest.h. */
+/* What an action needs for connections of its own: to a REST service, or for records. */
 struct action_host {
     struct uv_loop_s *loop;
-    const struct settings *settings;
+    const struct target *target;
     bool is_read_only;
     int64_t wait_ms; /* The value of --timeout, or 0 if it was not given. */
 };
@@ -514,6 +518,8 @@ void action_offer_resume(struct action *a, struct change_entry *entry, const str
 void action_free(struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */
 bool action_is_running(const struct action *a);
+/* Returns true while a step that reports its progress is running, and has more requests to send. */
+bool action_is_in_long_step(const struct action *a);
 /* Returns true if `resume` could continue the plan after an interruption. */
 bool action_supports_resume(const struct action *a);
 /* Returns true if the action has started but not completed, and `resume` can continue it. */

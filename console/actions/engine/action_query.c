@@ -19,6 +19,9 @@ void action_query_free(struct action_query *q)
     if (q->action != NULL && q->action->running_query == q) {
         q->action->running_query = NULL;
     }
+    if (q->release != NULL) {
+        q->release(q->data);
+    }
     rest_client_free(q->rest);
     json_decref(q->bodies);
     arena_free(&q->arena);

@@ -12,7 +12,8 @@
 struct action_query {
     struct arena arena; /* For `data`, request bodies and copies of response strings. */
     void *data;
-    struct err_text error; /* Set by a transport error or by the kind; empty on success. */
+    void (*release)(void *data); /* Releases what `data` holds outside the arena. May be NULL. */
+    struct err_text error;       /* Set by a transport error or by the kind; empty on success. */
     bool is_optional; /* Set by the kind: an error leaves `data` as it is, and is not reported. */
     char progress[TEXT_MAX]; /* Set by a kind whose query can take long; otherwise empty. */
     /* The remaining fields belong to the engine. */

@@ -6,6 +6,7 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/change_entry.h"
 #include "console/model/text/command.h"
+#include "console/cluster/config/cluster_context.h"
 
 enum { REST_CHANGE_TIMEOUT_MS = 30000 };
 
@@ -21,7 +22,7 @@ static struct rest_client *open_service(const struct action *a, int64_t timeout_
                                         struct err_text *text)
 {
     const struct change_entry *entry = a->spec.entry;
-    struct rest_options o = {.settings = a->host->settings, .timeout_ms = timeout_ms};
+    struct rest_options o = {.settings = a->host->target->settings, .timeout_ms = timeout_ms};
     if (a->spec.ops->rest_service(&a->spec, &o, text) != ERR_NONE) {
         return NULL;
     }

@@ -73,8 +73,21 @@ void admin_request_complete(struct admin_request *r)
     struct admin_request completed = *r;
     r->arena = (struct arena){0};
     r->rest = NULL;
+    r->release = NULL;
+    r->progress[0] = '\0';
     completed.done(completed.ctx, &completed.result);
     admin_request_free(&completed);
+}
+
+void admin_request_give_up(struct admin_request *r, bool has_effects, const char *headline,
+                           const char *advice)
+{
+    r->result = (struct action_response){.error = ERR_REFUSED,
+                                         .why = headline,
+                                         .not_sent = true,
+                                         .done = has_effects,
+                                         .advice = advice};
+    admin_request_complete(r);
 }
 
 static void read_single_result(struct admin_request *r, const void *body)
@@ -146,6 +159,10 @@ void admin_request_send(struct admin_request *r, struct cluster_target to, int16
 
 void admin_request_free(struct admin_request *r)
 {
+    if (r->release != NULL) {
+        r->release(r->data);
+        r->release = NULL;
+    }
     RELEASE_AND_NULL(rest_client_free, r->rest);
     arena_free(&r->arena);
 }

@@ -29,6 +29,10 @@ struct admin_request {
 
     struct arena arena; /* For request bodies and `data`. */
     void *data;         /* The kind's own state. */
+    /* Releases what `data` holds outside the arena, when the step ends or is cancelled. May be
+     * NULL. */
+    void (*release)(void *data);
+    char progress[TEXT_MAX]; /* What a long step is waiting for, fit to show; otherwise empty. */
 
     bool *failed;        /* One flag per row of the plan; set until the row succeeds. */
     int partition_count; /* The number of rows in the batch that need this request. */
@@ -91,5 +95,9 @@ void admin_request_set_error(struct admin_request *r, enum kafka_error code,
 /* Records one partition's result. Partitions that were not requested are ignored. */
 void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
                               enum kafka_error code, struct wire_str message);
+/* Ends a step that has certainly not applied its rows, with the sanitized headline and the advice
+ * of the action's outcome. `has_effects` is true if the step may have changed something else. */
+void admin_request_give_up(struct admin_request *r, bool has_effects, const char *headline,
+                           const char *advice);
 /* Passes r->result to r->done and releases the request's memory. */
 void admin_request_complete(struct admin_request *r);

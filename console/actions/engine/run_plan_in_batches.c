@@ -16,7 +16,7 @@
 
 bool action_has_more(const struct action *a)
 {
-    return a->state == ACTION_READY ||
+    return a->state == ACTION_READY || action_is_in_long_step(a) ||
            (action_is_running(a) && (a->throttle.listed || !batch_is_last_request(a)));
 }
 

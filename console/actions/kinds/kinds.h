@@ -103,6 +103,9 @@ extern const struct action_ops action_group_delete;
 /* group_remove_member.c */
 extern const struct action_ops action_group_remove_member;
 
+/* group_skip.c */
+extern const struct action_ops action_group_skip;
+
 /* partition_elect.c */
 extern const struct action_ops action_elect;
 

@@ -464,7 +464,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
                       on_action_response, app);
         app->executor.host =
-            (struct action_host){&app->session.loop, o->target.settings, o->target.read_only, 0};
+            (struct action_host){&app->session.loop, &o->target, o->target.read_only, 0};
         app->records =
             (struct record_session){.ui = &app->ui,
                                     .target = o->target,

@@ -15,6 +15,7 @@
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
+#include "console/cluster/config/cluster_context.h"
 
 enum {
     SETTLE_MS = 3000,
@@ -196,7 +197,7 @@ void connector_query_with(struct action_query *q, void (*read_more)(struct actio
     struct connector *c = q->data = arena_alloc(&q->arena, sizeof *c);
     struct connect_endpoint endpoint;
     const char *name =
-        connect_config_resolve(q->action->host->settings, args->id, &endpoint, &q->error);
+        connect_config_resolve(q->action->host->target->settings, args->id, &endpoint, &q->error);
     if (name == NULL) {
         return;
     }

@@ -19,6 +19,7 @@
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
+#include "console/cluster/config/cluster_context.h"
 
 #define RESTART "restart" /* The to_text of a row that sets no state. */
 
@@ -57,7 +58,7 @@ static void query(struct action_query *q, const struct action_spec *spec,
 {
     const struct connector_args *args = spec->data;
     struct connector_set *set = q->data = arena_alloc(&q->arena, sizeof *set);
-    set->settings = q->action->host->settings;
+    set->settings = q->action->host->target->settings;
     if (connect_config_resolve(set->settings, args->id, &set->endpoint, &q->error) != NULL) {
         action_rest_query(q, "GET", "/connectors?expand=status&expand=info", NULL, read_listing,
                           NULL);

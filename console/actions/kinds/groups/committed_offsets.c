@@ -11,6 +11,13 @@ enum {
     NO_GENERATION = -1
 };
 
+int64_t committed_offsets_find(const struct model_group *g, const char *topic, int32_t partition)
+{
+    const struct model_offset *o =
+        g == NULL ? NULL : model_find_offset(g, g->offset_count, topic, partition);
+    return o == NULL || !model_known(o->committed) ? MODEL_NONE : o->committed;
+}
+
 bool committed_offsets_sets(const struct action_row *row)
 {
     return (row->after != row->before || row->rewrites) && row->after != MODEL_NONE;

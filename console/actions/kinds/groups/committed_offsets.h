@@ -1,4 +1,4 @@
-/* The requests that change a group's committed offsets, for reset_offsets.c. */
+/* The requests that change a group's committed offsets. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -6,6 +6,10 @@
 struct action_plan;
 struct action_row;
 struct admin_request;
+struct model_group;
+
+/* Returns the group's offset in the snapshot, or MODEL_NONE. `g` may be NULL. */
+int64_t committed_offsets_find(const struct model_group *g, const char *topic, int32_t partition);
 
 /* These select the rows that set an offset, and those that delete one. */
 bool committed_offsets_sets(const struct action_row *row);

@@ -161,7 +161,8 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
     struct reset *reset = spec->data;
     reset->target = TO_LIST;
-    reset->is_share = spec->entry->row_count > 0 && spec->entry->rows->detail != NULL;
+    reset->is_share = spec->entry->row_count > 0 &&
+                      str_equal(spec->entry->rows->detail, group_types[GROUP_SHARE].name);
     spec->topic[0] = '\0'; /* The change journal's rows say what to restore. */
     return ERR_NONE;
 }
@@ -269,13 +270,6 @@ struct planner {
     bool waits;             /* The log offsets of a partition have not arrived. */
 };
 
-static int64_t committed_offset(const struct model_group *g, const char *topic, int32_t partition)
-{
-    const struct model_offset *o =
-        g == NULL ? NULL : model_find_offset(g, g->offset_count, topic, partition);
-    return o == NULL || !model_known(o->committed) ? MODEL_NONE : o->committed;
-}
-
 /* "Earliest" and "latest" keep moving, so the offset that the operator saw in the preview is
  * reused while it is in the log. */
 static int64_t keep_previewed(const struct planner *pl, const struct model_partition *p,
@@ -316,7 +310,7 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
     struct action_plan *plan = pl->plan;
     const struct reset *reset = pl->spec->data;
     const struct model_partition *p = model_find_partition(pl->model, to->topic, to->partition);
-    int64_t committed = committed_offset(pl->group, to->topic, to->partition);
+    int64_t committed = committed_offsets_find(pl->group, to->topic, to->partition);
     bool deletes = reset->target == TO_NOTHING || to->offset == MODEL_NONE;
     const char *blocker = find_blocker(reset, p, committed, deletes);
     int64_t after = deletes ? MODEL_NONE : MODEL_UNKNOWN;
@@ -353,8 +347,9 @@ static void add_undo_rows(struct planner *pl)
         if (p == NULL || !uuid_equal(&p->topic->id, &row->topic_id)) {
             action_leave_out(pl->plan, row->topic, row->partition, "the topic was deleted%s",
                              p == NULL ? "" : " and recreated");
-        } else if (!undo_restores_number(pl->plan, row,
-                                         committed_offset(pl->group, row->topic, row->partition))) {
+        } else if (!undo_restores_number(
+                       pl->plan, row,
+                       committed_offsets_find(pl->group, row->topic, row->partition))) {
             continue;
         } else if (old != MODEL_NONE && model_known(p->high_watermark) &&
                    clamp(old, p->log_start_offset, p->high_watermark) != old) {
@@ -433,7 +428,8 @@ static bool is_blocked_by_members(const struct planner *pl)
             return g->member_count > 0;
         }
     }
-    return g->member_count > 0 && pl->plan->row_count == 0;
+    /* Stopping the consumers does not help an undo of offsets that have moved on. */
+    return g->member_count > 0 && pl->plan->row_count == 0 && !pl->spec->undo;
 }
 
 static void validate(const struct planner *pl)
@@ -786,7 +782,7 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_group *g =
             model_find_group(m, row->group != NULL ? row->group : a->spec.group);
-        matching += committed_offset(g, row->topic, row->partition) == row->after;
+        matching += committed_offsets_find(g, row->topic, row->partition) == row->after;
     }
     text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,
              text_plural(a->plan.row_count));
