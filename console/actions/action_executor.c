@@ -31,9 +31,9 @@ void executor_init(struct executor *executor, struct change_journal *journal,
 static void on_response(void *ctx, const struct action_response *response)
 {
     struct executor *executor = ctx;
-    if (executor->shows_progress) {
+    if (executor->action->is_in_long_step) {
         executor->action->moves.wait_reason[0] = '\0';
-        executor->shows_progress = false;
+        executor->action->is_in_long_step = false;
     }
     change_journal_write_response(executor->journal, executor->action, response);
     executor->callback(executor->ctx, response);
@@ -111,7 +111,7 @@ void executor_advance(struct executor *executor)
     }
     if (executor->request.progress[0] != '\0') {
         text_format(executor->action->moves.wait_reason, "%s", executor->request.progress);
-        executor->shows_progress = true;
+        executor->action->is_in_long_step = true;
     }
     executor_query(executor);
     change_journal_write_outcome(executor->journal, executor->action);

@@ -14,7 +14,6 @@ struct executor {
     struct metadata_request metadata;
     bool ended;
     struct admin_request request;
-    bool shows_progress;        /* The action's wait_reason is the progress of `request`. */
     struct action_query *query; /* The query in flight, or NULL. */
     /* Lengthens the wait for the cluster id. The caller may set it after executor_init(). */
     int64_t timeout_ms;

@@ -257,6 +257,17 @@ static struct wire_bytes find_id_header(const struct message *m, enum message_pa
     return message_text_bytes(NULL);
 }
 
+enum schema_framing record_decoder_find_framing(const struct message *m, enum message_part part)
+{
+    struct schema_name name = {0};
+    struct wire_bytes header = find_id_header(m, part);
+    struct wire_bytes data = part == MESSAGE_KEY ? m->key.raw : m->value.raw;
+    return take_name(&header, &name)  ? SCHEMA_FRAMING_HEADER
+           : !take_name(&data, &name) ? SCHEMA_FRAMING_NONE
+           : name.id > 0              ? SCHEMA_FRAMING_ID
+                                      : SCHEMA_FRAMING_GUID;
+}
+
 static struct schema *find_or_add_schema(struct record_decoder *d, const struct schema_name *name)
 {
     struct schema **schemas = d->schemas[name->part];

@@ -34,6 +34,16 @@ struct record_decoder *record_decoder_new(const struct settings *settings, const
                                           int64_t timeout_ms);
 void record_decoder_free(struct record_decoder *d); /* Accepts NULL. */
 
+enum schema_framing {
+    SCHEMA_FRAMING_NONE,
+    SCHEMA_FRAMING_ID,
+    SCHEMA_FRAMING_GUID,
+    SCHEMA_FRAMING_HEADER
+};
+
+/* Returns how the key or the value appears to name its schema. It needs no registry. */
+enum schema_framing record_decoder_find_framing(const struct message *m, enum message_part part);
+
 /* Decodes the key or the value of `m`, if it has a schema. The field's `decoded` is then valid JSON
  * until the next call for the same part.
  *

@@ -47,7 +47,11 @@ void record_list_add(struct record_list *list, const struct message *m)
         }
         *at = at[-1];
     }
-    *at = (struct record_list_item){list->added++, message_copy(m), list->query.topic};
+    *at = (struct record_list_item){list->added++, message_copy(m), .topic = list->query.topic};
+    if (record_census_applies(&list->query)) {
+        at->shape = record_census_classify(m);
+        record_census_add(&list->census, at->shape);
+    }
     list->bytes += message_bytes(m);
 }
 
@@ -123,6 +127,7 @@ void record_list_restart(struct record_list *list)
         list->query.follow = false; /* The first topic would never end. */
     }
     list->added = 0;
+    list->census = (struct record_census){0};
     list->needs_scan = true;
     list->cancelled = list->paused = false;
 }

@@ -2,6 +2,7 @@
  * scan pauses or, when following the log, the oldest records are dropped. */
 #pragma once
 
+#include "console/records/record_census.h"
 #include "console/records/scan_report.h"
 
 enum { RECORD_LIST_MAX_RECORDS = 2000, RECORD_LIST_MAX_BYTES = 8 << 20 };
@@ -9,7 +10,8 @@ enum { RECORD_LIST_MAX_RECORDS = 2000, RECORD_LIST_MAX_BYTES = 8 << 20 };
 struct record_list_item {
     int64_t id; /* Unique within the list. */
     struct message *message;
-    const char *topic; /* In the arena of the list's query. */
+    const char *topic;         /* In the arena of the list's query. */
+    struct record_shape shape; /* Zeroed unless record_census_applies() to the query. */
 };
 
 struct record_list {
@@ -30,6 +32,8 @@ struct record_list {
     size_t count;
     size_t capacity;
     size_t bytes;
+    struct record_census
+        census;    /* Of the records that were added, including those dropped since. */
     int64_t added; /* The number of records added, including those dropped since. */
 };
 

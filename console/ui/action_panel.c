@@ -129,7 +129,7 @@ static void add_progress(struct lines *l, const struct action *a)
 {
     struct action_progress t = action_progress(a);
     bool many = a->batch.from > 0 || !batch_is_last_request(a);
-    if (action_is_in_long_step(a)) {
+    if (a->is_in_long_step) {
         text_add(add_line(l, "waiting", STYLE_WARNING), "%s", a->moves.wait_reason);
         text_add(add_line(l, "", STYLE_KEY), "%s   Esc: continue in background",
                  a->stop ? "Stopping." : "s: stop");

@@ -96,11 +96,25 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
     }
 }
 
+/* Returns the group of the selected row, if that row concerns the query's partition, or NULL.
+ * Several groups can be stuck on the same record. */
+static const char *find_selected_group(const struct view *v, const struct query *q)
+{
+    const struct row *row = v->ops->group_offset != NULL ? table_selected(&v->table) : NULL;
+    const struct model_offset *o = row != NULL ? v->ops->group_offset(v, row) : NULL;
+    const struct model_group *owner =
+        o == NULL ? NULL
+                  : ARRAY_FIND(g, v->model->groups, v->model->group_count,
+                               model_find_offset(g, g->offset_count, q->topic, q->partition) == o);
+    return owner != NULL ? owner->group : NULL;
+}
+
 /* Takes the caller's reference. */
 static void open_list(struct ui *ui, struct record_list *list)
 {
     const char *topic = list->topic_count > 0 ? MARKED_ARGUMENT : list->query.topic;
-    view_stack_open_target(ui, &VIEW_TARGET(VIEW_MESSAGES, .topic = topic,
+    const char *group = find_selected_group(ui_view(ui), &list->query);
+    view_stack_open_target(ui, &VIEW_TARGET(VIEW_MESSAGES, .topic = topic, .group = group,
                                             .partition = list->query.partition, .records = list));
     record_list_unref(list);
 }

@@ -10,6 +10,7 @@
 #include "console/model/text/security_syntax.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/messages.h"
 #include "console/ui/views/overview.h"
 
 static const char *require_stopped(const struct object *o)
@@ -173,6 +174,20 @@ static const char *format_remove_member(struct arena *arena, const struct object
 {
     return arena_printf(arena, "group remove-member %s %s",
                         command_quote(arena, o->view->scope.group), command_quote(arena, o->name));
+}
+
+static const char *require_waiting_group(const struct object *o)
+{
+    return messages_find_group(o->view) == NULL ? "open it from a consumer group's page"
+                                                : record_commands_find_obstacle(o);
+}
+
+static const char *format_skip_record(struct arena *arena, const struct object *o)
+{
+    const struct message *m = o->row->item;
+    return arena_printf(arena, "group skip %s %s:%d %" PRId64,
+                        command_quote(arena, messages_find_group(o->view)->group),
+                        command_quote(arena, o->name), (int)m->partition, m->offset);
 }
 
 static const char *format_skip_damage(struct arena *arena, const struct object *o)
@@ -381,6 +396,8 @@ const struct row_action row_actions[] = {
      .find_obstacle = record_commands_find_obstacle},
     {OBJECT_RECORD, "edit as a new record", .input = INPUT_EDIT,
      .find_obstacle = record_commands_find_obstacle, .run = record_commands_edit_copy},
+    {OBJECT_RECORD, "skip it for the group", "group skip {id}", INPUT_DELETE,
+     .format = format_skip_record, .find_obstacle = require_waiting_group, .hint = "skip"},
     {OBJECT_RECORD, "show the record's schemas", "message-schema",
      .find_obstacle = record_commands_find_obstacle},
     {OBJECT_RECORD_LIST, "seek to an offset or time", "from ", .input = INPUT_OFFSET,

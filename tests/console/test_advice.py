@@ -1,6 +1,7 @@
 """Resolves incidents by running exactly the commands that the console advises, in a shell and at the prompt of an 80x24 screen."""
 import os
 import re
+import shlex
 import subprocess
 
 import pytest
@@ -119,13 +120,12 @@ class Advice(IncidentTest):
         self.commit(group, TOPIC, 1)
         self.open_terminal()
         show, skip = advised_commands(self.barnabas('group', 'check', group, status=1).stdout)
-        self.assertEqual(re.findall('first|poison|third', run_in_shell(show).stdout), ['poison'])
-        self.type_from_screen('group reset .*?:0')
-        self.terminal.expect('(?s)offset 1 -> 2.*Stop its consumers first')
-        self.terminal.keys('n')
+        self.assertEqual(re.findall('first|poison|third', run_in_shell(show).stdout), ['poison', 'third'])
         self.type_from_screen('topic consume .*?:0')
-        self.terminal.expect('poison')
-        remove, = advised_commands(run_in_shell(skip).stdout)
-        self.assertEqual(run_in_shell(remove).returncode, 0)
-        self.assertIn('1 skipped, 0 read again', run_in_shell(skip).stdout)
+        self.terminal.expect('(?s)Ctrl.D: skip.*poison')
+        self.terminal.keys('C-d')
+        self.terminal.expect('(?s)no other record.*offset 1 -> 2')
+        self.change('group', 'remove-member', group, 'all', '--confirm', group)
+        skip = skip.replace('OFFSET', '1') + ' --confirm ' + shlex.quote(group)
+        self.assertIn('has the copies of 1 record', run_in_shell(skip).stdout)
         self.assertIn('Nothing to do', run_in_shell(skip).stdout)

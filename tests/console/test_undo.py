@@ -297,6 +297,7 @@ ACTIONS = {
                                           commands('cluster downgrade-feature group.version=0 transaction.version=0 --confirm cluster'),
                                           confirm='cluster'),
     'group reset': Reversible('g 2 t', offsets, commands('group reset g 7 t-0'), commands('group reset g 5 t')),
+    'group skip': Elsewhere('tests/console/test_group_skip.py'),
     'group create-share': Reversible('workers 2 t', share_offsets, commands('group reset workers 7 t-0')),
     'user create': Reversible('carol', credentials, commands('user set-password carol scram-sha-256 iterations=8192'),
                               confirm='carol'),

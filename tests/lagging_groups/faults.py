@@ -108,7 +108,8 @@ def stuck(run):
     yield dict(client_id=owner.name, topic=topic.name, partition=partition)
     assert re.search(r'\b%d\b' % offset, run.follow('topic consume')), 'the advised command does not show the poison record'
     count = group.stop()
-    run.follow('group reset')
+    assert run.advised('group skip'), 'the advice does not name the skip'
+    run.execute(*(str(offset) if word == 'OFFSET' else word for word in run.advised('group skip')[0]), '--confirm', group.name)
     group.start(count)
     run.expect_recovery()
 

@@ -120,17 +120,15 @@ class Run:
                     if at > self.fault_at + IDLE_OBSERVED_S and re.search(r'\b%d\b.*idle' % len(self.idle), cause['description'])]
         named = [(at, [cause for cause in check['causes'] if cause['group']]) for at, check in self.checks]
         return [(at, first) for at, causes in named for first in causes[:1]
-                if (first['group'], diagnosis_of(first)) == (self.group.name, self.cause)
-                # The skip is advised only once the member cannot have been killed, which can take a session timeout.
-                and (not self.poison or 'group reset' in first['remedy'])]
+                if (first['group'], diagnosis_of(first)) == (self.group.name, self.cause)]
 
     def judge_checks(self):
-        allowed = self.poison and ['group', 'reset', self.group.name, str(self.poison[1] + 1), '%s:%d' % (self.group.topic.name, self.poison[0])]
         for _, check in self.checks:
             for cause in check['causes']:
                 assert cause['group'] not in self.idle, 'an idle group is named: ' + cause['description']
                 for words in commands_of(cause):
-                    assert words[:2] != ['group', 'reset'] or words == allowed, 'a wrong skip is advised: ' + cause['remedy']
+                    assert words[:2] != ['group', 'reset'] and (words[:2] != ['group', 'skip'] or words[-1] == 'OFFSET'), \
+                        'a wrong skip is advised: ' + cause['remedy']
             for cause in group_problems(check):
                 assert cause['group'] == self.group.name and self.cause not in HARMLESS, 'a false alarm: ' + cause['description']
                 if diagnosis_of(cause) != self.cause and (note := 'also called "%s"' % diagnosis_of(cause)) not in self.notes:

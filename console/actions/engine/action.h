@@ -454,6 +454,8 @@ struct action {
     char cluster_id[ACTION_CLUSTER_BYTES];
     /* The id of this action in the on-disk change journal; empty until it is recorded there. */
     char entry_id[ACTION_ENTRY_ID_BYTES];
+    /* The step in flight has more requests to send, and moves.wait_reason has its progress. */
+    bool is_in_long_step;
     int sent_count; /* The number of requests sent. */
     bool touched;   /* The cluster has applied at least part of the plan. */
     bool stop;      /* The operator asked to stop once the current batch of partitions is done. */
@@ -518,8 +520,6 @@ void action_offer_resume(struct action *a, struct change_entry *entry, const str
 void action_free(struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */
 bool action_is_running(const struct action *a);
-/* Returns true while a step that reports its progress is running, and has more requests to send. */
-bool action_is_in_long_step(const struct action *a);
 /* Returns true if `resume` could continue the plan after an interruption. */
 bool action_supports_resume(const struct action *a);
 /* Returns true if the action has started but not completed, and `resume` can continue it. */

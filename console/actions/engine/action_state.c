@@ -17,11 +17,6 @@ bool action_is_running(const struct action *a)
     return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
 }
 
-bool action_is_in_long_step(const struct action *a)
-{
-    return a->state == ACTION_IN_FLIGHT && a->moves.wait_reason[0] != '\0';
-}
-
 bool action_supports_resume(const struct action *a)
 {
     return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&

@@ -16,7 +16,7 @@
 
 bool action_has_more(const struct action *a)
 {
-    return a->state == ACTION_READY || action_is_in_long_step(a) ||
+    return a->state == ACTION_READY || a->is_in_long_step ||
            (action_is_running(a) && (a->throttle.listed || !batch_is_last_request(a)));
 }
 

@@ -11,11 +11,12 @@
 #include "console/base/clock.h"
 #include "console/cluster/session.h"
 #include "console/model/text/meter.h"
+#include "console/records/record_list.h"
 #include "console/records/scanner.h"
 #include "console/records/topic_client.h"
 
 enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_RECORDS = 10, MAX_GAP_LINES = 20 };
-enum { TOPIC_MAX_BYTES = 249 };
+enum { TOPIC_MAX_BYTES = 249, MAX_DIFFERENCE_LINES = 5 };
 
 /* The arguments, with each pattern replaced by its topics. */
 struct topic_names {
@@ -25,6 +26,11 @@ struct topic_names {
     size_t count;
     size_t capacity;
     int status; /* The exit status if the topics could not be listed, or 0. */
+};
+
+struct compared_record {
+    int64_t offset;
+    struct record_shape shape;
 };
 
 struct consume {
@@ -39,6 +45,11 @@ struct consume {
     uint64_t next_notice_ms;
     int progress_cells; /* The width of the progress line that is on the terminal. */
     char warned[TEXT_MAX];
+    /* The first records, as many as a page of the messages view, if record_census_applies(). */
+    struct record_census census;
+    struct compared_record *compared;
+    size_t compared_count;
+    size_t compared_capacity;
 };
 
 void topic_print_notice(const char *text)
@@ -141,6 +152,11 @@ static void on_record(void *ctx, const struct message *m)
     }
     erase_progress(c);
     record_output_print(c->output, m);
+    if (record_census_applies(&c->query) && c->compared_count < RECORD_LIST_MAX_RECORDS) {
+        struct compared_record record = {m->offset, record_census_classify(m)};
+        *MEM_PUSH(c->compared, c->compared_count, c->compared_capacity) = record;
+        record_census_add(&c->census, record.shape);
+    }
     c->limit_reached = c->output->count == c->options->records.limit;
     c->write_errno = ferror(stdout) ? errno : 0;
     if (c->limit_reached || c->write_errno != 0) {
@@ -204,6 +220,22 @@ void topic_print_gaps(const struct scanner *scanner, const struct scan_report *r
     topic_print_notice(problem_printed ? "" : report->problem);
 }
 
+static void print_differences(const struct consume *c)
+{
+    int count = 0;
+    FOR_EACH(record, c->compared, c->compared_count) {
+        const char *difference = record_census_judge(&c->census, record->shape);
+        if (difference != NULL && count++ < MAX_DIFFERENCE_LINES) {
+            PRINT_ERROR("offset %" PRId64 " differs from its neighbours: %s", record->offset,
+                        difference);
+        }
+    }
+    if (count > MAX_DIFFERENCE_LINES) {
+        PRINT_ERROR("%d more of the first %zu records differ", count - MAX_DIFFERENCE_LINES,
+                    c->compared_count);
+    }
+}
+
 static int print_statement(const struct consume *c)
 {
     const struct scan_report *r = &c->report;
@@ -243,6 +275,7 @@ static int print_statement(const struct consume *c)
     if (incomplete) {
         topic_print_gaps(c->scanner, r);
     }
+    print_differences(c);
     return incomplete ? 1 : 0;
 }
 
@@ -304,6 +337,7 @@ static int consume_topic(const struct options *o, struct record_output *output, 
     scanner_free(c.scanner);
     session_close(&c.session);
     query_free(&c.query);
+    mem_free(c.compared);
     return status;
 }
 

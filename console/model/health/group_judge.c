@@ -366,19 +366,6 @@ static enum group_cause judge_stall(const struct facts *f, struct group_diagnosi
     blame_oldest_record(g, d);
     int member = member_load_index(g, &g->offsets[d->offset]);
     d->member = member < g->member_count ? member : -1;
-    /* A static member stays after it has stopped, usually for a much longer session. */
-    bool is_static = d->member >= 0 && g->members[member].instance_id != NULL;
-    const struct model_partition *p =
-        model_coordinator_partition(f->model, "__consumer_offsets", g->group);
-    bool may_have_pending_commit =
-        p != NULL && model_known(p->stable_offset) && p->stable_offset < p->high_watermark;
-    bool is_alive = (g->waiting_ms >= GROUP_DEAD_MEMBER_MS && !is_static) ||
-                    ARRAY_ANY(o, g->offsets, g->offset_count,
-                              o->member == member && model_known(o->commit_ms) &&
-                                  f->now_ms - o->commit_ms < GROUP_MIN_OBSERVED_MS);
-    /* A reset of a share group would discard its acknowledgements. */
-    d->may_skip = d->count == 1 && is_alive && is_stable(f) && !may_have_pending_commit &&
-                  !group_type_of(g)->has_share_state;
     return GROUP_CAUSE_STUCK;
 }
 
@@ -514,9 +501,6 @@ void group_judge_all(struct model *draft)
 bool group_judge_needs_samples(const struct model_group *g)
 {
     const struct group_diagnosis *d = group_diagnosis_of(g);
-    if (d->cause == GROUP_CAUSE_STUCK) {
-        return d->count == 1 && !d->may_skip && g->waiting_ms < GROUP_DEAD_MEMBER_MS;
-    }
     /* Without the times of earlier commits, only the next one shows that a consumer assigns
      * partitions itself. */
     bool may_commit = d->cause == GROUP_CAUSE_IDLE && d->duration_ms == 0 && g->is_simple &&

@@ -188,7 +188,7 @@ static bool has_problem(const struct row *row)
                                              g->progress == MODEL_PROGRESS_UNKNOWN && o->lag > 0));
 }
 
-static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
     const struct line *l = row->item;
     if (l->offset == NULL) {
@@ -198,8 +198,12 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
     to->topic = l->offset->topic;
     to->partition = l->offset->partition;
     /* Start at the record that the group reads next. A group that has caught up has none. */
-    bool has_next = model_known(l->offset->committed) && l->offset->lag != 0;
-    to->from = has_next ? (struct position){POSITION_OFFSET, l->offset->committed}
+    bool failed_before_commit =
+        l->offset->committed == MODEL_NONE && l->offset->progress == MODEL_STALLED;
+    int64_t next = failed_before_commit ? l->offset->log_start_offset : l->offset->committed;
+    bool has_next = model_known(next) && l->offset->lag != 0;
+    to->group = v->scope.group;
+    to->from = has_next ? (struct position){POSITION_OFFSET, next}
                         : (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS};
     return true;
 }

@@ -1,5 +1,8 @@
 /* The list of a topic's or a partition's records, below a statement of what has been read. */
 
+#include "console/ui/views/messages.h"
+
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/text/meter.h"
 #include "console/base/time_format.h"
 #include "console/term/column.h"
@@ -34,11 +37,25 @@ static void key_value(const struct row *row, struct cell *c)
     }
 }
 
+/* A list with shapes has one partition, so its ids are consecutive. */
+static const char *find_difference(const struct row *row)
+{
+    const struct view *v = row->owner;
+    const struct record_list *list = v->records;
+    size_t index = (size_t)(row->id.number - list->items->id);
+    return index < list->count ? record_census_judge(&list->census, list->items[index].shape)
+                               : NULL;
+}
+
 static void value_value(const struct row *row, struct cell *c)
 {
     const struct message *m = row->item;
     const struct message_field projection = {.raw = m->projection};
     const struct message_field *value = m->projection.size > 0 ? &projection : &m->value;
+    const char *difference = find_difference(row);
+    if (difference != NULL) {
+        text_add(c->text, "[%s] ", difference);
+    }
     if (m->is_marker) {
         CELL_ADD(c, STYLE_DIM, "(%s)", message_marker_name(m));
     } else if (message_is_dirty(m)) {
@@ -47,6 +64,7 @@ static void value_value(const struct row *row, struct cell *c)
         c->style = m->status == MESSAGE_ABORTED ? STYLE_CRITICAL : STYLE_WARNING;
     } else {
         add_field(row->owner, value, c);
+        c->style = difference != NULL ? STYLE_WARNING : c->style;
     }
 }
 
@@ -143,6 +161,65 @@ static void add_progress(const struct record_list *list, struct cell *line)
                                   : "This page is full. n: next page");
 }
 
+static const struct model_offset *find_offset(const struct view *v, const struct model_group *g)
+{
+    const struct query *q = &v->records->query;
+    return group_type_of(g)->has_share_state
+               ? NULL
+               : model_find_offset(g, g->offset_count, q->topic, q->partition);
+}
+
+const struct model_group *messages_find_group(const struct view *v)
+{
+    const struct model_group *found = NULL;
+    if (v->records == NULL || v->records->query.partition == ANY_PARTITION || v->model == NULL) {
+        return NULL;
+    }
+    if (v->scope.group != NULL) {
+        found = model_find_group(v->model, v->scope.group);
+        return found != NULL && !group_type_of(found)->has_share_state ? found : NULL;
+    }
+    FOR_EACH(g, v->model->groups, v->model->group_count) {
+        const struct model_offset *o = find_offset(v, g);
+        if (o != NULL && o->progress == MODEL_STALLED) {
+            if (found != NULL) {
+                return NULL;
+            }
+            found = g;
+        }
+    }
+    return found;
+}
+
+static void add_differences(const struct record_list *list, struct view_head *h)
+{
+    char *text = TEXT_BUFFER;
+    int count = 0;
+    FOR_EACH(item, list->items, list->count) {
+        const char *difference = record_census_judge(&list->census, item->shape);
+        if (difference != NULL && count++ == 0) {
+            text_add(text, "Offset %" PRId64 " differs from its neighbours: %s",
+                     item->message->offset, difference);
+        }
+    }
+    if (count > 1) {
+        text_add(text, "; %s more %s marked", TEXT_COUNT(count - 1), count == 2 ? "is" : "are");
+    }
+    view_head_text(h, STYLE_WARNING, text);
+}
+
+static void add_group(const struct view *v, struct view_head *h)
+{
+    const struct model_group *g = messages_find_group(v);
+    const struct model_offset *o = g != NULL ? find_offset(v, g) : NULL;
+    if (o != NULL && o->lag != 0) {
+        HEAD_LINE(h, STYLE_NORMAL, "Group %s %s. Ctrl+D: skip through the selected record",
+                  g->group,
+                  model_known(o->committed) ? TEXT_FORMAT("is at %" PRId64, o->committed)
+                                            : "has no commit");
+    }
+}
+
 static void head(const struct view *v, struct view_head *h)
 {
     const struct scan_report *r = &v->records->report;
@@ -164,6 +241,8 @@ static void head(const struct view *v, struct view_head *h)
     for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
         view_head_text(h, STYLE_WARNING, r->warnings[kind]);
     }
+    add_differences(v->records, h);
+    add_group(v, h);
     const char *command = v->records->copy_command;
     if (command != NULL) {
         view_head_text(

@@ -320,7 +320,7 @@ static void test_group_faults_get_their_own_status(void **state)
         if (strstr(output, cases[i / 2].message) == NULL) {
             fail_msg("case %zu: %s", i, output);
         }
-        assert_int_equal(strstr(output, "to skip it") != NULL, world.group_fault == GROUP_STUCK);
+        assert_int_equal(strstr(output, "group skip") != NULL, shown_progress == MODEL_STALLED);
         close_console();
     }
 }

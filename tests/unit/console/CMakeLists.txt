@@ -6,8 +6,8 @@ set(console console_app console_headless)
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_tests(test_console_poller TESTS test_console_poller SOURCES fake_cluster.c USES console_cluster console_recording
   LINKS PkgConfig::LIBUV ${FAKE_ADMIN_CLIENT} -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
-set(actions action action_engine admin_actions advice elect_bulk evacuate_leaders group_type_actions healing change_journal reassign
-  reassignment_run rebalance reset_offsets reset_offsets_targets resume_undo tiering traffic_balance)
+set(actions action action_engine admin_actions advice elect_bulk evacuate_leaders group_skip group_type_actions healing change_journal
+  reassign reassignment_run rebalance reset_offsets reset_offsets_targets resume_undo tiering traffic_balance)
 list(TRANSFORM actions PREPEND test_console_)
 unit_tests(console_action_tests TESTS ${actions}
   SOURCES action_fixture.c bulk_action_fixture.c command_fixture.c group_fixture.c screen_fixture.c cluster_snapshot_fixture.c

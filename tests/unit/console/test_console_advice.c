@@ -110,19 +110,18 @@ static void test_commands_can_be_pasted(void **state)
         .group = "-it's; $x", .offsets = &offset, .offset_count = 1, .member_count = 1};
     offset.committed = 1200;
     offset.progress = g.progress = MODEL_STALLED;
-    g.diagnosis =
-        &(struct group_diagnosis){GROUP_CAUSE_STUCK, .member = -1, .trigger = -1, .may_skip = true};
+    g.diagnosis = &(struct group_diagnosis){GROUP_CAUSE_STUCK, .member = -1, .trigger = -1};
     assert_true(model_group_cause(&g, &cause));
     FILE *to = fmemopen(printed, sizeof printed, "w");
     advice_print(cause.remedy, " -b h", to);
     fclose(to);
     assert_non_null(
-        strstr(printed, ": barnabas topic consume --from 1200 --to 1200 orders:3 -b h;"));
+        strstr(printed, ": barnabas topic consume --from 1200 --limit 100 orders:3 -b h;"));
     assert_string_equal(strstr(printed, "barnabas group"),
-                        "barnabas group reset -b h -- '-it'\\''s; $x' 1201 orders:3");
+                        "barnabas group skip -b h -- '-it'\\''s; $x' orders:3 OFFSET");
     g.group = TEXT_FORMAT("%0400d", 0);
     assert_true(model_group_cause(&g, &cause));
-    assert_null(strstr(cause.remedy, "group reset"));
+    assert_null(strstr(cause.remedy, "group skip"));
 }
 
 static void test_removal_of_a_broker(void **state)

@@ -113,10 +113,8 @@ static const struct {
     const char *instance_id;
 } facts[] = {
     {"healthy", GROUP_CAUSE_NONE, "", 2, .progress = MODEL_KEEPS_UP},
-    {"stuck", GROUP_CAUSE_STUCK, "group reset g00 901 orders:0", 2, MODEL_STALLED, .waiting_s = 50},
+    {"stuck", GROUP_CAUSE_STUCK, "group skip g00 orders:0 OFFSET", 2, MODEL_STALLED, .waiting_s = 50},
     {"stuck or killed", GROUP_CAUSE_STUCK, "member m0@h", 2, MODEL_STALLED, .waiting_s = 40},
-    {"stuck, and commits", GROUP_CAUSE_STUCK, "group reset", 2, MODEL_STALLED, .waiting_s = 40,
-        .commit_s = 3},
     {"stuck at several offsets", GROUP_CAUSE_STUCK, "2 more partitions", 1, MODEL_STALLED, 2,
         .waiting_s = 90},
     {"stuck after a rebalance", GROUP_CAUSE_STUCK, "", 2, MODEL_STALLED, .waiting_s = 90,
@@ -149,7 +147,7 @@ static const struct {
         TRIGGERS(TRIGGER(TRIGGER_LEFT, 40, JAVA_REASON, AGO(900), 0, 10000))}},
     {"crash loop", GROUP_CAUSE_KEEPS_REBALANCING, "left 8s after it joined", 1, MODEL_STALLED,
         .waiting_s = 90, .activity = {TRIGGERS(LEFT(25, 33), LEFT(15, 23), LEFT(5, 13))}},
-    {"crash loop names its record", GROUP_CAUSE_KEEPS_REBALANCING, "--from 900 --to 900 orders:0", 0,
+    {"crash loop names its record", GROUP_CAUSE_KEEPS_REBALANCING, "--from 900 --limit 100 orders:0", 0,
         MODEL_STALLED, .commit_s = 6, .activity = {
         .empty_since_ms = AGO(5), TRIGGERS(LEFT(45, 50), LEFT(25, 30), LEFT(5, 10))}},
     {"a loop hides no loss", GROUP_CAUSE_KEEPS_REBALANCING, "orders-0 has lost the unread offsets", 1,

@@ -125,7 +125,7 @@ static void add_sample_row(struct view *v)
         const void *item;
     } samples[] = {{OBJECT_DAMAGE, "orders", &range}, {OBJECT_SET_ASIDE, "gone", &item},
                    {OBJECT_ACL, "acl", &acl},         {OBJECT_QUOTA, "quota", &quota},
-                   {OBJECT_POLICY, "rule", &rule},    {OBJECT_RECORD, "", &record},
+                   {OBJECT_POLICY, "rule", &rule},    {OBJECT_RECORD, "orders", &record},
 
                    {OBJECT_CHANGE, CHANGE_ID, NULL},  {OBJECT_USER, "User:alice", NULL},
                    {OBJECT_TOKEN, "token1", NULL},    {OBJECT_CONTEXT, "prod", NULL},
@@ -152,6 +152,7 @@ static void open_view(enum view_id id, enum object_kind owner)
     struct view_target to =
         VIEW_TARGET(id, .nodes = "1", .message = ops->rows == OBJECT_RECORD ? NULL : &record);
     object_limit_target(&(struct object){kind, name, .number = 1}, &to);
+    to.group = ops->rows == OBJECT_RECORD ? "workers" : to.group;
     ui_free(&ui);
     ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
     ui.journal = journal;

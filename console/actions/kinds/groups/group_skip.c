@@ -305,9 +305,9 @@ static void describe_copies(struct action_plan *plan, const struct dead_letters 
         text_add(line, "which will be created with %d replica%s and unlimited retention",
                  (int)d->new_replicas, text_plural(d->new_replicas));
     } else if (d->limits.retention_ms == INT64_MAX) {
-        text_add(line, "which has no retention time");
+        text_add(line, "whose retention time is unlimited");
     } else {
-        text_add(line, "whose retention is %s",
+        text_add(line, "whose retention time is %s",
                  config_value_describe(
                      "retention.ms", TEXT_FORMAT("%" PRId64, d->limits.retention_ms), TEXT_BUFFER));
     }

@@ -276,7 +276,6 @@ static struct field_table diagnosis_fields = TABLE(
     {0, AT(peer_read_milli), FIELD_NUMBER},
     {0, AT(needed_members), FIELD_NUMBER},
     {0, AT(needs_faster_members), FIELD_FLAG},
-    {0, AT(may_skip), FIELD_FLAG},
 );
 #undef OWNER
 

@@ -300,46 +300,46 @@ static void explain_slow_member(const struct subject *s, struct group_explanatio
     add_group_lag(s, out->evidence);
 }
 
-/* Advises reading the record at which the partition waits. Returns its offset, or a sentinel. */
-static int64_t add_next_record(const struct subject *s, char out[TEXT_MAX])
+/* Advises reading the records at which the partition waits, and skipping a bad one. */
+static void add_next_record(const struct subject *s, char out[TEXT_MAX])
 {
     const struct model_offset *o = s->offset;
-    /* Without a commit, the consumer may have started at the end, and a reset would rewind it. */
     bool has_commit = model_known(o->committed);
     int64_t next = has_commit ? model_position(o) : o->log_start_offset;
     if (!model_known(next)) {
-        return next;
+        return;
+    }
+    if (!group_type_of(s->group)->has_share_state) {
+        /* A consumer commits whole batches, so the bad record may come after the next one. */
+        advice_add(out,
+                   "; see its next records: barnabas topic consume --from %lld --limit 100 %s:%d",
+                   (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
+        advice_add(out, "; if one is bad: barnabas group skip %s %s:%d OFFSET",
+                   ADVICE_NAME(s->group->group), ADVICE_NAME_AFTER(s->group->group, o->topic),
+                   (int)o->partition);
+        return;
     }
     /* Kafka's APIs do not say which of a share group's records are finished. */
-    int64_t first = has_commit && group_type_of(s->group)->has_share_state
-                        ? MAX(o->committed, o->log_start_offset)
-                        : next;
+    int64_t first = has_commit ? MAX(o->committed, o->log_start_offset) : next;
     advice_add(out, "; %s: barnabas topic consume --from %lld --to %lld %s:%d",
                first < next ? "its oldest unfinished record is among these"
                : has_commit ? "see its next record"
                             : "see the first record",
                (long long)first, (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
-    return next;
 }
 
 static void explain_stall(const struct subject *s, struct group_explanation *out)
 {
-    const struct model_offset *o = s->offset;
     explain_position(s, out);
     if (s->group->waiting_ms > 0) {
         text_add(out->evidence, ", no progress for %s", TEXT_AGE(s->group->waiting_ms));
     }
     add_member(s, ", member ", out->evidence);
     text_add(out->remedy, "%s", group_type_of(s->group)->stall_remedy);
-    if (s->member != NULL && s->member->instance_id != NULL && !s->diagnosis->may_skip) {
+    if (s->member != NULL && s->member->instance_id != NULL) {
         text_add(out->remedy, ", and whether this static member is running");
     }
-    int64_t next = add_next_record(s, out->remedy);
-    /* The offset is absolute, so that repeating the command skips no more. */
-    if (s->diagnosis->may_skip && model_known(next)) {
-        add_reset(s, model_known(o->committed) ? "to skip it" : "to read all records after it",
-                  TEXT_NUMBER(model_sum(next, 1)), out->remedy);
-    }
+    add_next_record(s, out->remedy);
 }
 
 static void explain_transaction(const struct subject *s, struct group_explanation *out)
@@ -401,7 +401,7 @@ static void explain_loop(const struct subject *s, struct group_explanation *out)
         text_add(out->evidence, " %s ago, and has not returned", TEXT_AGE(d->duration_ms));
     }
     if (s->offset != NULL && s->offset->progress == MODEL_STALLED && d->loop != LOOP_REJOIN) {
-        (void)add_next_record(s, out->remedy);
+        add_next_record(s, out->remedy);
     }
 }
 

@@ -58,7 +58,6 @@ struct group_diagnosis {
     int symptom_count;
     int64_t duration_ms; /* For how long the cause has held. */
     enum rebalance_loop loop;
-    bool may_skip; /* A live member of a stable group is stuck at this offset and no other. */
     /* Thousandths of a record per second: of the member, or else of the group. */
     int64_t read_milli;
     int64_t write_milli;
