@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
@@ -32,6 +33,48 @@ public class Consumers extends Thread {
         System.out.println(options.get("client.id") + " " + event);
     }
 
+    void reportError(Exception error) {
+        report("error " + error.toString().replace('\n', ' '));
+    }
+
+    static boolean isMarked(byte[] value) {
+        return value[4] != 0;
+    }
+
+    static String nameOf(int partition, byte[] value) {
+        return partition + ":" + ByteBuffer.wrap(value).getInt();
+    }
+
+    static String nameOf(ConsumerRecord<byte[], byte[]> record) {
+        return nameOf(record.partition(), record.value());
+    }
+
+    /** Ends early if the member must stop, or if the option is set to 0. */
+    void sleepWhileSet(String key, double durationMs) throws InterruptedException {
+        for (double endMs = nowMs() + durationMs; nowMs() < endMs && number(key) > 0 && number("stop") == 0;) {
+            sleep((long) Math.max(1, Math.min(250, endMs - nowMs())));
+        }
+    }
+
+    void handleMarked() throws InterruptedException {
+        reportProcessed();
+        if (options.containsKey("exit")) {
+            report("crashing");
+            if (options.get("exit").equals("kill")) {
+                sleep(Long.MAX_VALUE);
+            }
+            throw new IllegalStateException("the handler failed");
+        }
+        sleep((long) number("job_ms"));
+    }
+
+    void finishBatch() throws InterruptedException {
+        if (number("batch_ms") > 0) {
+            report("blocked");
+            sleepWhileSet("batch_ms", number("batch_ms"));
+        }
+    }
+
     void reportProcessed() {
         if (processed.length() > 0) {
             report("processed" + processed);
@@ -52,14 +95,16 @@ public class Consumers extends Thread {
     void process(KafkaConsumer<byte[], byte[]> consumer, ConsumerRecords<byte[], byte[]> records) throws InterruptedException {
         for (var partition : records.partitions()) {
             for (var record : records.records(partition)) {
-                var value = ByteBuffer.wrap(record.value());
-                if (value.get(4) != 0 && number("retry_ms") > 0) {
+                if (isMarked(record.value()) && number("retry_ms") > 0) {
                     report("retrying");
                     consumer.seek(partition, record.offset());
                     sleep((long) number("retry_ms"));
                     break;
                 }
-                processed.append(' ').append(record.partition()).append(':').append(value.getInt(0));
+                if (isMarked(record.value())) {
+                    handleMarked();
+                }
+                processed.append(' ').append(nameOf(record));
                 work();
             }
         }
@@ -89,12 +134,15 @@ public class Consumers extends Thread {
             if (!records.isEmpty() && number("crash") > 0) {
                 throw new KafkaException("the handler failed");
             }
-            if (!records.isEmpty() && number("batch_ms") > 0) {
-                report("blocked");
-                for (double began = nowMs(); nowMs() < began + number("batch_ms") && number("stop") == 0;) {
-                    sleep(250);
-                }
+            if (!records.isEmpty()) {
+                finishBatch();
             }
+        }
+    }
+
+    void runClient(Map<String, Object> settings) throws InterruptedException {
+        try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            consume(consumer);
         }
     }
 
@@ -104,10 +152,13 @@ public class Consumers extends Thread {
         settings.keySet().removeIf(key -> !key.contains("."));
         try {
             while (number("stop") == 0) {
-                try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
-                    consume(consumer);
-                } catch (KafkaException error) {
-                    report("error " + error.toString().replace('\n', ' '));
+                try {
+                    runClient(settings);
+                } catch (KafkaException | IllegalStateException error) {
+                    reportError(error);
+                    if (options.containsKey("exit")) {
+                        System.exit(1);
+                    }
                     report("assigned");
                     sleep(3000);
                 }
@@ -123,10 +174,16 @@ public class Consumers extends Thread {
         var input = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = input.readLine()) != null;) {
             String[] words = line.split("[ =]");
-            var member = members.computeIfAbsent(words[0], name -> new Consumers());
+            var changes = new HashMap<String, String>();
             for (int i = 1; i < words.length; i += 2) {
-                member.options.put(words[i], words[i + 1]);
+                changes.put(words[i], words[i + 1]);
             }
+            var member = members.computeIfAbsent(words[0], name -> switch (changes.getOrDefault("api", "consumer")) {
+                case "share" -> new ShareWorker();
+                case "streams" -> new StreamsInstance();
+                default -> new Consumers();
+            });
+            member.options.putAll(changes);
             if (member.options.put("client.id", words[0]) == null) {
                 member.start();
             }

@@ -37,17 +37,31 @@ class Member(threading.Thread):
             self.report_processed()
             time.sleep(self.busy_until - now)
 
+    def handle_marked(self):
+        self.report_processed()
+        if 'exit' in self.options:
+            self.report('crashing')
+            if self.options['exit'] == 'kill':
+                threading.Event().wait()
+            raise KafkaException('the handler failed')
+        time.sleep(self.number('job_ms') / 1000)
+
     def process(self, consumer, record):
-        sequence, is_poison = struct.unpack_from('>i?', record.value())
-        if is_poison and self.number('retry_ms'):
+        sequence, is_marked = struct.unpack_from('>i?', record.value())
+        if is_marked and self.number('retry_ms'):
             self.report('retrying')
             consumer.seek(TopicPartition(record.topic(), record.partition(), record.offset()))
             self.report_processed()
             time.sleep(self.number('retry_ms') / 1000)
             return
+        if is_marked:
+            self.handle_marked()
         self.processed.append('%d:%d' % (record.partition(), sequence))
         if self.options.get('enable.auto.offset.store') == 'false':
             consumer.store_offsets(record)
+        if self.options.get('enable.auto.commit') == 'false':
+            consumer.commit(record, asynchronous=False)
+            self.report_processed()
         self.work()
 
     def process_batch(self, consumer):
@@ -91,6 +105,8 @@ class Member(threading.Thread):
                     self.consume(consumer)
             except KafkaException as error:
                 self.report('error', error)
+                if 'exit' in self.options:
+                    os._exit(1)
                 self.report('assigned')
                 time.sleep(3)
         self.report('stopped')

@@ -3,18 +3,25 @@
 Consumers.java and consumers.py read lines of the form "CLIENT_ID KEY=VALUE...", which start or change a consumer. A key with a dot is
 a client setting. The others are:
 
-    topics     the subscription, with commas; only the first topic has records
-    assign     the number of partitions that the consumer assigns itself, instead of subscribing
-    record_ms  the processing time of a record
-    batch_ms   a further time without a poll after each batch
-    retry_ms   the consumer fails on a poison record, seeks back to it, and waits this long
-    crash      1 to fail after each batch; after any failure the consumer is closed, and starts again 3 s later
-    stop       1 to close the consumer
+    api         "share" or "streams" for a member of such a group, which only Java has
+    topics      the subscription, with commas; only the first topic has records
+    assign      the number of partitions that the consumer assigns itself, instead of subscribing
+    record_ms   the processing time of a record
+    batch_ms    a further time without a poll after each batch
+    job_ms      the processing time of a marked record
+    retry_ms    the consumer fails on a marked record, and tries it again after this time
+    exit        the process ends on a marked record: "close" closes the consumer first, and "kill" waits for SIGKILL
+    crash       1 to fail after each batch; after any failure the consumer is closed, and starts again 3 s later
+    release     1 to release every record of a share group
+    restore_ms  the time that Streams takes to restore a record of its state
+    stop        1 to close the consumer
 
 They print "CLIENT_ID EVENT", where the event is "processed PARTITION:SEQUENCE...", "assigned PARTITION...", "blocked", "retrying",
-"error TEXT" or "stopped". A record's value starts with its sequence number in the partition (int32) and the poison flag (one byte).
+"crashing", "released", "renewed", "restoring", "error TEXT" or "stopped". A record's value starts with its sequence number in the
+partition (int32) and a mark (one byte), which makes it a poison record or a long job.
 """
 import collections
+import contextlib
 import json
 import os
 import struct
@@ -24,15 +31,14 @@ import time
 from pathlib import Path
 
 from tests.support import downloads, resources
-from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 from tests.support.java import compiled, java
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
 
 FOLDER = Path(__file__).parent
 CLIENTS, PROTOCOLS = ('java', 'librdkafka'), ('classic', 'consumer')
-HARMLESS = 'idle', 'catching up'
-IDLE_GROUPS = 30
+HARMLESS = 'idle', 'catching up', 'restoring'
+TOPIC_RESOURCE, GROUP_RESOURCE = 2, 32
 WORDS = 'audit billing clicks dispatch export fraud invoices ledger mail orders pricing refunds search tracking visits warehouse'.split()
 
 
@@ -61,15 +67,17 @@ def group_problems(check):
 
 
 class Topic:
-    """A topic whose partition P is on node leaders[P] and receives rates[P] records per second."""
+    """A topic whose partition P prefers the leader leaders[P], has further replicas on `nodes`, and receives rates[P] records per second."""
 
-    def __init__(self, deployment, leaders, rate):
-        self.name, self.cluster, self.leaders = deployment.new_name(), deployment.cluster, leaders
+    def __init__(self, deployment, leaders, rate, nodes=()):
+        self.name, self.cluster, self.leaders = deployment.new_name(), deployment.cluster, list(leaders)
         self.partitions = range(len(leaders))
         self.rates, self.produced = [rate] * len(leaders), [0] * len(leaders)
         self.padding = bytes(deployment.random.randint(100, 400))
         self.lock, self.closing, self.connections = threading.RLock(), threading.Event(), {}
-        assignments = [dict(PartitionIndex=number, BrokerIds=[leader]) for number, leader in enumerate(leaders)]
+        assignments = [dict(PartitionIndex=number, BrokerIds=[leader, *(node for node in nodes if node != leader)])
+                       for number, leader in enumerate(leaders)]
+        self.current_leaders = list(leaders)
         created = deployment.conn.call('CreateTopics', 4, TimeoutMs=60000,
                                        Topics=[dict(Name=self.name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments)])
         assert created['Topics'][0]['ErrorCode'] == 0, created
@@ -79,21 +87,40 @@ class Topic:
         self.thread.start()
         resources.register(self)
 
-    def produce(self, counts, is_poison=False):
-        """Appends {partition: count} records. Returns {partition: base offset} for the partitions that accepted them."""
-        offsets = {}
+    def ask(self, node, request):
+        """Returns the result of request(connection), or {} if the node is down or goes down meanwhile."""
+        process = node.process
+        try:
+            if process not in self.connections:
+                self.connections[process] = node.connect(client_id='producer')
+            return request(self.connections[process])
+        except OSError:
+            if process in self.connections:
+                self.connections.pop(process).sock.close()
+            return {}
+
+    def find_leaders(self):
+        leaders = next(filter(None, (self.ask(node, lambda conn: conn.leaders(self.name)) for node in self.cluster.brokers)), {})
+        for (_, number), leader in leaders.items():
+            self.current_leaders[number] = leader
+
+    def produce(self, counts, is_marked=False):
+        """Appends {partition: count} records. Returns {partition: base offset} for the partitions that accepted them.
+
+        After a write with an unknown outcome, the next one repeats its sequence numbers, so they never have a gap.
+        """
+        offsets, counts = {}, {number: count for number, count in counts.items() if count}
         with self.lock:
             for node in self.cluster.brokers:
-                batches = {number: batch_of([struct.pack('>i?', self.produced[number] + i, is_poison) + self.padding for i in range(count)])
-                           for number, count in counts.items() if count and self.leaders[number] == node.node_id}
-                if not batches or not node.is_running():
-                    continue
-                if node.process not in self.connections:
-                    self.connections[node.process] = node.connect(client_id='producer')
-                for number, (error, offset) in self.connections[node.process].produce(self.name, batches).items():
+                batches = {number: batch_of([struct.pack('>i?', self.produced[number] + i, is_marked) + self.padding for i in range(count)])
+                           for number, count in counts.items() if self.current_leaders[number] == node.node_id}
+                results = self.ask(node, lambda conn: conn.produce(self.name, batches)) if batches else {}
+                for number, (error, offset) in results.items():
                     if error == 0:
                         offsets[number] = offset
                         self.produced[number] += counts[number]
+            if len(offsets) < len(counts):
+                self.find_leaders()
         return offsets
 
     def burst(self, records_per_partition):
@@ -115,7 +142,7 @@ class Topic:
 
 
 class ClientProcess:
-    """Hosts all consumers of one client library."""
+    """Hosts consumers of one client library."""
 
     def __init__(self, client, log):
         self.members, self.log = {}, log
@@ -139,19 +166,30 @@ class ClientProcess:
             self.log(line.rstrip()[:300])
 
     def close(self):
-        with self.process:
+        with contextlib.suppress(BrokenPipeError), self.process:
             self.process.kill()
             for reader in self.readers:
                 reader.join()
 
 
 class Member:
-    def __init__(self, group, name):
-        self.group, self.name, self.partitions, self.events = group, name, [], collections.Counter()
-        group.host.members[name] = self
+    """A consumer in the process that the deployment has for its client library."""
+
+    def __init__(self, group):
+        self.group, self.name, self.partitions, self.events = group, group.deployment.new_name(), [], collections.Counter()
+
+    def start(self):
+        self.start_in(self.group.deployment.host(self.group.client))
+
+    def start_in(self, host):
+        self.host, host.members[self.name] = host, self
+        self.set(**self.group.options)
+
+    def stop(self):
+        self.set(stop=1)
 
     def set(self, **options):
-        self.group.host.process.stdin.write(' '.join([self.name, *('%s=%s' % pair for pair in options.items())]) + '\n')
+        self.host.process.stdin.write(' '.join([self.name, *('%s=%s' % pair for pair in options.items())]) + '\n')
 
     def handle(self, event, words):
         if event == 'assigned':
@@ -162,15 +200,55 @@ class Member:
         self.events[event] += 1
 
 
-class Group:
-    """`options` apply to members that start later. `skipped` has the (partition, sequence number) of each record that was passed over."""
+class Service(Member):
+    """A consumer in a process of its own, which a supervisor starts again `restart_s` after each exit. `stop` sends SIGKILL."""
 
-    def __init__(self, deployment, topic, client, protocol, **options):
-        self.deployment, self.topic, self.name, self.host = deployment, topic, deployment.new_name(), deployment.host(client)
-        self.options = {'bootstrap.servers': deployment.address, 'group.id': self.name, 'group.protocol': protocol,
-                        'auto.offset.reset': 'earliest', 'topics': topic.name, **options}
+    def start(self):
+        self.stopping = threading.Event()
+        self.supervisor = threading.Thread(target=self.supervise, daemon=True)
+        self.supervisor.start()
+        resources.register(self)
+
+    def supervise(self):
+        while not self.stopping.is_set():
+            with contextlib.closing(ClientProcess(self.group.client, self.group.deployment.log)) as host:
+                resources.unregister(host)
+                self.start_in(host)
+                while host.process.poll() is None and not self.stopping.wait(0.25):
+                    pass
+            self.partitions = []
+            self.events['exited'] += 1
+            self.stopping.wait(self.group.restart_s)
+        self.events['stopped'] += 1
+
+    def handle(self, event, words):
+        super().handle(event, words)
+        if event == 'crashing' and self.group.options['exit'] == 'kill':
+            self.host.process.kill()
+
+    def stop(self):
+        self.stopping.set()
+
+    def close(self):
+        self.stop()
+        self.supervisor.join()
+
+
+class Group:
+    """A consumer group. `options` apply to members that start later. With `restart_s`, each member is a Service.
+
+    `skipped` has the (partition, sequence number) of each record that was passed over.
+    """
+
+    def __init__(self, deployment, topic, client, protocol, restart_s=None, **options):
+        self.deployment, self.topic, self.name, self.client, self.restart_s = deployment, topic, deployment.new_name(), client, restart_s
         self.members, self.positions, self.skipped = [], [0] * len(topic.partitions), set()
-        deployment.log('group %s: %s, %s, %s' % (self.name, client, protocol, options))
+        self.options = {'bootstrap.servers': deployment.address, 'group.id': self.name, 'topics': topic.name, **self.configure(protocol), **options}
+        deployment.log('%s %s reads %s: %s, %s, %s' % (type(self).__name__, self.name, topic.name, client, protocol, options))
+
+    def configure(self, protocol):
+        """Returns the options that this type of group needs."""
+        return {'group.protocol': protocol, 'auto.offset.reset': 'earliest'}
 
     def note_processed(self, partition, sequence):
         if sequence > self.positions[partition]:
@@ -178,20 +256,30 @@ class Group:
         self.skipped.discard((partition, sequence))
         self.positions[partition] = max(self.positions[partition], sequence + 1)
 
+    def has_processed(self, partition, sequence):
+        return sequence < self.positions[partition] and (partition, sequence) not in self.skipped
+
     def start(self, count):
         for _ in range(count):
-            self.members.append(Member(self, self.deployment.new_name()))
-            self.members[-1].set(**self.options)
+            self.members.append(Service(self) if self.restart_s else Member(self))
+            self.members[-1].start()
         return self
 
     def stop(self, members=None):
         """Closes some or all members, and returns their number."""
         members = list(members or self.members)
         for member in members:
-            member.set(stop=1)
+            member.stop()
             self.members.remove(member)
         wait_until('the consumers of %s close' % self.name, lambda: all(member.events['stopped'] for member in members))
         return len(members)
+
+    def run_once(self):
+        """Starts a consumer, which reads the records that exist now, and then leaves."""
+        ends = list(self.topic.produced)
+        self.start(1)
+        wait_until('group %s drains its topic' % self.name, lambda: all(map(int.__ge__, self.positions, ends)) and not self.skipped)
+        self.stop()
 
     def lags(self):
         return [max(end - position, 0) for end, position in zip(self.topic.produced, self.positions)]
@@ -209,19 +297,55 @@ class Group:
         wait_until('group %s is balanced and has caught up' % self.name, lambda: self.is_balanced() and self.is_caught_up(), 240)
 
 
-class Deployment:
-    """Node 1 is the controller and coordinates all groups. `log` receives the lines of the transcript."""
+class ShareGroup(Group):
+    """Its members finish records in any order, so `skipped` has those that are unfinished before the last finished one."""
 
-    def __init__(self, random, log, nodes=1):
-        self.random, self.log, self.names, self.hosts = random, log, set(), {}
-        self.cluster = Cluster(nodes, *KAFKA_TIMEOUTS, 'offsets.topic.num.partitions=2', 'offsets.topic.replication.factor=1',
-                               'transaction.state.log.num.partitions=1', controllers=1)
-        first = self.cluster.broker(1).start()
-        self.address, self.conn = first.address, first.connect()
+    def configure(self, _):
+        self.deployment.set_config(GROUP_RESOURCE, self.name, 'share.auto.offset.reset', 'earliest')
+        return dict(api='share')
+
+    def lags(self):
+        unfinished = collections.Counter(partition for partition, _ in self.skipped.copy())
+        return [lag + unfinished[partition] for partition, lag in enumerate(super().lags())]
+
+    def is_balanced(self):
+        return bool(self.members)  # A share consumer does not reveal its assignment.
+
+
+class StreamsGroup(Group):
+    """A stateful Kafka Streams application. Its protocol is "classic" or "streams" (KIP-1071)."""
+
+    def configure(self, protocol):
+        return {'api': 'streams', 'group.protocol': protocol, 'state.dir': self.deployment.cluster.root + '/streams'}
+
+    def is_balanced(self):
+        """An instance may have no task for ten minutes, which is the default of probing.rebalance.interval.ms."""
+        return sorted(sum((member.partitions for member in self.members), [])) == list(self.topic.partitions)
+
+
+class Deployment:
+    """Starts the first `nodes` nodes of a cluster. `log` receives the lines of the transcript."""
+
+    def __init__(self, random, log, cluster, nodes):
+        self.random, self.log, self.cluster, self.names, self.hosts = random, log, cluster, set(), {}
+        self.start_nodes(nodes)
+        self.address, self.conn = ','.join(node.address for node in cluster.brokers[:nodes]), cluster.broker(1).connect()
         resources.register(self.conn.sock)
         wait_until('there is a group coordinator', lambda: self.conn.find_coordinator('any')[0] == 0)
-        for node in self.cluster.brokers[1:]:
-            node.start()
+
+    def start_nodes(self, count):
+        for node in [node.start(wait=False) for node in self.cluster.brokers[:count] if node.starts == 0]:
+            node.wait_ready()
+
+    def set_config(self, resource_type, name, key, value):
+        resource = dict(ResourceType=resource_type, ResourceName=name, Configs=[dict(Name=key, Value=value)])
+        response, = self.conn.call('IncrementalAlterConfigs', 0, Resources=[resource])['Responses']
+        assert response['ErrorCode'] == 0, response
+
+    def is_in_sync(self, node_id=1):
+        """Returns true if a node sees every replica in its ISR."""
+        with self.cluster.broker(node_id).connect() as conn:
+            return all(set(replicas) == set(isr) for _, replicas, isr in conn.metadata().values())
 
     def new_name(self):
         """No name contains another."""
@@ -235,15 +359,23 @@ class Deployment:
             self.hosts[client] = ClientProcess(client, self.log)
         return self.hosts[client]
 
-    def add_idle_groups(self, topic):
-        names = [self.new_name() for _ in range(IDLE_GROUPS)]
+    def add_idle_groups(self, topic_name, partitions, count, end_offset=10):
+        names = [self.new_name() for _ in range(count)]
         for name in names:
-            offsets = {number: self.random.randint(0, 10) for number in topic.partitions}
-            wait_until('an idle group commits', lambda: not any(self.conn.commit_offsets(name, topic.name, offsets).values()))
+            offsets = {number: self.random.randint(0, end_offset) for number in partitions}
+            wait_until('an idle group commits', lambda: self.commit(name, topic_name, offsets))
         return names
 
+    def commit(self, group, topic_name, offsets):
+        error, node_id = self.conn.find_coordinator(group)
+        if error:
+            return False
+        with self.cluster.broker(node_id).connect() as conn:
+            return not any(conn.commit_offsets(group, topic_name, offsets).values())
+
     def run_console(self, *words):
-        return subprocess.run([BARNABAS, '-b', self.address, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        source = [] if '--replay' in words else ['-b', self.address]
+        return subprocess.run([BARNABAS, *source, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
                               timeout=180, env=dict(os.environ, XDG_STATE_HOME=self.cluster.root))
 
     def read_json(self, *words):

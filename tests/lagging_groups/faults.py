@@ -102,7 +102,7 @@ def stuck(run):
     group = run.start(retry_ms=1000, **settings)
     topic, owner = group.topic, run.random.choice(group.members)
     partition = run.random.choice(owner.partitions)
-    offset = topic.produce({partition: 1}, is_poison=True)[partition]
+    offset = topic.produce({partition: 1}, is_marked=True)[partition]
     run.poison = partition, offset
     wait_until('the handler fails', lambda: owner.events['retrying'])
     yield dict(client_id=owner.name, topic=topic.name, partition=partition)

@@ -20,6 +20,7 @@ from tests.lagging_groups.deployment import (CLIENTS, HARMLESS, PROTOCOLS, Deplo
                                              group_problems, wait_until)
 from tests.lagging_groups.faults import FAULTS, Missed
 from tests.support import resources
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 
 CHECK_INTERVAL_S = 5
 IDLE_OBSERVED_S = 40  # Longer than the console waits before it reports members that left.
@@ -59,9 +60,12 @@ class Run:
         leaders = [1] * members * (partitions_each or self.random.randint(1, 3))
         leaders[self.random.randrange(len(leaders))] = nodes
         self.log('%d members, %d partitions with %.1f records/s each' % (members, len(leaders), rate))
-        self.deployment = deployment = Deployment(self.random, self.log, nodes)
+        self.deployment = deployment = Deployment(self.random, self.log, Cluster(
+            nodes, *KAFKA_TIMEOUTS, 'offsets.topic.num.partitions=2', 'offsets.topic.replication.factor=1',
+            'transaction.state.log.num.partitions=1', controllers=1), 1)
+        deployment.start_nodes(nodes)
         topic = Topic(deployment, leaders, rate=0)  # A JVM that starts slowly would otherwise find a backlog.
-        self.idle = deployment.add_idle_groups(topic)
+        self.idle = deployment.add_idle_groups(topic.name, topic.partitions, 30)
         # The healthy group must be safe from an outage and from an open transaction.
         self.healthy = Group(deployment, topic if nodes == 1 else Topic(deployment, [1], rate), self.client, self.protocol,
                              **{'isolation.level': 'read_uncommitted'}).start(1)
