@@ -38,7 +38,8 @@ from tests.support.record_batch_builder import batch_of
 FOLDER = Path(__file__).parent
 CLIENTS, PROTOCOLS = ('java', 'librdkafka'), ('classic', 'consumer')
 HARMLESS = 'idle', 'catching up', 'restoring'
-TOPIC_RESOURCE, GROUP_RESOURCE = 2, 32
+TOPIC_RESOURCE, BROKER_RESOURCE, GROUP_RESOURCE = 2, 4, 32
+REQUEST_TIMED_OUT = 7
 WORDS = 'audit billing clicks dispatch export fraud invoices ledger mail orders pricing refunds search tracking visits warehouse'.split()
 
 
@@ -56,6 +57,12 @@ def consumers_command(client):
     return downloads.python_command(FOLDER / 'consumers.py')
 
 
+def slow_disk_library():
+    source = FOLDER / 'slow_disk.c'
+    return str(downloads.cached('slow-disk', [source], lambda folder: downloads.run(
+        'cc', '-shared', '-fPIC', '-o', folder / 'slow_disk.so', source, '-ldl')) / 'slow_disk.so')
+
+
 def diagnosis_of(cause):
     """Returns the name of the diagnosis in a cause of `cluster check` or in a group, or None."""
     diagnosis = cause.get('diagnosis')
@@ -71,13 +78,13 @@ class Topic:
 
     def __init__(self, deployment, leaders, rate, nodes=()):
         self.name, self.cluster, self.leaders = deployment.new_name(), deployment.cluster, list(leaders)
-        self.partitions = range(len(leaders))
+        self.partitions, self.producer, self.timeout_ms, self.timeouts = range(len(leaders)), deployment.new_name(), 30000, 0
         self.rates, self.produced = [rate] * len(leaders), [0] * len(leaders)
         self.padding = bytes(deployment.random.randint(100, 400))
         self.lock, self.closing, self.connections = threading.RLock(), threading.Event(), {}
         assignments = [dict(PartitionIndex=number, BrokerIds=[leader, *(node for node in nodes if node != leader)])
                        for number, leader in enumerate(leaders)]
-        self.current_leaders = list(leaders)
+        self.current_leaders, self.nodes = list(leaders), {*leaders, *nodes}
         created = deployment.conn.call('CreateTopics', 4, TimeoutMs=60000,
                                        Topics=[dict(Name=self.name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments)])
         assert created['Topics'][0]['ErrorCode'] == 0, created
@@ -92,7 +99,7 @@ class Topic:
         process = node.process
         try:
             if process not in self.connections:
-                self.connections[process] = node.connect(client_id='producer')
+                self.connections[process] = node.connect(client_id=self.producer)
             return request(self.connections[process])
         except OSError:
             if process in self.connections:
@@ -114,8 +121,9 @@ class Topic:
             for node in self.cluster.brokers:
                 batches = {number: batch_of([struct.pack('>i?', self.produced[number] + i, is_marked) + self.padding for i in range(count)])
                            for number, count in counts.items() if self.current_leaders[number] == node.node_id}
-                results = self.ask(node, lambda conn: conn.produce(self.name, batches)) if batches else {}
+                results = self.ask(node, lambda conn: conn.produce(self.name, batches, self.timeout_ms)) if batches else {}
                 for number, (error, offset) in results.items():
+                    self.timeouts += error == REQUEST_TIMED_OUT
                     if error == 0:
                         offsets[number] = offset
                         self.produced[number] += counts[number]
@@ -123,9 +131,9 @@ class Topic:
                 self.find_leaders()
         return offsets
 
-    def burst(self, records_per_partition):
-        for _ in range(round(records_per_partition / 50)):
-            self.produce(dict.fromkeys(self.partitions, 50))
+    def burst(self, records_per_partition, batch_records=50):
+        for _ in range(round(records_per_partition / batch_records)):
+            self.produce(dict.fromkeys(self.partitions, batch_records))
 
     def run(self):
         due, last = [0] * len(self.partitions), time.monotonic()
@@ -244,7 +252,7 @@ class Group:
         self.deployment, self.topic, self.name, self.client, self.restart_s = deployment, topic, deployment.new_name(), client, restart_s
         self.members, self.positions, self.skipped = [], [0] * len(topic.partitions), set()
         self.options = {'bootstrap.servers': deployment.address, 'group.id': self.name, 'topics': topic.name, **self.configure(protocol), **options}
-        deployment.log('%s %s reads %s: %s, %s, %s' % (type(self).__name__, self.name, topic.name, client, protocol, options))
+        self.description = '%s %s reads %s: %s, %s, %s' % (type(self).__name__, self.name, topic.name, client, protocol, options)
 
     def configure(self, protocol):
         """Returns the options that this type of group needs."""
@@ -260,6 +268,7 @@ class Group:
         return sequence < self.positions[partition] and (partition, sequence) not in self.skipped
 
     def start(self, count):
+        self.deployment.log('%d x %s' % (count, self.description))
         for _ in range(count):
             self.members.append(Service(self) if self.restart_s else Member(self))
             self.members[-1].start()
@@ -275,9 +284,11 @@ class Group:
         return len(members)
 
     def run_once(self):
-        """Starts a consumer, which reads the records that exist now, and then leaves."""
-        ends = list(self.topic.produced)
+        """Runs a job, which drains the topic and leaves. It gets 50 further records for each partition once it has started."""
         self.start(1)
+        time.sleep(3)
+        self.topic.burst(50)
+        ends = list(self.topic.produced)
         wait_until('group %s drains its topic' % self.name, lambda: all(map(int.__ge__, self.positions, ends)) and not self.skipped)
         self.stop()
 
@@ -341,6 +352,17 @@ class Deployment:
         resource = dict(ResourceType=resource_type, ResourceName=name, Configs=[dict(Name=key, Value=value)])
         response, = self.conn.call('IncrementalAlterConfigs', 0, Resources=[resource])['Responses']
         assert response['ErrorCode'] == 0, response
+
+    def read_config(self, resource_type, name, key):
+        result, = self.conn.call('DescribeConfigs', 1, Resources=[dict(ResourceType=resource_type, ResourceName=name, ConfigurationKeys=[key])])['Results']
+        assert result['ErrorCode'] == 0, result
+        return next((config['Value'] for config in result['Configs']), None)
+
+    def committed_offsets(self, group):
+        """Returns {(topic, partition): offset}."""
+        with self.cluster.broker(self.conn.find_coordinator(group)[1]).connect() as conn:
+            topics = conn.call('OffsetFetch', 3, GroupId=group, Topics=None)['Topics']
+        return {(topic['Name'], row['PartitionIndex']): row['CommittedOffset'] for topic in topics for row in topic['Partitions']}
 
     def is_in_sync(self, node_id=1):
         """Returns true if a node sees every replica in its ISR."""

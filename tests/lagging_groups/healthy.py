@@ -5,6 +5,7 @@ Neither `cluster check --applications` nor an open console may raise a warning, 
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import dataclasses
 import itertools
 import math
@@ -18,7 +19,7 @@ import time
 
 from tests.lagging_groups.deployment import (CLIENTS, PROTOCOLS, Deployment, Group, ShareGroup, StreamsGroup, Topic, group_problems,
                                              wait_until)
-from tests.lagging_groups.screen import Console
+from tests.lagging_groups.screen import Console, subject_of
 from tests.support import resources
 from tests.support.cluster import Cluster
 
@@ -49,7 +50,9 @@ class Soak:
         self.ending, self.unwatched = threading.Event(), threading.Event()
         self.counts, self.alarms, self.recent = collections.Counter(), {}, collections.deque(maxlen=20)
         self.control, self.control_seen_by, self.restarts = None, set(), []
-        self.deployment = deployment = Deployment(self.random, lambda line: self.recent.append(self.stamped(line)), Cluster(len(NODES)), len(NODES))
+        self.restart_lock = threading.Lock()
+        cluster = Cluster(len(NODES), 'default.replication.factor=%d' % len(NODES))
+        self.deployment = deployment = Deployment(self.random, lambda line: self.recent.append(self.stamped(line)), cluster, len(NODES))
         self.topic, self.groups = self.add_topic(3), []
         self.idle = self.add_idle_topics_and_groups()
         self.services = [self.add_group('a service', Group, self.topic, client, protocol, **options).start(members)
@@ -97,7 +100,7 @@ class Soak:
 
     def report(self, watcher, text, details=''):
         """Prints an alarm once, however its numbers change."""
-        key = watcher, re.sub(r'(?<![\w-])\d[\d.,]*', '', text.partition(':')[0])
+        key = watcher, subject_of(text)
         if self.control and self.control.name in text:
             self.control_seen_by.add(watcher)
         elif key not in self.alarms:
@@ -162,6 +165,13 @@ class Soak:
             if isinstance(group, StreamsGroup):
                 group.wait_healthy()  # This is the readiness probe of a stateful application.
 
+    def deploy_framework(self, group):
+        """A classic Streams instance closes without leaving, so its partitions wait 45 s for its session to expire. A new coordinator
+        starts that wait again, and the application then really stands still for 90 s. So no node restarts meanwhile.
+        """
+        with self.restart_lock if group.options.get('group.protocol') == 'classic' else contextlib.nullcontext():
+            self.deploy_rolling(group)
+
     def deploy_at_once(self, group):
         pause_s = self.random.randint(3, 20)
         self.say('all consumers of %s stop for %d s' % (group.name, pause_s))
@@ -202,7 +212,6 @@ class Soak:
         """Until the console can know the job's period, a pause looks like a failure. So records only wait during the later pauses."""
         first = time.monotonic()
         for number in itertools.count(1):
-            group.topic.burst(50)
             group.run_once()
             self.counts['periodic runs'] += 1
             if number == LEARNING_RUNS:
@@ -211,8 +220,12 @@ class Soak:
                 group.start(1).wait_healthy()  # Otherwise the job would be overdue during the control.
                 return
 
-    def restart_nodes(self, after_s):
-        time.sleep(after_s)
+    def restart_cluster(self, after_s):
+        if not self.ending.wait(after_s):
+            with self.restart_lock:
+                self.restart_nodes()
+
+    def restart_nodes(self):
         for node in self.random.sample(self.deployment.cluster.brokers, len(NODES)):
             self.say('node %d stops' % node.node_id)
             self.restarts.append(Restart(node.node_id, time.monotonic()))
@@ -227,11 +240,11 @@ class Soak:
 
     def run_traffic(self, seconds):
         tasks = [(self.disturb, self.services, [self.deploy_rolling, self.deploy_at_once, self.burst], 20),
-                 (self.disturb, self.frameworks, [self.deploy_rolling], 60),
+                 (self.disturb, self.frameworks, [self.deploy_framework], 60),
                  *((self.run_long_jobs, group, 30, 60, 3) for group in self.job_groups),
                  (self.run_long_jobs, self.queue, 20, 180, 1),
                  *((self.run_periodically, group) for group in self.periodic),
-                 (self.restart_nodes, seconds * self.random.uniform(0.3, 0.5))]
+                 (self.restart_cluster, seconds * self.random.uniform(0.3, 0.5))]
         with concurrent.futures.ThreadPoolExecutor(len(tasks)) as pool:
             futures = [pool.submit(*task) for task in tasks]
             try:

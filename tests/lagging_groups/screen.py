@@ -28,6 +28,11 @@ class Line:
         return bool(re.search(pattern, self.text))
 
 
+def subject_of(text):
+    """Returns the description of a line without its numbers, which change from one sample to the next."""
+    return re.sub(r'(?<![\w-])\d[\d.,]*', '', text.partition(':')[0])
+
+
 class Screen:
     def __init__(self, text):
         assert text, 'the console has exited'
@@ -55,6 +60,10 @@ class Screen:
     @property
     def incidents(self):
         return [line for line in self.lines if not line.cause]
+
+    @property
+    def outline(self):
+        return self.headline, [(subject_of(line.text), bool(line.cause)) for line in self.lines]
 
     @property
     def reports_applications(self):
