@@ -16,7 +16,7 @@
 #   namespaces   network and process faults, with brokers in network namespaces
 #   incidents    the console's verdicts, restarts and advice under seeded faults, against real clients (needs root)
 #   healthy      an hour under load, in which the console must raise no warning (needs root)
-#   groups       the console's diagnosis of 100 lagging groups with real consumers, and an hour of healthy groups
+#   groups       the console's first screen and remedies in 100 incidents with real applications, and an hour of healthy ones
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;

@@ -6,14 +6,14 @@ import sys
 
 import pytest
 
-from tests.lagging_groups.faults import FAULTS
-from tests.lagging_groups.run import plan
+from tests.lagging_groups.run import SCENARIOS, plan
 from tests.support.programs import BUILD, ROOT
 from tests.support.variants import LONG_SEED
 
 # These causes do not depend on rates or on short timeouts, so a busy machine only delays them.
 SAMPLE = [('awaits member', 'java', 'classic'), ('awaits member', 'librdkafka', 'consumer'), ('write refused', 'librdkafka', 'classic'),
-          ('stuck', 'librdkafka', 'classic'), ('open transaction', 'java', 'consumer')]
+          ('stuck', 'librdkafka', 'classic'), ('open transaction', 'java', 'consumer'), ('crash loop', 'librdkafka', 'consumer'),
+          ('leaders not preferred', 'librdkafka', 'classic')]
 
 
 def run_module(name, *args):
@@ -26,21 +26,21 @@ def run_module(name, *args):
 
 
 def test_seeds_cover_all_combinations_evenly():
-    counts = collections.Counter(map(plan, range(1, 101)))
-    assert len(counts) == 4 * len(FAULTS) and set(counts.values()) == {2, 3}
+    counts = collections.Counter(map(plan, range(1000, 1000 + 4 * len(SCENARIOS))))
+    assert len(counts) == 4 * len(SCENARIOS)
 
 
 @pytest.mark.slow
 @pytest.mark.interop
-@pytest.mark.needs('java', 'javac')
+@pytest.mark.needs('java', 'javac', 'cc', 'kcat', 'tmux')
 def test_the_advice_ends_the_lag():
-    seeds = {plan(seed): seed for seed in range(1, 4 * len(FAULTS) + 1)}
-    run_module('run', '--deadline', 180, *(seeds[row] for row in SAMPLE))
+    seeds = {plan(seed): seed for seed in range(1, 4 * len(SCENARIOS) + 1)}
+    run_module('run', '--slack', 120, *(seeds[row] for row in SAMPLE))
 
 
 @pytest.mark.long
 @pytest.mark.groups
-def test_every_cause_is_named_within_a_minute(capfd):
+def test_the_first_screen_names_every_fault_and_its_remedy_is_safe(capfd):
     with capfd.disabled():
         run_module('run', '--seed', LONG_SEED)
 
