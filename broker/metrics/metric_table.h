@@ -139,6 +139,11 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "Records that were written to a dead-letter topic.")                                         \
     X(METRIC_DEAD_LETTERS_DROPPED, "barnabas_share_dead_letters_dropped_total", "counter", "",     \
       "Records that were archived without the dead letter that their group asks for.")             \
+    X(METRIC_SHARE_GROUP_RECORDS, "barnabas_share_group_records_total", "counter", "group, event", \
+      "A share group's records on this broker, by [event](share-groups.md#failing-workers): "      \
+      "delivered, redelivered, accepted, rejected, released, expired, abandoned or discarded.")    \
+    X(METRIC_SHARE_GROUP_OLDEST, "barnabas_share_group_oldest_unfinished_seconds", "gauge",        \
+      "group", "The time since its oldest unfinished record was first delivered, or 0.")           \
     X(METRIC_MEMORY_BUDGET, "barnabas_client_memory_budget_bytes", "gauge", "",                    \
       "The value of client.memory.max.bytes that is in effect.", "Client memory")                  \
     X(METRIC_TOPIC_MEMORY, "barnabas_topic_memory_bytes", "gauge", "",                             \

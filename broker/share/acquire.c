@@ -356,6 +356,11 @@ static bool acquire_from(struct share_session_part *part, struct replica *replic
     in_flight_acquire(&p->records, &actor, &fetch->limits,
                       ahead->batches != NULL ? ahead->batches + first : NULL,
                       ahead->batch_count - first, offset, ahead->end_offset, &fetch->acquired);
+    FOR_EACH_ITEM(range, fetch->acquired) {
+        int64_t count = range->end_offset - range->first_offset;
+        share_partition_count(p, DELIVERY_STARTED, count);
+        share_partition_count(p, DELIVERY_REPEATED, range->delivery_count > 1 ? count : 0);
+    }
     if (fetch->acquired.count > 0) {
         fetch->records = records_of(ahead, &fetch->acquired);
         list_remove(&part->user_node);

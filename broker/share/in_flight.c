@@ -34,7 +34,7 @@ static bool continues(const struct in_flight_range *a, const struct in_flight_ra
     return a->end_offset == b->first_offset && a->state == b->state && a->write == b->write &&
            a->owner == b->owner && a->lock_until_ms == b->lock_until_ms &&
            a->unit_offset == b->unit_offset && a->delivery_count == b->delivery_count &&
-           a->ended_by == b->ended_by;
+           a->ended_by == b->ended_by && a->is_renewed == b->is_renewed;
 }
 
 static void append(struct in_flight_ranges *list, struct in_flight_range range)
@@ -153,6 +153,11 @@ struct in_flight_summary in_flight_summarize(const struct in_flight *records,
             summary.next_offset = range->first_offset;
         } else if (range->state == SHARE_ACQUIRED) {
             summary.lock_expiry_ms = MIN(summary.lock_expiry_ms, range->lock_until_ms);
+            summary.acquired_count += size_of(range);
+        }
+        if (range->delivery_count > 0 &&
+            (range->state == SHARE_ACQUIRED || range->state == SHARE_AVAILABLE)) {
+            summary.oldest = *range;
         }
         complete += is_complete(range) ? size_of(range) : 0;
         summary.has_queued |= range->write == IN_FLIGHT_QUEUED;
@@ -268,6 +273,7 @@ static bool acquire_batch(struct acquisition *a, const struct in_flight_batch *b
         acquired.state = SHARE_ACQUIRED;
         acquired.owner = a->actor->owner;
         acquired.lock_until_ms = a->actor->lock_until_ms;
+        acquired.delivered_ms = piece.delivered_ms != 0 ? piece.delivered_ms : a->actor->now_ms;
         acquired.delivery_count = (int16_t)MIN(acquired.delivery_count + 1, INT16_MAX);
         append(&a->changes, acquired);
         a->count += count;
@@ -334,7 +340,7 @@ void in_flight_skip_to(struct in_flight *records, int64_t log_start_offset)
 }
 
 static void end_delivery(struct in_flight_range *range, const struct in_flight_actor *actor,
-                         enum share_acknowledge_type type)
+                         enum share_acknowledge_type type, struct in_flight_outcome *outcome)
 {
     ASSERT(range->state == SHARE_ACQUIRED && type != SHARE_ACK_RENEW);
     if (type == SHARE_ACK_ACCEPT) {
@@ -345,7 +351,12 @@ static void end_delivery(struct in_flight_range *range, const struct in_flight_a
         range->state =
             actor->has_dead_letters && type != SHARE_ACK_GAP ? SHARE_ARCHIVING : SHARE_ARCHIVED;
     }
+    if (type == SHARE_ACK_RELEASE && range->state != SHARE_AVAILABLE) {
+        outcome->discarded_count += size_of(range);
+        outcome->discarded_offset = range->end_offset - 1;
+    }
     range->ended_by = (uint8_t)type;
+    range->is_renewed = false;
     range->lock_until_ms = 0;
     range->write = IN_FLIGHT_QUEUED;
 }
@@ -369,8 +380,9 @@ static const char *acknowledge_piece(struct in_flight_range *piece,
         outcome->counts[type] += size_of(piece);
         if (type == SHARE_ACK_RENEW) {
             piece->lock_until_ms = actor->lock_until_ms;
+            piece->is_renewed = true;
         } else {
-            end_delivery(piece, actor, type);
+            end_delivery(piece, actor, type, outcome);
         }
     }
     outcome->needs_write |= piece->write == IN_FLIGHT_QUEUED;
@@ -432,19 +444,20 @@ in_flight_acknowledge(struct in_flight *records, const struct in_flight_actor *a
     return outcome;
 }
 
-int64_t in_flight_release(struct in_flight *records, const struct in_flight_actor *actor,
-                          int64_t now_ms)
+struct in_flight_outcome in_flight_release(struct in_flight *records,
+                                           const struct in_flight_actor *actor, int64_t now_ms)
 {
-    int64_t count = 0;
+    struct in_flight_outcome outcome = {0};
     FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
         if (range->state == SHARE_ACQUIRED &&
             (range->owner == actor->owner || range->lock_until_ms <= now_ms)) {
-            end_delivery(range, actor, SHARE_ACK_RELEASE);
+            end_delivery(range, actor, SHARE_ACK_RELEASE, &outcome);
             range->owner = 0;
-            count += size_of(range);
+            outcome.counts[SHARE_ACK_RELEASE] += size_of(range);
+            outcome.needs_write = true;
         }
     }
-    return count;
+    return outcome;
 }
 
 struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32_t *count)

@@ -32,6 +32,7 @@ struct in_flight_range {
     /* The session that holds the lock, or whose acknowledgement is being stored. Otherwise 0. */
     uint64_t owner;
     int64_t lock_until_ms; /* On the monotonic clock. 0 unless the state is SHARE_ACQUIRED. */
+    int64_t delivered_ms;  /* Likewise: the first acquisition since the load, or 0. */
     /* The first offset and the size of the unit that the range belongs to. A unit consists of the
      * records that were first acquired together, and is also redelivered together. */
     int64_t unit_offset;
@@ -40,6 +41,7 @@ struct in_flight_range {
     uint8_t state;    /* enum share_delivery_state */
     uint8_t write;    /* enum in_flight_write */
     uint8_t ended_by; /* While being stored or archived: the enum share_acknowledge_type. */
+    bool is_renewed;  /* The owner has renewed the present lock. */
 };
 
 /* Ranges in ascending order. A zeroed struct is empty; the owner frees `items`. */
@@ -58,6 +60,7 @@ struct in_flight {
 /* The member that acts, and the settings of its group. */
 struct in_flight_actor {
     uint64_t owner;
+    int64_t now_ms;        /* On the monotonic clock. */
     int64_t lock_until_ms; /* For locks that are acquired or renewed now. */
     int32_t delivery_count_limit;
     int32_t max_record_locks;
@@ -77,6 +80,9 @@ struct in_flight_summary {
     int64_t next_offset;
     int64_t lock_expiry_ms; /* The end of the earliest lock, or INT64_MAX. */
     int32_t complete_count; /* The acknowledged and archived offsets. */
+    int64_t acquired_count;
+    /* The first range that has been delivered and is acquired or available, or else zero. */
+    struct in_flight_range oldest;
     bool has_queued;
     bool has_archiving; /* Some records are ready for their dead letters. */
 };
@@ -117,6 +123,8 @@ struct in_flight_outcome {
     const char *message;    /* Static. NULL without an error. */
     bool needs_write;
     int64_t counts[SHARE_ACK_TYPES]; /* The offsets that were acknowledged, by type. */
+    int64_t discarded_count;  /* The released offsets that have reached the delivery limit. */
+    int64_t discarded_offset; /* The last of them. */
 };
 
 /* Applies all of the acknowledgements or none. Their types and order must have been validated.
@@ -126,10 +134,10 @@ struct in_flight_outcome
 in_flight_acknowledge(struct in_flight *records, const struct in_flight_actor *actor,
                       const struct share_fetch_request_acknowledgement_batch *batches,
                       int32_t batch_count);
-/* Releases the locks of actor->owner, and those that end at or before `now_ms`. Returns the number
- * of offsets. */
-int64_t in_flight_release(struct in_flight *records, const struct in_flight_actor *actor,
-                          int64_t now_ms);
+/* Releases the locks of actor->owner, and those that end at or before `now_ms`. The outcome has no
+ * error, and counts the offsets as SHARE_ACK_RELEASE. */
+struct in_flight_outcome in_flight_release(struct in_flight *records,
+                                           const struct in_flight_actor *actor, int64_t now_ms);
 
 /* Marks the queued ranges as sent, and returns them in an array that the caller frees. */
 struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32_t *count);

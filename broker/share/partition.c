@@ -30,6 +30,43 @@ void share_partition_schedule(struct share_partition *p)
     env_post(env_of(p), &p->advance);
 }
 
+void share_partition_count(struct share_partition *p, enum delivery_event event, int64_t count)
+{
+    if (count > 0) {
+        const struct share_group_settings *settings = share_group_settings(p->group);
+        p->deliveries->settings = (struct delivery_settings){settings->delivery_count_limit,
+                                                             settings->record_lock_duration_ms,
+                                                             p->group->has_dead_letters};
+        delivery_table_count(&p->group->shares->deliveries, p->deliveries, event, count,
+                             env_now_ms(env_of(p)));
+    }
+}
+
+/* `release` says why the outcome's released records were released. */
+static void count_outcome(struct share_partition *p, const struct in_flight_outcome *outcome,
+                          enum delivery_event release)
+{
+    if (outcome->discarded_count > 0) {
+        p->deliveries->discarded_offset = outcome->discarded_offset;
+    }
+    share_partition_count(p, DELIVERY_ACCEPTED, outcome->counts[SHARE_ACK_ACCEPT]);
+    share_partition_count(p, DELIVERY_REJECTED, outcome->counts[SHARE_ACK_REJECT]);
+    share_partition_count(p, release, outcome->counts[SHARE_ACK_RELEASE]);
+    share_partition_count(p, DELIVERY_DISCARDED, outcome->discarded_count);
+}
+
+static void report_backlog(struct share_partition *p, const struct in_flight_summary *summary)
+{
+    const struct in_flight_range *oldest = &summary->oldest;
+    enum delivery_lock lock = oldest->state != SHARE_ACQUIRED ? DELIVERY_UNLOCKED
+                              : oldest->is_renewed            ? DELIVERY_RENEWED
+                                                              : DELIVERY_LOCKED;
+    delivery_table_set_backlog(&p->group->shares->deliveries, p->deliveries,
+                               (struct delivery_backlog){summary->acquired_count,
+                                                         oldest->first_offset, oldest->delivered_ms,
+                                                         oldest->delivery_count, lock});
+}
+
 static void wake_all(struct share_partition *p)
 {
     LIST_FOREACH(node, &p->users) {
@@ -64,6 +101,7 @@ static void unload(struct share_partition *p, enum kafka_error error)
     acquire_reset(p);
     dead_letter_cancel(p);
     in_flight_free(&p->records);
+    report_backlog(p, &(struct in_flight_summary){0});
     replica_watch_cancel(&p->watch);
     env_timer_cancel(env_of(p), &p->lock_timer);
     env_post_cancel(env_of(p), &p->continue_offer);
@@ -79,6 +117,7 @@ void share_partition_free(struct share_partition *p)
     ASSERT(list_empty(&p->users));
     unload(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     env_post_cancel(env_of(p), &p->advance);
+    delivery_table_close(&group->shares->deliveries, p->deliveries, env_now_ms(env_of(p)));
     memory_charge_release(&p->charge);
     HASH_DEL(group->partitions, p);
     mem_free(p);
@@ -321,8 +360,10 @@ static void on_lock_expiry(struct env_timer *timer)
 {
     struct share_partition *p = CONTAINER_OF(timer, struct share_partition, lock_timer);
     struct in_flight_actor actor = share_group_actor(p->group, 0);
-    p->group->shares->statistics.expired_locks +=
+    struct in_flight_outcome outcome =
         in_flight_release(&p->records, &actor, env_now_ms(env_of(p)));
+    p->group->shares->statistics.expired_locks += outcome.counts[SHARE_ACK_RELEASE];
+    count_outcome(p, &outcome, DELIVERY_EXPIRED);
     advance(p);
 }
 
@@ -363,6 +404,7 @@ static bool advance_active(struct share_partition *p, struct replica *replica)
     bool delays_start = p->is_start_volatile && !list_empty(&p->users) &&
                         env_now_ms(env_of(p)) < p->store_start_at_ms;
     ASSERT(!has_locks || !p->is_start_volatile);
+    report_backlog(p, &summary);
     if (has_locks || delays_start) {
         env_timer_set(env_of(p), &p->lock_timer,
                       has_locks ? summary.lock_expiry_ms : p->store_start_at_ms);
@@ -389,8 +431,9 @@ static bool advance_active(struct share_partition *p, struct replica *replica)
 
 static int64_t partition_bytes(size_t range_capacity)
 {
-    return memory_block_bytes(sizeof(struct share_partition)) + MEMORY_HASH_ITEM_BYTES +
-           (int64_t)(range_capacity * sizeof(struct in_flight_range));
+    return memory_block_bytes(sizeof(struct share_partition)) +
+           memory_block_bytes(sizeof(struct delivery_entry)) + CHANGE_SLOT_BYTES +
+           2 * MEMORY_HASH_ITEM_BYTES + (int64_t)(range_capacity * sizeof(struct in_flight_range));
 }
 
 static void update_charge(struct share_partition *p)
@@ -445,6 +488,8 @@ static struct share_partition *partition_new(const struct share_session_part *pa
     env_post_init(&p->advance, on_scheduled);
     env_post_init(&p->continue_offer, on_continue_offer);
     acquire_init(p);
+    p->deliveries =
+        delivery_table_open(&group->shares->deliveries, group->id, &p->key, env_now_ms(env_of(p)));
     memory_charge_set(&p->charge, part->session->charge.account, MEMORY_SHARE_PARTITIONS,
                       partition_bytes(0));
     HASH_ADD(hh, group->partitions, key, sizeof p->key, p);
@@ -483,7 +528,8 @@ void share_partition_leave(struct share_session_part *part)
 void share_partition_release(struct share_partition *p, uint64_t owner)
 {
     struct in_flight_actor actor = share_group_actor(p->group, owner);
-    (void)in_flight_release(&p->records, &actor, INT64_MIN);
+    struct in_flight_outcome outcome = in_flight_release(&p->records, &actor, INT64_MIN);
+    count_outcome(p, &outcome, DELIVERY_ABANDONED);
     share_partition_schedule(p);
 }
 
@@ -534,6 +580,7 @@ bool share_acknowledge(struct share_session *session, const struct share_partiti
     for (int type = 0; type < SHARE_ACK_TYPES; type++) {
         p->group->shares->statistics.acknowledged[type] += outcome.counts[type];
     }
+    count_outcome(p, &outcome, DELIVERY_RELEASED);
     if (outcome.needs_write) {
         list_push(&p->queued, &acknowledgement->node);
     }

@@ -34,9 +34,10 @@ const struct share_group_settings *share_group_settings(struct share_group *grou
 struct in_flight_actor share_group_actor(struct share_group *group, uint64_t owner)
 {
     const struct share_group_settings *settings = share_group_settings(group);
+    int64_t now_ms = env_now_ms(group->shares->env);
     return (struct in_flight_actor){.owner = owner,
-                                    .lock_until_ms = env_now_ms(group->shares->env) +
-                                                     settings->record_lock_duration_ms,
+                                    .now_ms = now_ms,
+                                    .lock_until_ms = now_ms + settings->record_lock_duration_ms,
                                     .delivery_count_limit = settings->delivery_count_limit,
                                     .max_record_locks = settings->partition_max_record_locks,
                                     .may_renew = settings->renew_acknowledge_enable,
@@ -50,6 +51,13 @@ static int64_t named_bytes(size_t struct_bytes, struct wire_str name, int64_t ta
            tables * MEMORY_HASH_TABLE_BYTES;
 }
 
+/* The group's share partitions also keep a group in the delivery table. */
+static int64_t group_bytes(struct wire_str id)
+{
+    return named_bytes(sizeof(struct share_group), id, 2) +
+           named_bytes(sizeof(struct delivery_group), id, 1);
+}
+
 static struct share_group *group_new(struct shares *shares, const struct share_session_key *key)
 {
     size_t size = (size_t)key->group_id.size;
@@ -58,7 +66,7 @@ static struct share_group *group_new(struct shares *shares, const struct share_s
     group->shares = shares;
     group->settings_offset = INT64_MIN;
     memory_charge_set(&group->charge, key->account, MEMORY_SHARE_SESSIONS,
-                      named_bytes(sizeof *group, key->group_id, 2));
+                      group_bytes(key->group_id));
     HASH_ADD_KEYPTR(hh, shares->groups, group->id, size, group);
     return group;
 }
@@ -209,9 +217,9 @@ static struct share_session *session_new(struct shares *shares, struct share_gro
                                          const struct share_session_key *key)
 {
     int64_t bytes = named_bytes(sizeof(struct share_session), key->member_id, 1);
-    int64_t group_bytes = group == NULL ? named_bytes(sizeof *group, key->group_id, 2) : 0;
+    int64_t new_group_bytes = group == NULL ? group_bytes(key->group_id) : 0;
     if (!has_free_slot(shares, key->account) ||
-        !memory_admit(key->account, MEMORY_SHARE_SESSIONS, bytes + group_bytes)) {
+        !memory_admit(key->account, MEMORY_SHARE_SESSIONS, bytes + new_group_bytes)) {
         return NULL;
     }
     size_t size = (size_t)key->member_id.size;
@@ -312,6 +320,7 @@ struct shares *shares_new(struct env *env, const struct shares_config *config)
     list_init(&shares->read_aheads);
     list_init(&shares->lookups);
     list_init(&shares->waiting_letters);
+    delivery_table_init(&shares->deliveries);
     return shares;
 }
 
@@ -338,6 +347,7 @@ void shares_free(struct shares *shares)
     if (shares != NULL) {
         ASSERT(shares->groups == NULL);
         share_partition_free_lookups(shares);
+        delivery_table_free(&shares->deliveries);
         mem_free(shares);
     }
 }
@@ -345,4 +355,10 @@ void shares_free(struct shares *shares)
 const struct share_statistics *shares_statistics(const struct shares *shares)
 {
     return &shares->statistics;
+}
+
+struct delivery_table *shares_deliveries(struct shares *shares)
+{
+    delivery_table_expire(&shares->deliveries, env_now_ms(shares->env));
+    return &shares->deliveries;
 }

@@ -14,6 +14,7 @@
 #pragma once
 
 #include "broker/config/group_config.h"
+#include "broker/share/delivery_table.h"
 #include "broker/share/in_flight.h"
 #include "common/base/hash.h"
 #include "common/base/list.h"
@@ -58,6 +59,9 @@ struct share_statistics {
 };
 
 const struct share_statistics *shares_statistics(const struct shares *shares);
+/* Returns the counts of each group and partition, without the entries that have expired. The
+ * table is valid until shares_free(). */
+struct delivery_table *shares_deliveries(struct shares *shares);
 
 enum { SHARE_EPOCH_OPEN = 0, SHARE_EPOCH_CLOSE = -1 };
 
@@ -90,11 +94,6 @@ void share_session_detach(struct share_session *session);
 void share_session_close(struct share_session *session);
 /* The result is valid until the caller returns to the event loop. */
 const struct share_group_settings *share_session_settings(struct share_session *session);
-
-struct share_partition_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
 
 /* A partition that a session fetches from. */
 struct share_session_part {

@@ -31,6 +31,7 @@ struct shares {
     struct list waiting_letters; /* The struct dead_letters that wait for a slot, oldest first. */
     int32_t used_letter_slots;
     struct share_statistics statistics;
+    struct delivery_table deliveries;
     struct logger_limit state_warnings;
     struct logger_limit truncation_warnings;
     struct logger_limit session_warnings;
@@ -101,6 +102,7 @@ struct share_partition {
     int32_t leader_epoch;
     int32_t state_epoch;
     struct in_flight records;
+    struct delivery_entry *deliveries;
     int64_t stored_start_offset; /* -1 if none is stored. */
     /* The start offset depends on when it was chosen, so a later leader could not choose it again.
      */
@@ -149,6 +151,9 @@ bool share_partition_load(struct share_partition *partition, struct replica *rep
 struct replica *share_partition_replica(struct share_partition *partition);
 /* Schedules whatever a change of the partition calls for, such as a write. */
 void share_partition_schedule(struct share_partition *partition);
+/* Counts `count` records in the partition's entry of the delivery table. */
+void share_partition_count(struct share_partition *partition, enum delivery_event event,
+                           int64_t count);
 void share_partition_release(struct share_partition *partition, uint64_t owner);
 void share_partition_free(struct share_partition *partition);
 /* Frees the lookups that the logs have abandoned. */

@@ -10,6 +10,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/metrics/client_table.h"
 #include "broker/replica/statistics.h"
+#include "broker/share/share.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
@@ -25,6 +26,7 @@ static const struct section {
     {STATISTICS_BROKER, false, statistics_begin_broker, NULL},
     {STATISTICS_PARTITIONS, true, statistics_begin_partitions, statistics_step_partitions},
     {STATISTICS_GROUPS, true, statistics_begin_groups, statistics_step_groups},
+    {STATISTICS_DELIVERIES, true, statistics_begin_deliveries, statistics_step_deliveries},
     {STATISTICS_CLIENTS, false, statistics_begin_clients, NULL},
 };
 
@@ -45,6 +47,10 @@ void api_statistics_apply(struct api_context *api, const struct image_delta *del
         struct change_table *changes = replicas_changes(api->replicas);
         change_table_invalidate(changes, changes->clock);
         groups_invalidate_changes(api->groups);
+    }
+    if (has_acl && api->shares != NULL) {
+        struct change_table *changes = &shares_deliveries(api->shares)->entries;
+        change_table_invalidate(changes, changes->clock);
     }
 }
 
@@ -68,6 +74,7 @@ static struct statistics_cursor decode_cursor(struct wire_bytes bytes, int64_t i
     cursor.finished_sections = wire_get_i32(&in);
     cursor.partitions = decode_position(&in);
     cursor.groups = decode_position(&in);
+    cursor.deliveries = decode_position(&in);
     return is_ours && in.error == ERR_NONE && wire_in_left(&in) == 0
                ? cursor
                : (struct statistics_cursor){0};
@@ -87,6 +94,7 @@ static struct wire_bytes encode_cursor(const struct statistics_call *call)
     wire_put_i32(&out, call->response->has_more ? call->cursor.finished_sections : 0);
     encode_position(&out, &call->cursor.partitions);
     encode_position(&out, &call->cursor.groups);
+    encode_position(&out, &call->cursor.deliveries);
     struct wire_bytes bytes = {arena_dup(&call->request->arena, out.bytes.data, out.bytes.size),
                                (int32_t)out.bytes.size};
     wire_out_free(&out);
@@ -123,7 +131,7 @@ static bool is_full(const struct statistics_call *call)
 static bool step_section(struct statistics_call *call, const struct section *section)
 {
     const struct describe_statistics_request *body = call->request->body;
-    /* Partitions and groups, the paged sections, are served only on broker listeners. */
+    /* The paged sections are served only on broker listeners. */
     if (!(body->sections & section->bit) ||
         (section->is_paged && call->request->context.listener == API_CONTROLLER) ||
         (section->is_paged && (call->cursor.finished_sections & section->bit))) {

@@ -13,6 +13,7 @@ struct statistics_cursor {
     int32_t finished_sections; /* The paged sections that the current pass has completed. */
     struct change_cursor partitions;
     struct change_cursor groups;
+    struct change_cursor deliveries;
 };
 
 /* The response may be encoded on a worker, so it refers only to the arena and to static data. */
@@ -36,6 +37,8 @@ void statistics_begin_partitions(struct statistics_call *call);
 bool statistics_step_partitions(struct statistics_call *call);
 void statistics_begin_groups(struct statistics_call *call);
 bool statistics_step_groups(struct statistics_call *call);
+void statistics_begin_deliveries(struct statistics_call *call);
+bool statistics_step_deliveries(struct statistics_call *call);
 void statistics_begin_clients(struct statistics_call *call);
 
 /* These convert a failure of tiered storage. The message may name buckets and hosts, so it is null

@@ -4,6 +4,7 @@
 #include "broker/coordinator/transaction/txn_scan.h"
 #include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "broker/share/share.h"
 
 enum { STALLED_MS = 10 * 60 * 1000 }; /* As in the rule BarnabasGroupStalled. */
 
@@ -102,6 +103,50 @@ bool scrape_share_state(struct scrape *scrape)
     samples_add(scrape->samples, METRIC_SHARE_STATE_TIMEOUTS, NULL,
                 persister_timeout_count(scrape->broker->persister));
     return false;
+}
+
+static void add_deliveries(struct scrape *scrape, const struct delivery_group *group,
+                           int64_t now_ms)
+{
+    struct samples *out = scrape->samples;
+    const int64_t *totals = group->totals;
+    const struct labels *labels = samples_label(out, NULL, "group", group->id);
+    /* The alerts need the series of the groups that fail. */
+    int64_t failures =
+        totals[DELIVERY_REJECTED] + totals[DELIVERY_EXPIRED] + totals[DELIVERY_DISCARDED];
+    if (!scrape_admit(scrape, failures > 0 ? SECTION_GROUP_ALERTS : SECTION_GROUPS, labels,
+                      DELIVERY_EVENTS + 1, failures > 0 ? failures : totals[DELIVERY_STARTED])) {
+        return;
+    }
+    for (enum delivery_event event = 0; event < DELIVERY_EVENTS; event++) {
+        samples_add(out, METRIC_SHARE_GROUP_RECORDS,
+                    samples_label(out, labels, "event", delivery_event_name(event)), totals[event]);
+    }
+    int64_t oldest_ms = now_ms;
+    for (const struct delivery_entry *e = group->entries; e != NULL; e = e->hh.next) {
+        oldest_ms =
+            e->backlog.delivered_ms != 0 ? MIN(oldest_ms, e->backlog.delivered_ms) : oldest_ms;
+        out->work++;
+    }
+    samples_add_real(out, METRIC_SHARE_GROUP_OLDEST, labels, (double)(now_ms - oldest_ms) / 1000);
+}
+
+bool scrape_share_deliveries(struct scrape *scrape)
+{
+    const struct change_table *slots = &shares_deliveries(scrape->broker->api.shares)->group_slots;
+    int64_t now_ms = env_now_ms(scrape->broker->env);
+    if (scrape->next_delivery_slot == 0) {
+        scrape->deliveries_began_ms = now_ms;
+    }
+    if (scrape->next_delivery_slot >= slots->count) {
+        return false;
+    }
+    const struct delivery_group *group = change_table_at(slots, scrape->next_delivery_slot++);
+    /* A group that was dropped and created again between two steps must not appear twice. */
+    if (group != NULL && group->created_ms < scrape->deliveries_began_ms) {
+        add_deliveries(scrape, group, now_ms);
+    }
+    return true;
 }
 
 static void add_group(struct scrape *scrape, const struct group_scan *group)

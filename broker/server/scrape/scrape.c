@@ -12,11 +12,11 @@ static const struct {
     bool (*step)(struct scrape *scrape);
     bool needs_coordinators;
 } stages[] = {
-    {scrape_node, false},       {scrape_connections, false}, {scrape_quotas, false},
-    {scrape_requests, false},   {scrape_partitions, false},  {scrape_transactions, true},
-    {scrape_share_state, true}, {scrape_groups, true},       {scrape_watermarks, true},
-    {scrape_group_lag, true},   {scrape_share_lag, true},    {scrape_telemetry_totals, true},
-    {scrape_telemetry, true},
+    {scrape_node, false},       {scrape_connections, false},     {scrape_quotas, false},
+    {scrape_requests, false},   {scrape_partitions, false},      {scrape_transactions, true},
+    {scrape_share_state, true}, {scrape_groups, true},           {scrape_watermarks, true},
+    {scrape_group_lag, true},   {scrape_share_lag, true},        {scrape_telemetry_totals, true},
+    {scrape_telemetry, true},   {scrape_share_deliveries, true},
 };
 
 enum { STAGES = ARRAY_LENGTH(stages) };

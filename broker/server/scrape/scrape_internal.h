@@ -98,6 +98,8 @@ struct scrape {
     struct txn_scan transactions;
     int32_t next_share_shard;
     struct share_progress *share_progress; /* The share partitions whose lag is yet to be added. */
+    int32_t next_delivery_slot;
+    int64_t deliveries_began_ms; /* Monotonic. */
     struct watermarks watermarks;
 };
 
@@ -113,6 +115,7 @@ bool scrape_groups(struct scrape *scrape);
 bool scrape_watermarks(struct scrape *scrape);
 bool scrape_group_lag(struct scrape *scrape);
 bool scrape_share_lag(struct scrape *scrape);
+bool scrape_share_deliveries(struct scrape *scrape);
 bool scrape_telemetry_totals(struct scrape *scrape);
 bool scrape_telemetry(struct scrape *scrape);
 

@@ -1,13 +1,13 @@
 # A private API: the receiving broker's statistics, and the partitions and groups that changed since
 # the caller's cursor. Counters are cumulative. broker/docs/statistics-api.md has the rules.
 #
-# Sections, as bits: 1 broker, 2 partitions, 4 groups, 8 clients.
+# Sections, as bits: 1 broker, 2 partitions, 4 groups, 8 clients, 16 deliveries.
 # A pass is a series of calls that ends with has_more = false. It reports, once each, all objects that
 # changed before it began. An object that it omits still has its last reported values.
 request describe_statistics_request versions 0 flexible 0- key 20001
   sections int32 0-
   cursor bytes 0-  # Opaque: the last cursor that this broker returned, or empty.
-  max_entries int32 0-  # Partitions, groups and offsets in one response. 0 selects the broker's limit.
+  max_entries int32 0-  # Partitions, groups, offsets and deliveries in one response. 0 selects the broker's limit.
   clients_since_ms int64 0-  # The last clients.uptime_ms of this incarnation, or 0 for all clients.
 response describe_statistics_response versions 0 flexible 0- key 20001
   struct client_counters  # The bytes are those of whole requests and responses.
@@ -267,6 +267,31 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       bytes_out int64 0-
       records_in int64 0-
       records_out int64 0-
+
+  # Section 16: what became of the records that this broker has delivered to share groups, if the caller may
+  # DESCRIBE the group and the topic. An entry replaces any earlier one with the same slot. It is kept for an
+  # hour after the last member or the leadership has left, and its removal is not reported. A node that lacks the
+  # section never sets its bit in reset_sections.
+  deliveries []delivery 0- tag 10910 0-
+    slot int32 0-
+    group_id string 0-
+    topic string 0-
+    topic_id uuid 0-
+    partition int32 0-
+    events []delivery_count 0-  # By enum delivery_event (common/wire/delivery_events.h), in records.
+      total int64 0-
+      recent int64 0-
+      last_age_ms int64 0-  # -1 if the total is 0.
+    recent_age_ms int64 0-  # The time since the recent counts began. They change only with an event.
+    discarded_offset int64 0-  # The last one, or -1.
+    delivery_count_limit int32 0-  # These three are the group's settings at the last event.
+    lock_duration_ms int32 0-
+    has_dead_letters bool 0-
+    acquired_count int64 0-  # The records that members hold now.
+    oldest_offset int64 0-  # The oldest record that was delivered and is not finished, or -1.
+    oldest_age_ms int64 0-  # Since this leader first delivered it, or -1.
+    oldest_delivery_count int16 0-
+    oldest_lock int8 0-  # enum delivery_lock
 
   # Section 256: the node's metrics, in the Prometheus text format. Empty unless only this section is requested.
   metrics bytes 0- tag 10351 0-

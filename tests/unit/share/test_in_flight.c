@@ -75,7 +75,8 @@ static void test_narrowing(void **state)
             int64_t size = got.items[got.count - 1].end_offset - got.items->first_offset;
             assert_true(k >= 12 || cases[i].deliveries[k] == 0 || cases[i].deliveries[k] == size);
             total += size;
-            assert_int_equal(in_flight_release(&records, &actor, 0), size);
+            assert_int_equal(in_flight_release(&records, &actor, 0).counts[SHARE_ACK_RELEASE],
+                             size);
             store(&records);
             mem_free(got.items);
         }
