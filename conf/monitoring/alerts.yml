@@ -563,6 +563,40 @@ groups:
             Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasgroupstalled
 
+      - alert: BarnabasShareGroupDiscards
+        expr: |
+          sum by (job, group) (increase(barnabas_share_group_records_total{event="discarded"}[5m])) >= 3
+        for: 1m
+        labels: {severity: info, condition: group_behind}
+        annotations:
+          summary: >-
+            Share group {{ $labels.group }} discards records at its delivery limit.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharegroupdiscards
+
+      - alert: BarnabasShareGroupRejects
+        expr: |
+          sum by (job, group) (increase(barnabas_share_group_records_total{event="rejected"}[5m])) >= 10 and sum by (job, group)
+          (increase(barnabas_share_group_records_total{event="rejected"}[5m])) >= sum by (job, group)
+          (increase(barnabas_share_group_records_total{event="accepted"}[5m]))
+        for: 5m
+        labels: {severity: info, condition: group_behind}
+        annotations:
+          summary: >-
+            Share group {{ $labels.group }} rejects most of its records.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharegrouprejects
+
+      - alert: BarnabasShareLocksExpire
+        expr: |
+          sum by (job, group) (increase(barnabas_share_group_records_total{event="expired"}[5m])) >= 3 and sum by (job, group)
+          (increase(barnabas_share_group_records_total{event="expired"}[5m])) * 10 >= sum by (job, group)
+          (increase(barnabas_share_group_records_total{event="delivered"}[5m]))
+        for: 10m
+        labels: {severity: info, condition: group_behind}
+        annotations:
+          summary: >-
+            The workers of share group {{ $labels.group }} are slower than their locks.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharelocksexpire
+
       - alert: BarnabasAuthenticationFailures
         expr: |
           rate(kafka_server_socket_server_metrics_failed_authentication_total[5m]) > 0.5

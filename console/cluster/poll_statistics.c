@@ -22,7 +22,8 @@ enum {
     REFUSED_RETRY_MS = 60000, /* For a broker that lacks the API or rejects the request. */
     MAX_PAGES = 500,          /* In one poll. The next poll continues the pass. */
     MAX_CURSOR_BYTES = 4096,
-    INCREMENTAL_SECTIONS = STATISTICS_PARTITIONS | STATISTICS_GROUPS
+    INCREMENTAL_SECTIONS = STATISTICS_PARTITIONS | STATISTICS_GROUPS | STATISTICS_DELIVERIES,
+    DELIVERIES_DIVISOR = 8 /* Of the snapshot's budget. */
 };
 
 struct statistics_source {
@@ -65,6 +66,7 @@ void poll_statistics_free(struct statistics_poll *s)
     }
     mem_free(s->sources);
     client_tracker_free(&s->clients);
+    delivery_tracker_free(&s->deliveries);
 }
 
 static struct statistics_source *find_source(const struct poll *p, int32_t broker)
@@ -82,6 +84,7 @@ static void forget_source(struct poll *p, struct statistics_source *s)
     if (s->sections != 0) {
         forget_statistics(p->draft, s->broker, INCREMENTAL_SECTIONS);
     }
+    delivery_tracker_interrupt(&p->statistics.deliveries, s->broker);
     free_source(s);
     *s = (struct statistics_source){.broker = s->broker};
 }
@@ -117,6 +120,7 @@ static int32_t wanted_sections(const struct poll *p)
             : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
+    sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_DELIVERIES : 0;
     sections |=
         poll_part_in_scope(p, MODEL_MEMBERS) || p->scope.restart_safety ? STATISTICS_CLIENTS : 0;
     return sections;
@@ -216,6 +220,8 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
         s->missed_round = p->round;
     }
     apply_group_statistics(p->draft, b->id, r, now_ms);
+    delivery_tracker_apply(&p->statistics.deliveries, b->id, r, now_ms,
+                           p->draft->max_bytes / DELIVERIES_DIVISOR);
     if (r->clients != NULL || (r->denied_sections & STATISTICS_CLIENTS) != 0) {
         client_tracker_apply(&p->statistics.clients, b->id, r, now_ms);
     }

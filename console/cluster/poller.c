@@ -292,6 +292,7 @@ static void publish(struct poll *p)
         apply_high_watermark_holders(done);
         done->sweep_ms = sweep_ms(p);
         client_tracker_publish(&p->statistics.clients, done);
+        delivery_tracker_publish(&p->statistics.deliveries, done, clock_ms());
     }
     poll_read_identities(p);
     poll_review_healing(p);

@@ -8,6 +8,7 @@
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/responses/client_tracker.h"
+#include "console/cluster/responses/delivery_tracker.h"
 #include "console/cluster/responses/history.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/transaction_scan.h"
@@ -48,6 +49,7 @@ struct statistics_poll {
     unsigned watched_parts;
     unsigned changed_parts;
     struct client_tracker clients;
+    struct delivery_tracker deliveries;
     bool groups_confirmed; /* Every live broker has reported its groups in this poll. */
 };
 

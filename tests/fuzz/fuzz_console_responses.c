@@ -6,6 +6,8 @@
  * The input is a series of rules of STEP_BYTES. A rule has an API, the brokers and
  * polls that it spares, flags (of which only the first rule's count), and edits (see
  * message_edits.h). */
+#include "common/wire/delivery_events.h"
+#include "common/wire/statistics.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/consumer_protocol_assignment.h"
@@ -72,6 +74,8 @@ static const struct sample {
     int64_t growth; /* for each poll */
 } samples[] = {
     {" groups.group_id group_type ", .texts = {"classic", "consumer", "share", "streams"}},
+    {" deliveries.group_id ", .texts = {"share"}},
+    {" reset_sections ", .numbers = {STATISTICS_DELIVERIES, STATISTICS_DELIVERIES}},
     {" configs.name synonyms.name ", .texts = {"min.insync.replicas", "remote.storage.enable",
                                                "controller.quorum.voters", "retention.ms"}},
     {" value ", .texts = {"2", "true", "1@a:1,2@b:2", "1000"}},
@@ -193,8 +197,11 @@ static void fill_value(struct wire_value v, const char *parent, int index, struc
     }
 }
 
-static int32_t usual_count(const char *array)
+static int32_t usual_count(const char *parent, const char *array)
 {
+    if (str_equal(parent, "deliveries") && str_equal(array, "events")) {
+        return DELIVERY_EVENTS;
+    }
     const char *word = TEXT_FORMAT(" %s ", array);
     return strstr(" groups configs ", word) != NULL ? 4
            : strstr(" brokers partitions replica_nodes isr_nodes replicas current_voters followers "
@@ -224,7 +231,7 @@ static void fill_struct(struct wire_value v, int index, struct arena *arena)
             fill_value(member, parent, index, arena);
             continue;
         }
-        wire_value_extend(member, usual_count(f->name), arena);
+        wire_value_extend(member, usual_count(parent, f->name), arena);
         for (int32_t i = 0; i < wire_value_count(member); i++) {
             fill_value(wire_value_item(member, i), parent, i, arena);
         }

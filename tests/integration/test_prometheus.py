@@ -33,6 +33,7 @@ DOCUMENTED = {name: set(re.findall(r'\w+', labels))
 PUBLIC_SELECTORS = re.findall(r'(?m)^\w.*', read(ROOT + '/tests/integration/public_metric_selectors.txt'))
 AFTER_A_CRASH = {'NodeDown', 'BrokerFenced', 'UnderReplicated', 'UnderMinIsr', 'OfflinePartitions'}
 DEPENDING_ON_THE_HOST = {'DiskSpaceLow', 'SlowFsync', 'EventLoopDelayed'}
+SHARE_RECORDS = 'barnabas_share_group_records_total{group="g",event="%s"}'
 # For each alert that a crash does not cause: {series: (healthy values, faulty values)}, as START+STEP per minute.
 FAULTS = {
     'ClusterDown': {'up{job="barnabas"}': ('1+0', '0+0')},
@@ -83,6 +84,9 @@ FAULTS = {
     'SharedLimitExhausted': {'barnabas_continuous_client_failures{kind="exhausted limit"}': ('0+0', '1+0')},
     'WritesFailing': {'barnabas_continuous_client_failures{kind="failed write"}': ('0+0', '1+0')},
     'GroupStalled': {'kafka_consumergroup_lag': ('1+0', '1+5'), 'kafka_consumergroup_current_offset': ('7+0', '7+0')},
+    'ShareGroupDiscards': {SHARE_RECORDS % 'discarded': ('5+0', '5+2')},
+    'ShareGroupRejects': {SHARE_RECORDS % 'rejected': ('0+10', '0+100'), SHARE_RECORDS % 'accepted': ('0+90', '0+0')},
+    'ShareLocksExpire': {SHARE_RECORDS % 'expired': ('0+2', '0+50'), SHARE_RECORDS % 'delivered': ('0+100', '0+100')},
     'HangingTransaction': {'kafka_topic_partition_current_offset': ('9+5', '9+5'), 'kafka_cluster_partition_laststableoffsetlag': ('3+0', '3+5')},
     'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},
     'CertificateExpiring': {'barnabas_certificate_expiry_timestamp_seconds': ('500000+0', '90000+0'),

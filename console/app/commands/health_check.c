@@ -14,6 +14,8 @@
 #include "console/model/prediction/outage.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/groups/deliveries.h"
+#include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/text/causes.h"
 #include "console/model/text/harms.h"
@@ -51,6 +53,21 @@ static bool has_verdict(const struct model *m, const struct model_group *g)
                          : cause > GROUP_CAUSE_MAY_BE_STUCK;
     return g->in_outage || model_current_progress(m, g) != MODEL_PROGRESS_UNKNOWN ||
            (is_proven && !model_sample_is_stale(m, g->offsets_read_ms));
+}
+
+/* A share group has no lag even if it discards every record, so "keeping up" needs this too. */
+static void add_discards(const struct model_group *g, char summary[TEXT_MAX])
+{
+    struct group_deliveries all = deliveries_of_group(g);
+    if (!all.is_complete) {
+        text_add(summary, "; its leaders do not report whether it discards records");
+    } else if (all.discarded_in != NULL) {
+        int64_t count = all.sum.totals[DELIVERY_DISCARDED];
+        text_add(summary, "; it has discarded %s record%s, last offset %s of %s-%d, %s ago",
+                 TEXT_COUNT(count), text_plural(count), TEXT_NUMBER(all.sum.discarded_offset),
+                 all.discarded_in->topic, (int)all.discarded_in->partition,
+                 TEXT_AGE(MAX(g->offsets_read_ms - all.sum.last_ms[DELIVERY_DISCARDED], 0)));
+    }
 }
 
 static enum model_health check_group(const struct model *m, const char *name,
@@ -92,6 +109,9 @@ static enum model_health check_group(const struct model *m, const char *name,
         return MODEL_HEALTH_UNKNOWN;
     }
     text_add(summary, "group %s is keeping up", name);
+    if (group_type_of(g)->has_share_state) {
+        add_discards(g, summary);
+    }
     return MODEL_HEALTH_OK;
 }
 

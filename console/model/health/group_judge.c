@@ -13,6 +13,7 @@
 #include "console/model/health/group_runs.h"
 #include "console/model/health/member_load.h"
 #include "console/model/snapshot/groups/commit_history.h"
+#include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/totals.h"
@@ -278,6 +279,62 @@ static enum group_cause judge_absence(const struct facts *f, struct group_diagno
         f, d, has_expired || is_overdue ? GROUP_CAUSE_MEMBERS_LEFT : GROUP_CAUSE_NO_MEMBER);
 }
 
+/* Share groups whose deliveries fail. Such a group may have no lag at all. */
+
+/* One record that always fails is what the delivery limit is for, and a dead-letter topic is meant
+ * to receive a few. A rejection is the application's own decision, unless it rejects most records.
+ */
+static const struct failure_rule {
+    enum group_cause cause;
+    enum delivery_event event;
+    int64_t (*total)(const struct model_deliveries *d);
+    int min_count;
+    int min_percent;             /* Of `total`. */
+    int min_dead_letter_percent; /* The same if the group has a dead-letter topic. */
+} failure_rules[] = {
+    {GROUP_CAUSE_DISCARDS_RECORDS, DELIVERY_DISCARDED, deliveries_recently_finished, 3, 0, 5},
+    {GROUP_CAUSE_REJECTS_RECORDS, DELIVERY_REJECTED, deliveries_recently_finished, 10, 50, 50},
+    {GROUP_CAUSE_LOCKS_EXPIRE, DELIVERY_EXPIRED, deliveries_recently_ended, 3, 10, 10},
+};
+
+/* Silence proves nothing, because a queue that has discarded all of its jobs is silent too. The
+ * workers must have accepted a record since, and the next failure must be overdue. */
+static bool has_recovered(const struct facts *f, const struct model_deliveries *d,
+                          enum delivery_event event)
+{
+    enum { OVERDUE_GAPS = 5 };
+    int64_t failed_ms = d->last_ms[event];
+    int64_t gap_ms = MAX(failed_ms - d->recent_since_ms, 0) / d->recent[event];
+    int64_t lock_ms = d->recent[DELIVERY_EXPIRED] > 0 ? d->lock_ms : 0;
+    return d->last_ms[DELIVERY_ACCEPTED] > failed_ms &&
+           f->now_ms - failed_ms >= MAX(OVERDUE_GAPS * gap_ms, GROUP_RESTART_MS) + lock_ms;
+}
+
+static bool is_failing(const struct facts *f, const struct model_deliveries *d,
+                       const struct failure_rule *rule)
+{
+    /* Half of each limit keeps a diagnosis, so that it does not come and go near the limit. */
+    int64_t count =
+        d->recent[rule->event] * (group_diagnosis_of(f->group)->cause == rule->cause ? 2 : 1);
+    int percent = d->has_dead_letters ? rule->min_dead_letter_percent : rule->min_percent;
+    return count >= rule->min_count && count * 100 >= rule->total(d) * percent &&
+           !has_recovered(f, d, rule->event);
+}
+
+static enum group_cause judge_deliveries(const struct facts *f, UNUSED struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    struct model_deliveries sum = deliveries_of_group(g).sum;
+    /* Once the workers are gone and records wait, their absence is what needs attention. */
+    if (g->member_count == 0 && g->progress == MODEL_STOPPED &&
+        f->now_ms - deliveries_last_ms(&sum) >= GROUP_DEFAULT_STALL_MS) {
+        return GROUP_CAUSE_NONE;
+    }
+    const struct failure_rule *rule =
+        ARRAY_FIND(each, failure_rules, ARRAY_LENGTH(failure_rules), is_failing(f, &sum, each));
+    return rule != NULL ? rule->cause : GROUP_CAUSE_NONE;
+}
+
 /* Groups that consume too slowly. */
 
 /* A member that is much less behind than the slow one reads all that it receives. */
@@ -462,7 +519,8 @@ static void add_symptom(const struct facts *f, struct group_diagnosis *d)
 
 /* A rule returns its cause and fills in the evidence, or returns GROUP_CAUSE_NONE. */
 static enum group_cause (*const rules[])(const struct facts *f, struct group_diagnosis *d) = {
-    judge_cluster, judge_refusal, judge_loop, judge_wait, judge_absence, judge_progress};
+    judge_cluster, judge_deliveries, judge_refusal, judge_loop,
+    judge_wait,    judge_absence,    judge_progress};
 
 struct group_diagnosis group_judge(const struct model *m, const struct model_group *g)
 {

@@ -6,6 +6,7 @@
 #include "console/model/health/group_runs.h"
 #include "console/model/health/member_load.h"
 #include "console/model/snapshot/groups/commit_history.h"
+#include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
 
@@ -14,6 +15,7 @@ enum {
     MIN_RATE_MS = 500,
     REWOUND_MS = 30000,
     IDLE_MS = 600000,
+    LONGEST_JOB_MS = 3600000,
     RELIABLE_SAMPLES = 2,
     REVOCATION_MS = 7000, /* After a trigger, members commit with their next heartbeat. */
     CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
@@ -634,6 +636,39 @@ static void excuse_busy_members(struct model_group *g)
     }
 }
 
+/* A worker that holds its first lock on a record, or has renewed a lock (KIP-1222), is working. A
+ * library may renew the lock of a job that hangs, so that is believed only for a limited time. */
+static bool has_running_job(const struct model_group *g, const struct model_offset *o)
+{
+    const struct model_deliveries *d = o->deliveries;
+    return d != NULL && g->offsets_read_ms - d->oldest_ms < LONGEST_JOB_MS &&
+           (d->oldest_lock == DELIVERY_RENEWED ||
+            (d->oldest_lock == DELIVERY_LOCKED && d->oldest_delivery_count == 1));
+}
+
+/* The partitions of a share group's worker do not advance during a long job. That is a problem only
+ * if further records keep arriving, which no other worker takes. */
+static void excuse_long_jobs(struct model_group *g)
+{
+    AUTO_FREE bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        is_busy[member_load_index(g, o)] |= o->member >= 0 && has_running_job(g, o);
+    }
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        if (o->history == NULL || !is_sampled(o) || !is_busy[member_load_index(g, o)]) {
+            continue;
+        }
+        bool has_waiting = o->deliveries == NULL || o->lag > o->deliveries->acquired_count;
+        bool grows = g->offsets_read_ms - o->history->lag_grew_ms < GROUP_BURST_TREND_MS;
+        if (o->progress == MODEL_STALLED) {
+            o->progress = has_waiting && grows ? MODEL_FALLS_BEHIND : MODEL_KEEPS_UP;
+        } else if (o->progress == MODEL_PROGRESS_UNKNOWN && !has_waiting &&
+                   o->deliveries->oldest_lock == DELIVERY_RENEWED) {
+            o->progress = MODEL_KEEPS_UP;
+        }
+    }
+}
+
 static void sum_offsets(struct model_group *g)
 {
     /* Only the members reveal the partitions that have no commit. */
@@ -697,6 +732,9 @@ void group_progress_update(struct model *draft, struct model_group *g,
     }
     excuse_busy_members(g);
     member_load_update_trends(draft, g);
+    if (group_type_of(g)->has_share_state) {
+        excuse_long_jobs(g);
+    }
     sum_offsets(g);
     group_obstacle_update(draft, g);
     find_longest_wait(g);

@@ -20,6 +20,8 @@
 #define QUOTE(text)    #text
 #define NUMBER(macro)  QUOTE(macro)
 #define MINUTES(macro) QUOTE(macro) "m"
+#define SHARE_RECORDS(event)                                                                       \
+    "sum by (job, group) (increase(barnabas_share_group_records_total{event=\"" event "\"}[5m]))"
 
 /* Defines the function `name`, which tests whether `condition` holds for `item`. */
 #define DEFINE_TEST(name, type, item, condition)                                                   \
@@ -1241,7 +1243,29 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "Records keep arriving on a partition, but the committed offset does not "
                 "move. `barnabas group describe GROUP` shows the member that owns it; check that "
                 "application. Remove an abandoned group with `barnabas group delete GROUP`. "
-                "`barnabas group mute GROUP` silences it in the console only."}},
+                "`barnabas group mute GROUP` silences it in the console only."},
+        .alerts[1] = {.name = "BarnabasShareGroupDiscards", .duration = "1m",
+            .expr = SHARE_RECORDS("discarded") " >= 3",
+            .summary = "Share group {{ $labels.group }} discards records at its delivery limit.",
+            .runbook = "Workers release the records, crash, or take longer than the lock, until "
+                "the broker [gives up](share-groups.md#failing-workers). The lag stays low "
+                "meanwhile. `barnabas group check GROUP` says which it is, and names the last "
+                "record. Stop the workers if the cause lasts. The records remain in their topic, "
+                "and `barnabas group reset` delivers them again."},
+        .alerts[2] = {.name = "BarnabasShareGroupRejects", .duration = "5m",
+            .expr = SHARE_RECORDS("rejected") " >= 10 and " SHARE_RECORDS("rejected") " >= "
+                SHARE_RECORDS("accepted"),
+            .summary = "Share group {{ $labels.group }} rejects most of its records.",
+            .runbook = "A rejected record is not delivered again. Check the workers' logs, and "
+                "whether the producers have changed the format of the records."},
+        .alerts[3] = {.name = "BarnabasShareLocksExpire", .duration = "10m",
+            .expr = SHARE_RECORDS("expired") " >= 3 and " SHARE_RECORDS("expired") " * 10 >= "
+                SHARE_RECORDS("delivered"),
+            .summary = "The workers of share group {{ $labels.group }} are slower than their "
+                "locks.",
+            .runbook = "The records are processed repeatedly, and finally discarded. Lower the "
+                "workers' `max.poll.records`, make them renew their locks, or raise the group's "
+                "`share.record.lock.duration.ms`."}},
     [MODEL_REASON_FLOODING] = {
         .key = "client_flooding", .severity = MODEL_HEALTH_OK,
         .what = "brokers flooded",

@@ -464,6 +464,7 @@ struct model_offset {
     struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
     struct commit_history *history; /* See commit_history.h. May be NULL, and is not recorded. */
     enum model_progress progress;
+    struct model_deliveries *deliveries; /* Of a share group (deliveries.h); NULL if unknown. */
 };
 
 struct model_group {

@@ -6,6 +6,7 @@
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_obstacle.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/topology.h"
@@ -115,6 +116,10 @@ static const struct column share_columns[] = {
     {FIELD(offset, "lag_ms"), 6, 0, TEXT_RIGHT, 2, mark_measured, .item = offset_of},
     {FIELD(offset, "rate_milli"), 5, 0, TEXT_RIGHT, 4, .item = offset_of},
     {"status", 12, 48, TEXT_LEFT, 0, .value = status_value},
+    {FIELD(offset, "redelivered"), 11, 0, TEXT_RIGHT, 5, .item = offset_of, .use = COLUMN_BARNABAS},
+    {FIELD(offset, "expired"), 7, 0, TEXT_RIGHT, 5, .item = offset_of, .use = COLUMN_BARNABAS},
+    {FIELD(offset, "rejected"), 8, 0, TEXT_RIGHT, 5, .item = offset_of, .use = COLUMN_BARNABAS},
+    {FIELD(offset, "discarded"), 9, 0, TEXT_RIGHT, 2, .item = offset_of, .use = COLUMN_BARNABAS},
     {"members", 7, 0, TEXT_RIGHT, 1, .value = member_count_value},
     {"client", 12, 32, TEXT_NAME, 3, .value = client_value},
 };
@@ -220,6 +225,49 @@ static void explain_unsubscribed(const struct model_group *g, struct view_head *
     }
 }
 
+/* The discards and the deliveries are listed even if there are none. */
+static void add_counts(const int64_t *counts, char out[TEXT_MAX])
+{
+    for (enum delivery_event event = 0; event < DELIVERY_EVENTS; event++) {
+        if (counts[event] > 0 || event == DELIVERY_STARTED || event == DELIVERY_DISCARDED) {
+            text_add(out, "%s%s %s", event == DELIVERY_STARTED ? "" : ", ",
+                     TEXT_COUNT(counts[event]), delivery_event_name(event));
+        }
+    }
+}
+
+static void describe_deliveries(const struct model_group *g, struct view_head *h)
+{
+    enum { NOTABLE_AGE_MS = 10000 };
+    struct group_deliveries all = deliveries_of_group(g);
+    const struct model_deliveries *d = &all.sum;
+    int64_t now_ms = g->offsets_read_ms;
+    if (!all.is_known) {
+        view_head_text(h, STYLE_DIM,
+                       "redeliveries and discards are unknown: the leaders do not report them");
+        return;
+    }
+    char *text = view_head_line(h, STYLE_NORMAL);
+    bool is_recent = d->recent_since_ms != 0;
+    text_add(text, "%s%s: ",
+             is_recent ? TEXT_FORMAT("last %s", TEXT_AGE(MAX(now_ms - d->recent_since_ms, 0)))
+                       : "in total",
+             all.is_complete ? "" : ", in the partitions whose leaders report it");
+    add_counts(is_recent ? d->recent : d->totals, text);
+    if (all.discarded_in != NULL && group_diagnosis_of(g)->cause != GROUP_CAUSE_DISCARDS_RECORDS) {
+        HEAD_LINE(h, STYLE_NORMAL, "last discarded: %s-%d offset %s, %s ago",
+                  all.discarded_in->topic, (int)all.discarded_in->partition,
+                  TEXT_NUMBER(d->discarded_offset),
+                  TEXT_AGE(MAX(now_ms - d->last_ms[DELIVERY_DISCARDED], 0)));
+    }
+    if (all.oldest_in != NULL && now_ms - d->oldest_ms >= NOTABLE_AGE_MS) {
+        text = view_head_line(h, STYLE_NORMAL);
+        text_add(text, "oldest unfinished: %s-%d offset %s, ", all.oldest_in->topic,
+                 (int)all.oldest_in->partition, TEXT_NUMBER(d->oldest_offset));
+        deliveries_describe_oldest(d, now_ms, text);
+    }
+}
+
 void group_detail_explain(const struct model *m, const struct model_group *g, struct view_head *h)
 {
     struct model_cause cause;
@@ -246,6 +294,9 @@ void group_detail_explain(const struct model *m, const struct model_group *g, st
                 : "some partitions have no committed offset");
     }
     explain_unsubscribed(g, h);
+    if (group_type_of(g)->has_share_state && g->offset_count > 0) {
+        describe_deliveries(g, h);
+    }
 }
 
 void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX])

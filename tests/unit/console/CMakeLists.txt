@@ -17,5 +17,9 @@ unit_tests(console_action_tests TESTS ${actions}
 # This test also links the broker's settings.
 unit_tests(test_console_migration_rules TESTS test_console_migration_rules USES console_migration config)
 
+# This test also compiles the broker's delivery table.
+unit_tests(test_console_deliveries TESTS test_console_deliveries
+  SOURCES ../../../broker/share/delivery_table.c ../../../broker/metrics/change_table.c USES console_cluster)
+
 unit_tests(console_tests SOURCES screen_fixture.c cluster_snapshot_fixture.c USES ${console} console_mock
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

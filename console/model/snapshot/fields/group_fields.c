@@ -4,6 +4,7 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/groups/client_groups.h"
 #include "console/model/snapshot/groups/commit_history.h"
+#include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/groups/group_obstacle.h"
@@ -66,6 +67,28 @@ static const struct group_explanation *explain(const struct field_source *at)
     group_diagnosis_explain(at->parent, texts);
     text_add(texts->what, "%s%s", texts->evidence[0] != '\0' ? ": " : "", texts->evidence);
     return texts;
+}
+
+static struct field_value map_events(struct arena *arena, const int64_t *values, bool omits_zero)
+{
+    struct field_value map = {0};
+    for (enum delivery_event event = 0; event < DELIVERY_EVENTS; event++) {
+        *value_append(arena, &map) =
+            (struct field_entry){delivery_event_name(event), NULL,
+                                 omits_zero ? if_positive(values[event]) : values[event]};
+    }
+    return map;
+}
+
+/* `value` is read only if the offset has deliveries. */
+#define IF_DELIVERIES(offset, value) ((offset)->deliveries != NULL ? (value) : MODEL_UNKNOWN)
+
+static struct field_value sum_deliveries(const struct field_source *at)
+{
+    struct group_deliveries all = deliveries_of_group(at->item);
+    all.sum.discarded_offset = all.sum.oldest_offset = MODEL_NONE; /* They need a partition. */
+    return value_object(
+        all.is_known && all.is_complete ? arena_dup(at->arena, &all.sum, sizeof all.sum) : NULL);
 }
 
 static struct field_table history_fields = OPAQUE(struct commit_history);
@@ -165,6 +188,45 @@ static struct field_table activity_fields = TABLE(
     {9, AT(refused_bytes), FIELD_QUANTITY, .get = get_refused_bytes,
         JSON("refused_bytes", BYTES, "Its size, which may be an estimate")},
     {0, LIST(awaited, awaited_count), .of = &awaited_fields},
+);
+#undef OWNER
+
+#define OWNER struct model_deliveries
+GETTER(get_delivery_totals, map_events(at->arena, it->totals, false))
+GETTER(get_recent_deliveries, map_events(at->arena, it->recent, false))
+GETTER(get_delivery_times, map_events(at->arena, it->last_ms, true))
+GETTER(get_delivery_limit, if_positive(it->count_limit))
+GETTER(get_lock_duration, if_positive(it->lock_ms))
+GETTER(get_oldest_deliveries, if_positive(it->oldest_delivery_count))
+GETTER(get_oldest_state, deliveries_oldest_state(it))
+static struct field_table deliveries_fields = TABLE(
+    {1, ARRAY(totals), FIELD_QUANTITY, .get = get_delivery_totals, JSON("totals", MAP,
+        "Records by [event](consumer-lag.md#share-groups): `delivered`, `redelivered`, `accepted`, "
+        "`rejected`, `released`, `expired`, `abandoned` and `discarded`")},
+    {2, ARRAY(recent), FIELD_QUANTITY, .get = get_recent_deliveries,
+        JSON("recent", MAP, "The same since `recent_since_ms`")},
+    {3, AT(recent_since_ms), FIELD_TIME,
+        JSON("recent_since_ms", TIME_OR_0, "Usually one or two minutes ago")},
+    {4, ARRAY(last_ms), FIELD_QUANTITY, .get = get_delivery_times,
+        JSON("last_ms", MAP, "The Unix time of each event's last occurrence, or `null`")},
+    {5, AT(discarded_offset), FIELD_NUMBER, MODEL_NONE,
+        JSON("discarded_offset", ID, "Only for a partition: the last discarded record")},
+    {6, AT(count_limit), FIELD_BOUNDED, .max = INT32_MAX, .get = get_delivery_limit,
+        JSON("delivery_count_limit", COUNT, "The group's limit at the last event")},
+    {7, AT(lock_ms), FIELD_BOUNDED, .max = INT32_MAX, .get = get_lock_duration,
+        JSON("lock_duration_ms", DURATION, "Likewise, the duration of a lock")},
+    {8, AT(has_dead_letters), FIELD_FLAG,
+        JSON("has_dead_letters", FLAG, "Likewise, true if it had a dead-letter topic")},
+    {9, AT(acquired_count), FIELD_QUANTITY,
+        JSON("acquired", COUNT, "The records that members hold now")},
+    {10, AT(oldest_offset), FIELD_NUMBER, MODEL_NONE, JSON("oldest_offset", ID,
+        "Only for a partition: the oldest record that was delivered and is not finished")},
+    {11, AT(oldest_ms), FIELD_TIME,
+        JSON("oldest_delivered_ms", TIME_OR_0, "When the present leader first delivered it")},
+    {12, AT(oldest_delivery_count), FIELD_BOUNDED, .max = INT16_MAX, .get = get_oldest_deliveries,
+        JSON("oldest_delivery_count", COUNT, "Its deliveries")},
+    {13, AT(oldest_lock), FIELD_BOUNDED, .max = DELIVERY_RENEWED, .get = get_oldest_state,
+        JSON("oldest_state", TEXT, "`available`, `locked`, or `renewed` if its lock was renewed")},
 );
 #undef OWNER
 
@@ -289,6 +351,10 @@ GETTER(get_offset_at_marker, model_at_marker(at->parent, it))
 GETTER(get_offset_at_open_transaction, model_at_open_transaction(it))
 GETTER(get_offset_transactional_id,
        model_at_open_transaction(it) ? model_backlog_of(it)->transactional_id : NULL)
+GETTER(get_offset_redelivered, IF_DELIVERIES(it, it->deliveries->totals[DELIVERY_REPEATED]))
+GETTER(get_offset_expired, IF_DELIVERIES(it, it->deliveries->totals[DELIVERY_EXPIRED]))
+GETTER(get_offset_rejected, IF_DELIVERIES(it, it->deliveries->totals[DELIVERY_REJECTED]))
+GETTER(get_offset_discarded, IF_DELIVERIES(it, it->deliveries->totals[DELIVERY_DISCARDED]))
 struct field_table offset_fields = TABLE(
     {1, AT(topic), FIELD_NAME, TOPIC, OUTPUT("topic", TEXT_OR_NONE, "topic", "The topic")},
     {2, AT(partition), FIELD_NUMBER, OUTPUT("partition", ID, "part", "The partition")},
@@ -324,6 +390,12 @@ struct field_table offset_fields = TABLE(
     {DERIVED(get_offset_transactional_id), JSON("transactional_id", TEXT, "That transaction's id")},
     {17, AT(is_unsubscribed), FIELD_FLAG, JSON("unsubscribed", FLAG,
         "True if the group has members and none subscribes to the topic. Its totals omit it")},
+    {19, AT(deliveries), FIELD_OPTIONAL, .of = &deliveries_fields, JSON("deliveries", OBJECT,
+        "Share groups only: what became of the delivered records; `null` on Apache Kafka")},
+    {DERIVED(get_offset_redelivered), COLUMN("redelivered", COUNT, "redelivered")},
+    {DERIVED(get_offset_expired), COLUMN("expired", COUNT, "expired")},
+    {DERIVED(get_offset_rejected), COLUMN("rejected", COUNT, "rejected")},
+    {DERIVED(get_offset_discarded), COLUMN("discarded", COUNT, "discarded")},
     {5, AT(commit_interval_ms), FIELD_NUMBER},
     {0, AT(unchanged_ms), FIELD_NUMBER},
     {18, AT(write_milli), FIELD_NUMBER, MODEL_UNKNOWN},
@@ -401,6 +473,8 @@ struct field_table group_fields = TABLE(
     {25, LIST(subscriptions, subscription_count), .of = &subscription_fields,
         .get = get_subscribed_topics,
         JSON("subscribed_topics", VALUES, "Share groups only: the topics of all members")},
+    {DERIVED(sum_deliveries), .of = &deliveries_fields, JSON("deliveries", OBJECT,
+        "Share groups only: the sum over `offsets`; `null` unless all of them are known")},
     {DERIVED(get_topology_epoch),
         JSON("topology_epoch", ID, "Streams groups only: the topology's epoch")},
     {DERIVED(get_subtopologies), .of = &subtopology_fields,

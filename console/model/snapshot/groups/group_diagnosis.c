@@ -3,6 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/base/advice.h"
 #include "console/model/snapshot/groups/client_groups.h"
+#include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_obstacle.h"
 #include "console/model/snapshot/groups/group_type.h"
@@ -55,7 +56,9 @@ enum group_symptom group_diagnosis_symptom(const struct model_group *g)
     if (!group_diagnosis_is_problem(g)) {
         return GROUP_SYMPTOM_NONE;
     }
-    return g->progress == MODEL_BELOW_START ? GROUP_SYMPTOM_LOSES_RECORDS
+    bool fails_records =
+        cause == GROUP_CAUSE_REJECTS_RECORDS || cause == GROUP_CAUSE_DISCARDS_RECORDS;
+    return fails_records || g->progress == MODEL_BELOW_START ? GROUP_SYMPTOM_LOSES_RECORDS
            : cannot_consume || g->progress == MODEL_STALLED || g->progress == MODEL_BLOCKED
                ? GROUP_SYMPTOM_STUCK
            : g->progress == MODEL_FALLS_BEHIND ? GROUP_SYMPTOM_FALLS_BEHIND
@@ -193,6 +196,11 @@ static void explain_position(const struct subject *s, struct group_explanation *
     } else {
         text_add(out->evidence, ", lag %s", TEXT_COUNT(o->lag));
     }
+    if (o->deliveries != NULL && model_known(o->deliveries->oldest_offset)) {
+        text_add(out->evidence, " (offset %s was ", TEXT_NUMBER(o->deliveries->oldest_offset));
+        deliveries_describe_oldest(o->deliveries, s->group->offsets_read_ms, out->evidence);
+        text_add(out->evidence, ")");
+    }
     int others = s->diagnosis->count - 1;
     if (others > 0) {
         text_add(out->evidence, ", and %s more partition%s", TEXT_COUNT(others),
@@ -300,6 +308,13 @@ static void explain_slow_member(const struct subject *s, struct group_explanatio
     add_group_lag(s, out->evidence);
 }
 
+static void add_record(const struct model_offset *o, int64_t offset, const char *purpose,
+                       char out[TEXT_MAX])
+{
+    advice_add(out, "; %s: barnabas topic consume --from %lld --to %lld %s:%d", purpose,
+               (long long)offset, (long long)offset, ADVICE_NAME(o->topic), (int)o->partition);
+}
+
 /* Advises reading the records at which the partition waits, and skipping a bad one. */
 static void add_next_record(const struct subject *s, char out[TEXT_MAX])
 {
@@ -317,6 +332,10 @@ static void add_next_record(const struct subject *s, char out[TEXT_MAX])
         advice_add(out, "; if one is bad: barnabas group skip %s %s:%d OFFSET",
                    ADVICE_NAME(s->group->group), ADVICE_NAME_AFTER(s->group->group, o->topic),
                    (int)o->partition);
+        return;
+    }
+    if (o->deliveries != NULL && model_known(o->deliveries->oldest_offset)) {
+        add_record(o, o->deliveries->oldest_offset, "see its oldest unfinished record", out);
         return;
     }
     /* Kafka's APIs do not say which of a share group's records are finished. */
@@ -467,6 +486,77 @@ static void explain_beyond_end(const struct subject *s, struct group_explanation
     add_reset(s, "to continue at the end", "latest", out->remedy);
 }
 
+/* Appends a phrase such as "412 of 420 records in 40s (10.3/s)". */
+static void add_failures(const struct subject *s, const struct model_deliveries *d,
+                         enum delivery_event event, int64_t of, const char *noun,
+                         char out[TEXT_MAX])
+{
+    int64_t span_ms = MAX(d->last_ms[event] - d->recent_since_ms, 1000);
+    int64_t age_ms = s->group->offsets_read_ms - d->last_ms[event];
+    double rate_milli = (double)d->recent[event] * 1e6 / (double)span_ms;
+    bool is_slow = rate_milli < 1000;
+    text_add(out, "%s of %s %s in %s (%s/%s)", TEXT_COUNT(d->recent[event]), TEXT_COUNT(of), noun,
+             TEXT_AGE(span_ms), TEXT_RATE(model_from_double(rate_milli * (is_slow ? 60 : 1))),
+             is_slow ? "min" : "s");
+    if (age_ms >= DELIVERY_PERIOD_MS) {
+        text_add(out, ", until %s ago,", TEXT_AGE(age_ms));
+    }
+}
+
+static void add_destination(const struct model_deliveries *d, char out[TEXT_MAX])
+{
+    text_add(out, "; %s",
+             d->has_dead_letters ? "they go to its dead-letter topic"
+                                 : "it has no dead-letter topic");
+}
+
+static const char lock_remedy[] = "lower the workers' max.poll.records, make them renew their "
+                                  "locks, or raise the group's share.record.lock.duration.ms";
+
+static void explain_discards(const struct subject *s, struct group_explanation *out)
+{
+    struct group_deliveries all = deliveries_of_group(s->group);
+    const struct model_deliveries *d = &all.sum;
+    const int64_t *recent = d->recent;
+    add_failures(s, d, DELIVERY_DISCARDED, deliveries_recently_finished(d), "records",
+                 out->evidence);
+    text_add(out->evidence, " reached the limit of %d deliveries, because ", (int)d->count_limit);
+    if (recent[DELIVERY_EXPIRED] > MAX(recent[DELIVERY_RELEASED], recent[DELIVERY_ABANDONED])) {
+        text_add(out->evidence, "their locks expired after %s", TEXT_AGE(d->lock_ms));
+        text_add(out->remedy, "%s", lock_remedy);
+    } else if (recent[DELIVERY_ABANDONED] > recent[DELIVERY_RELEASED]) {
+        text_add(out->evidence, "workers disconnected while holding them");
+        text_add(out->remedy, "check the workers' logs for crashes");
+    } else {
+        text_add(out->evidence, "workers released them");
+        text_add(out->remedy, "find the error in the workers' logs, and stop them if it lasts");
+    }
+    add_destination(d, out->evidence);
+    if (all.discarded_in != NULL) {
+        add_record(all.discarded_in, d->discarded_offset, "see the last one", out->remedy);
+    }
+}
+
+static void explain_rejections(const struct subject *s, struct group_explanation *out)
+{
+    struct model_deliveries d = deliveries_of_group(s->group).sum;
+    add_failures(s, &d, DELIVERY_REJECTED, deliveries_recently_finished(&d), "records",
+                 out->evidence);
+    text_add(out->evidence, " were rejected by its workers");
+    add_destination(&d, out->evidence);
+}
+
+static void explain_expired_locks(const struct subject *s, struct group_explanation *out)
+{
+    struct model_deliveries d = deliveries_of_group(s->group).sum;
+    add_failures(s, &d, DELIVERY_EXPIRED, deliveries_recently_ended(&d), "deliveries",
+                 out->evidence);
+    text_add(
+        out->evidence,
+        " outlasted the lock of %s, so a record is processed up to %d times and then discarded",
+        TEXT_AGE(d.lock_ms), (int)d.count_limit);
+}
+
 /* clang-format off */
 static const struct {
     const char *name;
@@ -499,6 +589,8 @@ static const struct {
     [GROUP_CAUSE_SLOW_MEMBER] = {"slow member", "has a slow member", explain_slow_member,
         "check that consumer and its host, or replace it"},
     [GROUP_CAUSE_STUCK] = {"stuck", "is stalled", explain_stall, NULL},
+    [GROUP_CAUSE_LOCKS_EXPIRE] = {"locks expire", "lets its locks expire", explain_expired_locks,
+        lock_remedy},
     [GROUP_CAUSE_OPEN_TRANSACTION] = {"open transaction", "is blocked by open transaction",
         explain_transaction,
         "make the producer commit or abort, or wait for transaction.timeout.ms"},
@@ -511,6 +603,10 @@ static const struct {
     [GROUP_CAUSE_WRITE_REFUSED] = {"write refused", "cannot store its", explain_refusal, NULL},
     [GROUP_CAUSE_RECORDS_DELETED] = {"below log start", "lost unread records to deletion",
         explain_deletion, "auto.offset.reset applies"},
+    [GROUP_CAUSE_REJECTS_RECORDS] = {"rejects records", "rejects most records", explain_rejections,
+        "check the workers' logs, and whether the producers have changed the records' format"},
+    [GROUP_CAUSE_DISCARDS_RECORDS] = {"discards records", "discards records", explain_discards,
+        NULL},
     [GROUP_CAUSE_BEYOND_END] = {"beyond end", "has committed beyond the log end",
         explain_beyond_end, "check for data loss"},
 };

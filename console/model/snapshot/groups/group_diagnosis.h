@@ -23,6 +23,7 @@ enum group_cause {
     GROUP_CAUSE_HOT_PARTITION,
     GROUP_CAUSE_SLOW_MEMBER,
     GROUP_CAUSE_STUCK,
+    GROUP_CAUSE_LOCKS_EXPIRE, /* The workers of a share group are slower than the lock. */
     GROUP_CAUSE_OPEN_TRANSACTION,
     GROUP_CAUSE_UNAVAILABLE,
     GROUP_CAUSE_KEEPS_REBALANCING,
@@ -30,6 +31,8 @@ enum group_cause {
     GROUP_CAUSE_NOT_READY,
     GROUP_CAUSE_WRITE_REFUSED,
     GROUP_CAUSE_RECORDS_DELETED,
+    GROUP_CAUSE_REJECTS_RECORDS,
+    GROUP_CAUSE_DISCARDS_RECORDS, /* They reach the delivery limit of a share group. */
     GROUP_CAUSE_BEYOND_END,
     GROUP_CAUSE_COUNT
 };
