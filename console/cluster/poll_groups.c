@@ -15,6 +15,7 @@
 #include "console/base/clock.h"
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/health/group_restore.h"
 #include "console/model/snapshot/groups/group_type.h"
 
 enum { GROUPS_PER_REQUEST = 100 };
@@ -211,7 +212,7 @@ static uint8_t *select_groups(struct poll *p)
     uint32_t *costs = mem_array(count + 1, sizeof *costs);
     for (size_t i = 0; i < count; i++) {
         const struct model_group *g = &p->draft->groups[i];
-        bool needed = !model_group_is_current(g);
+        bool needed = !model_group_is_current(g) || group_restore_needs_samples(g);
         /* The changelog offsets of tasks change while the members do not. */
         bool shows_tasks = g->topology != NULL && p->scope.group_count == 1;
         due[i] = (needed || shows_tasks) && poll_group_has_priority(p, g);

@@ -54,8 +54,8 @@ class Member:
 
 
 class Scenario:
-    def __init__(self, cluster, tools):
-        self.cluster, self.tools, self.members = cluster, tools, []
+    def __init__(self, cluster, tools, is_kafka):
+        self.cluster, self.tools, self.is_kafka, self.members = cluster, tools, is_kafka, []
 
     def console(self, line, status=0):
         done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', *shlex.split(line)], capture_output=True, text=True,
@@ -114,6 +114,7 @@ class Scenario:
         self.join('workers', SubscribedTopicNames=['orders'])
         self.until('workers', lambda g: len(g['members'][0]['partitions']) == 2)
         assert (self.group('workers')['subscribed_topics'], self.group('workers')['not_ready']) == (['orders'], None)
+        assert (self.group('workers')['deliveries'] is None) == self.is_kafka
         self.expect('group reset workers earliest', '1 active member', 1)
         self.expect('group alter-config workers share.record.lock.duration.ms=20s errors.deadletterqueue.topic.name=dlq.orders', 'does not exist yet')
         self.until('workers', lambda _: re.search(r'share.record.lock.duration.ms +20(000|s)', self.console('group describe-config workers')))
@@ -137,6 +138,10 @@ class Scenario:
         task = dict(SubtopologyId='1', Partition=standby['Partitions'][0])
         self.members[0].heartbeat(TaskOffsets=[dict(task, Offset=40)], TaskEndOffsets=[dict(task, Offset=47)])
         self.expect('group list-tasks app', r'1_%d +standby +\S+ +7 ' % task['Partition'])
+        active = next(tasks for tasks in self.members[0].tasks['ActiveTasks'] if tasks['SubtopologyId'] == '1')
+        task = dict(SubtopologyId='1', Partition=active['Partitions'][0])
+        self.members[0].heartbeat(TaskOffsets=[dict(task, Offset=40)], TaskEndOffsets=[dict(task, Offset=47)])
+        self.expect('group check app', 'group app is restoring its state: 1 of 2 tasks done, 7 records left')
         self.expect('group remove-member app all', 'no such request for streams groups', 1)
 
         self.console('topic add-partitions orders 3 --confirm orders')
@@ -154,7 +159,7 @@ class Scenario:
 
 @pytest.mark.parametrize('software', [THIS_BUILD, KAFKA], ids=['barnabas', 'kafka'])
 def test_share_and_streams_groups(tools, software):
-    scenario = Scenario(Cluster(1, *SETTINGS, software=software).start(), tools)
+    scenario = Scenario(Cluster(1, *SETTINGS, software=software).start(), tools, software is KAFKA)
     scenario.console('topic create orders 2')
     for partition in range(2):
         scenario.console('topic produce orders-%d a b c d e' % partition)

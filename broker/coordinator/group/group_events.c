@@ -169,6 +169,12 @@ void group_events_add(struct group *group, struct group_trigger trigger)
     }
 }
 
+void group_events_note_restore(struct group *group)
+{
+    group->events.restore_advanced_ms = env_now_ms(group->shard->service->env);
+    mark_changed(group);
+}
+
 void group_events_free(struct group *group)
 {
     LIST_FOREACH_ENTRY(kept, &group->events.triggers, struct kept_trigger, node) {
@@ -282,7 +288,8 @@ void group_events_report(const struct group *group, struct activity_report *repo
         .refusal_age_ms = age_of(report, refused->at_ms),
         .refused_commit = refused->kind == WRITE_COMMIT,
         .refused_error = refused->error,
-        .refused_bytes = refused->bytes};
+        .refused_bytes = refused->bytes,
+        .restore_age_ms = age_of(report, group->events.restore_advanced_ms)};
     LIST_FOREACH_ENTRY(kept, &group->events.triggers, const struct kept_trigger, node) {
         const struct group_trigger *t = &kept->trigger;
         bool is_departure = trigger_is_departure(t->kind);

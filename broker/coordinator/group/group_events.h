@@ -44,12 +44,15 @@ struct group_events {
     int64_t rebalance_count;
     struct list triggers; /* Oldest first. */
     struct refused_write refused;
+    int64_t restore_advanced_ms;
     int64_t next_history_ms[GROUP_EVENT_CLASSES];
 };
 
 /* Copies the trigger, and charges it to the group. It is dropped if the group's owner has no memory
  * left. */
 void group_events_add(struct group *group, struct group_trigger trigger);
+/* Records that a member of a streams group has reported progress in restoring its state. */
+void group_events_note_restore(struct group *group);
 /* Frees the triggers. */
 void group_events_free(struct group *group);
 /* Like coordinator_append, but logs and keeps a refusal, until a write of the same kind succeeds.

@@ -226,6 +226,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       refused_commit bool 0-  # Otherwise the write was of the membership.
       refused_error int16 0-
       refused_bytes int64 0-
+      # In a streams group: since a member last reported other changelog offsets for its active tasks.
+      restore_age_ms int64 0- tag 0 0- default -1
 
   # Section 8. Null unless it is requested and the caller has DESCRIBE on the cluster. It comes from
   # two bounded tables, so it is not paged and ignores the cursor. An entry replaces any earlier one

@@ -50,7 +50,7 @@ static bool has_verdict(const struct model *m, const struct model_group *g)
     /* A slow group seems to catch up between two bursts. */
     bool is_proven = cause == GROUP_CAUSE_CATCHING_UP
                          ? model_now_ms(m) - m->first_ms >= GROUP_BURST_TREND_MS
-                         : cause > GROUP_CAUSE_MAY_BE_STUCK;
+                         : cause > GROUP_CAUSE_MAY_BE_STUCK || cause == GROUP_CAUSE_RESTORING;
     return g->in_outage || model_current_progress(m, g) != MODEL_PROGRESS_UNKNOWN ||
            (is_proven && !model_sample_is_stale(m, g->offsets_read_ms));
 }
@@ -59,7 +59,7 @@ static bool has_verdict(const struct model *m, const struct model_group *g)
 static void add_discards(const struct model_group *g, char summary[TEXT_MAX])
 {
     struct group_deliveries all = deliveries_of_group(g);
-    if (!all.is_complete) {
+    if (group_type_of(g)->has_share_state && !all.is_complete) {
         text_add(summary, "; its leaders do not report whether it discards records");
     } else if (all.discarded_in != NULL) {
         int64_t count = all.sum.totals[DELIVERY_DISCARDED];
@@ -109,9 +109,7 @@ static enum model_health check_group(const struct model *m, const char *name,
         return MODEL_HEALTH_UNKNOWN;
     }
     text_add(summary, "group %s is keeping up", name);
-    if (group_type_of(g)->has_share_state) {
-        add_discards(g, summary);
-    }
+    add_discards(g, summary);
     return MODEL_HEALTH_OK;
 }
 

@@ -175,7 +175,8 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
 {
     /* These causes do not depend on the progress of the partitions. */
     enum group_cause cause = group_diagnosis_of(g)->cause;
-    if (cause >= GROUP_CAUSE_KEEPS_REBALANCING && cause <= GROUP_CAUSE_WRITE_REFUSED) {
+    if (cause == GROUP_CAUSE_RESTORING ||
+        (cause >= GROUP_CAUSE_KEEPS_REBALANCING && cause <= GROUP_CAUSE_WRITE_REFUSED)) {
         return false;
     }
     for (int i = 0;

@@ -543,6 +543,7 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
         o->lag_read = previous->lag_read;
         o->history = previous->history;
         o->deliveries = previous->deliveries;
+        o->is_restoring = previous->is_restoring;
         if (o->committed == previous->committed) {
             o->backlog = previous->backlog;
             o->in_order_offset = previous->in_order_offset;

@@ -68,9 +68,10 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     struct group_explanation texts;
     group_diagnosis_explain(g, &texts);
     *out = (struct model_cause){
-        .reason = cause == GROUP_CAUSE_UNAVAILABLE   ? MODEL_REASON_GROUP_OUTAGE
-                  : cause == GROUP_CAUSE_CATCHING_UP ? MODEL_REASON_GROUP_CATCHING_UP
-                                                     : MODEL_REASON_GROUP_BEHIND,
+        .reason = cause == GROUP_CAUSE_UNAVAILABLE ? MODEL_REASON_GROUP_OUTAGE
+                  : cause == GROUP_CAUSE_CATCHING_UP || cause == GROUP_CAUSE_RESTORING
+                      ? MODEL_REASON_GROUP_CATCHING_UP
+                      : MODEL_REASON_GROUP_BEHIND,
         .severity = MODEL_HEALTH_OK,
         .group = g->group,
         .action = texts.action,
@@ -95,8 +96,9 @@ bool group_is_behind(const struct model_group *g)
 
 bool group_is_catching_up(const struct model_group *g)
 {
-    return !g->muted && group_diagnosis_of(g)->cause == GROUP_CAUSE_CATCHING_UP &&
-           g->eta_ms >= GROUP_MIN_OBSERVED_MS;
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    return !g->muted && (cause == GROUP_CAUSE_RESTORING ||
+                         (cause == GROUP_CAUSE_CATCHING_UP && g->eta_ms >= GROUP_MIN_OBSERVED_MS));
 }
 
 bool group_is_idle(const struct model_group *g)

@@ -16,6 +16,7 @@
 #include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
+#include "console/model/snapshot/topology.h"
 #include "console/model/snapshot/totals.h"
 
 enum {
@@ -426,6 +427,16 @@ static enum group_cause judge_stall(const struct facts *f, struct group_diagnosi
     return GROUP_CAUSE_STUCK;
 }
 
+/* A symptom in a task that is running has another cause. */
+static enum group_cause judge_restore(const struct facts *f, UNUSED struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    return g->restore != NULL && g->restore->restoring_count > 0 && !g->restore->is_stuck &&
+                   g->progress <= MODEL_KEEPS_UP && !g->may_be_stalled
+               ? GROUP_CAUSE_RESTORING
+               : GROUP_CAUSE_NONE;
+}
+
 static enum group_cause judge_progress(const struct facts *f, struct group_diagnosis *d)
 {
     const struct model_group *g = f->group;
@@ -520,7 +531,7 @@ static void add_symptom(const struct facts *f, struct group_diagnosis *d)
 /* A rule returns its cause and fills in the evidence, or returns GROUP_CAUSE_NONE. */
 static enum group_cause (*const rules[])(const struct facts *f, struct group_diagnosis *d) = {
     judge_cluster, judge_deliveries, judge_refusal, judge_loop,
-    judge_wait,    judge_absence,    judge_progress};
+    judge_wait,    judge_absence,    judge_restore, judge_progress};
 
 struct group_diagnosis group_judge(const struct model *m, const struct model_group *g)
 {

@@ -3,12 +3,14 @@
  * time without a commit is compared with the group's own commit interval. */
 #include "console/model/health/group_progress.h"
 #include "console/model/health/group_readiness.h"
+#include "console/model/health/group_restore.h"
 #include "console/model/health/group_runs.h"
 #include "console/model/health/member_load.h"
 #include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/snapshot/groups/deliveries.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
+#include "console/model/snapshot/topology.h"
 
 enum {
     HALF_WINDOW_MS = 15000,
@@ -669,6 +671,28 @@ static void excuse_long_jobs(struct model_group *g)
     }
 }
 
+/* A streams task reads no input until it has restored its state, so its wait for a commit begins
+ * only then. That does not excuse a restore that is stuck, or that restarts keep interrupting. */
+static void excuse_restores(struct model_group *g)
+{
+    FOR_EACH_MUTABLE(o, g->offsets, g->restore != NULL ? g->offset_count : 0) {
+        struct commit_history *h = o->history;
+        bool waits = o->progress == MODEL_STALLED || o->progress == MODEL_FALLS_BEHIND ||
+                     o->progress <= MODEL_KEEPS_UP;
+        if (!o->is_restoring || h == NULL || o->lag == 0 || !waits ||
+            (is_sampled(o) && outlasts_restarts(g, o))) {
+            continue;
+        }
+        h->has_stalled = g->restore->is_stuck;
+        o->progress = h->has_stalled ? MODEL_STALLED : MODEL_PROGRESS_UNKNOWN;
+        if (!h->has_stalled) {
+            h->restoring_ms = g->offsets_read_ms;
+            h->waiting_since_ms = h->waiting_since_ms != 0 ? h->restoring_ms : 0;
+            h->unseen_commit_ms = 0;
+        }
+    }
+}
+
 static void sum_offsets(struct model_group *g)
 {
     /* Only the members reveal the partitions that have no commit. */
@@ -708,7 +732,8 @@ static void find_longest_wait(struct model_group *g)
                 g->may_be_stalled ||
                 (o->progress == MODEL_PROGRESS_UNKNOWN && !o->history->has_committed &&
                  now_ms - o->history->waiting_since_ms >= GROUP_MIN_OBSERVED_MS && o->lag > 0 &&
-                 MIN(o->lag_ms, now_ms - group_activity_rebalanced_ms(g)) >
+                 MIN(o->lag_ms,
+                     now_ms - MAX(group_activity_rebalanced_ms(g), o->history->restoring_ms)) >
                      stall_limit_ms(g, o->history));
         }
     }
@@ -718,6 +743,7 @@ void group_progress_update(struct model *draft, struct model_group *g,
                            const struct model_group *previous)
 {
     update_histories(draft, g, previous);
+    group_restore_update(draft, g, previous);
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         o->progress = is_sampled(o)          ? evaluate(g, o)
                       : is_uncommitted(g, o) ? evaluate_uncommitted(draft, g, o, previous)
@@ -735,6 +761,7 @@ void group_progress_update(struct model *draft, struct model_group *g,
     if (group_type_of(g)->has_share_state) {
         excuse_long_jobs(g);
     }
+    excuse_restores(g);
     sum_offsets(g);
     group_obstacle_update(draft, g);
     find_longest_wait(g);

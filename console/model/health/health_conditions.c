@@ -1440,7 +1440,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_GROUP_CATCHING_UP] = {
         .key = "group_catching_up", .severity = MODEL_HEALTH_OK,
         .what = "groups catching up",
-        .cause = "consumers are working through a backlog",
+        .cause = "consumers are working through a backlog, or restoring their state",
         .advice = "see: barnabas group list",
         .view = "groups", .name = "catching up",
         .of_group = group_is_catching_up, .describe_each = model_group_causes,

@@ -461,6 +461,7 @@ struct model_offset {
      * watermarks. */
     bool lag_read;
     bool is_unsubscribed; /* The group has members, and none of them subscribes to the topic. */
+    bool is_restoring;    /* Its streams task restores its state, so the group has a `restore`. */
     struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
     struct commit_history *history; /* See commit_history.h. May be NULL, and is not recorded. */
     enum model_progress progress;
@@ -497,6 +498,7 @@ struct model_group {
     struct model_subscription *subscriptions; /* Its members' topics, sorted; none if unknown. */
     int subscription_count;
     struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
+    struct state_restore *restore;   /* Likewise; NULL unless its members report one. */
     struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
     struct sparkline recent_lags;
     struct group_obstacle *obstacle;   /* See group_obstacle.h. NULL if there is none. */

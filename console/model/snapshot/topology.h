@@ -45,6 +45,16 @@ struct model_topology {
     int task_count;
 };
 
+/* The restoring of state by a group's active tasks. See health/group_restore.h. */
+struct state_restore {
+    int task_count;       /* The active tasks that have a changelog. */
+    int restoring_count;  /* It may be 0 until the members' next reports. */
+    int64_t records_left; /* In offsets of the changelogs, or MODEL_UNKNOWN. */
+    int64_t advanced_ms;  /* The Unix time at which the reported offsets last changed. */
+    int64_t digest;       /* Changes with those offsets. */
+    bool is_stuck;
+};
+
 /* Returns the group's topology, or an empty one. Never returns NULL. */
 const struct model_topology *topology_of(const struct model_group *g);
 /* These return names such as "changelog" and "standby". */

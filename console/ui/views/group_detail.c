@@ -55,11 +55,15 @@ static void status_value(const struct row *row, struct cell *c)
         cell_styled(c, STYLE_DIM, "idle");
     } else if (o->is_unsubscribed) {
         cell_styled(c, STYLE_DIM, "not subscribed");
+    } else if (o->is_restoring && o->progress <= MODEL_KEEPS_UP && !l->stale) {
+        cell_text(c, "restoring");
     } else if (o->committed == MODEL_NONE && o->progress == MODEL_PROGRESS_UNKNOWN) {
         cell_text(c, group_type_of(row->owner)->has_share_state ? "no start offset" : "no commit");
         c->style = STYLE_NOTICE;
     } else if (l->stale) {
         cell_text(c, NULL);
+    } else if (o->progress <= MODEL_KEEPS_UP && group_diagnosis_has_failures(row->owner, o)) {
+        cell_styled(c, STYLE_NOTICE, group_diagnosis_name(group_diagnosis_of(row->owner)->cause));
     } else if (model_at_marker(row->owner, o)) {
         cell_styled(c, STYLE_GOOD, "ok (txn marker)");
     } else {
@@ -189,8 +193,9 @@ static bool has_problem(const struct row *row)
     const struct model_group *g = row->owner;
     const struct model_offset *o = l->offset;
     return o != NULL && !o->is_unsubscribed &&
-           (o->progress > MODEL_KEEPS_UP || (o->progress == MODEL_PROGRESS_UNKNOWN &&
-                                             g->progress == MODEL_PROGRESS_UNKNOWN && o->lag > 0));
+           (o->progress > MODEL_KEEPS_UP || group_diagnosis_has_failures(g, o) ||
+            (o->progress == MODEL_PROGRESS_UNKNOWN && g->progress == MODEL_PROGRESS_UNKNOWN &&
+             o->lag > 0));
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

@@ -181,6 +181,8 @@ static void shorten_symptoms(const struct model *m, struct overview_line *l, int
     }
     if (l->partition != NULL) {
         c->symptoms[strcspn(c->symptoms, ",")] = '\0';
+    } else if (g != NULL && group_diagnosis_abridge(g, c->symptoms)) {
+        c->symptoms[0] = text_cells(cause_text(c, text)) > cells ? '\0' : c->symptoms[0];
     } else if (g != NULL && model_known(model_group_lag(g))) {
         text_format(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
                     text_count(model_group_lag(g), text));

@@ -55,7 +55,7 @@ static uint64_t mix_activity(uint64_t hash, const struct group *group)
     struct describe_statistics_response_activity a;
     group_events_report(group, &(struct activity_report){&a, &arena, .now_ms = INT64_MAX});
     hash = mix(mix(hash, a.rebalance_count), a.refusal_age_ms);
-    hash = mix(mix(hash, a.wait_age_ms), a.awaited_members.count);
+    hash = mix(mix(mix(hash, a.wait_age_ms), a.awaited_members.count), a.restore_age_ms);
     FOR_EACH_ITEM(trigger, a.triggers) {
         hash = mix(mix(hash, trigger->age_ms), trigger->return_age_ms);
     }

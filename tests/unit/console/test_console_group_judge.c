@@ -15,6 +15,7 @@
 #include "console/model/rate_and_lag_trends.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_activity.h"
+#include "console/model/snapshot/topology.h"
 #include "console/model/text/causes.h"
 #include "tests/support/rng.h"
 #include "tests/support/test_main.h"
@@ -651,6 +652,140 @@ static void test_slow_share_group_is_not_stuck(void **state)
     trends_free(q.trends);
 }
 
+/* A Streams application with a task for each partition. As observed with Kafka Streams 4.4.0, it
+ * restores one task at a time, reports the unfinished ones every 60 s, and commits every 30 s. */
+struct streams_app {
+    struct trends *trends;
+    const struct model *last;
+    int second;
+    int restore_rate; /* Changelog records per second. */
+    int stuck_task;   /* It runs, but does not commit; or -1. */
+    bool has_commits; /* It has run before. */
+    bool is_on_kafka;
+    int64_t restored;   /* Of all changelogs, in their order. */
+    int64_t reported;   /* The value of `restored` in the last heartbeat, or -1. */
+    int64_t changed_ms; /* When that changed. */
+    int64_t commits[PARTITIONS];
+};
+
+enum { CHANGELOG_RECORDS = 10000 };
+
+static struct model_topology *make_topology(struct model *m, int64_t reported)
+{
+    struct topology_topic topics[] = {{.name = "orders"}, {"changelog", .role = TOPIC_CHANGELOG}};
+    struct subtopology sub = {"0", arena_dup(&m->arena, topics, sizeof topics), 2};
+    struct model_topology t = {.subtopologies = arena_dup(&m->arena, &sub, sizeof sub),
+                               1,
+                               arena_array(&m->arena, PARTITIONS, sizeof *t.tasks),
+                               PARTITIONS};
+    for (int i = 0; i < PARTITIONS; i++) {
+        int64_t offset = MAX(reported - i * CHANGELOG_RECORDS, 0);
+        bool is_listed = reported >= 0 && offset < CHANGELOG_RECORDS;
+        t.tasks[i] = (struct model_task){.partition = i,
+                                         .changelog_offset = is_listed ? offset : MODEL_UNKNOWN,
+                                         is_listed ? CHANGELOG_RECORDS : MODEL_UNKNOWN};
+    }
+    return arena_dup(&m->arena, &t, sizeof t);
+}
+
+static const struct model_group *poll_streams(struct streams_app *a)
+{
+    int64_t now_ms = START_MS + (a->second += POLL_S) * 1000;
+    a->restored = MIN(a->restored + a->restore_rate * POLL_S, PARTITIONS * CHANGELOG_RECORDS);
+    if (a->second % 60 == 0 && a->reported != a->restored) {
+        a->reported = a->restored;
+        a->changed_ms = now_ms;
+    }
+    struct model *m = a->last == NULL ? model_new() : model_copy(a->last);
+    struct model_group *g = add_cluster(m, now_ms, 1, 1);
+    struct rebalance_trigger join = {TRIGGER_JOINED, START_MS, "m0", "m0", "/h", .reason = ""};
+    struct group_activity activity = {true, .triggers = arena_dup(&m->arena, &join, sizeof join), 1,
+                                      .restore_advanced_ms = a->is_on_kafka ? 0 : a->changed_ms};
+    g->type = "streams";
+    g->topology = make_topology(m, a->reported);
+    g->activity = arena_dup(&m->arena, &activity, sizeof activity);
+    for (int i = 0; i < PARTITIONS; i++) {
+        bool runs = a->restored >= (i + 1) * CHANGELOG_RECORDS && i != a->stuck_task;
+        m->topics->partitions[i].high_watermark = 100 + a->second;
+        a->commits[i] = runs && a->second % 30 == 14 ? 100 + a->second : a->commits[i];
+        g->offsets[i].committed = a->commits[i] > 0 || a->has_commits ? a->commits[i] : MODEL_NONE;
+    }
+    model_derive(m);
+    trends_update(a->trends, m);
+    model_freeze(m);
+    trends_keep_snapshot(a->trends, m);
+    model_unref(a->last);
+    return (a->last = m)->groups;
+}
+
+static struct streams_app start_streams(int variant)
+{
+    return (struct streams_app){trends_new(),     .restore_rate = 70,
+                                .stuck_task = -1, .has_commits = variant % 2,
+                                variant / 2,      .reported = -1};
+}
+
+static void stop_streams(struct streams_app *a)
+{
+    model_unref(a->last);
+    trends_free(a->trends);
+}
+
+/* Release 0.12.0 called such an application stalled, and advised a look at its next record. */
+static void test_restore_is_no_problem(UNUSED void **state)
+{
+    for (int variant = 0; variant < 4; variant++) {
+        struct streams_app a = start_streams(variant);
+        while (a.second < 1200) {
+            const struct model_group *g = poll_streams(&a);
+            const char *name = TEXT_FORMAT("variant %d at %d s", variant, a.second);
+            if (a.second >= 60 && a.second < 850) {
+                expect(name, g, GROUP_CAUSE_RESTORING,
+                       a.second == 300 ? "its state: 2 of 6 tasks done, 39,000 records left" : "");
+            } else if (group_diagnosis_is_problem(g) || a.second > 1100) {
+                expect(name, g, GROUP_CAUSE_NONE, "");
+            }
+        }
+        stop_streams(&a);
+    }
+}
+
+static void test_restore_without_progress_is_stuck(UNUSED void **state)
+{
+    for (int variant = 0; variant < 4; variant++) {
+        struct streams_app a = start_streams(variant);
+        while (a.second < 900) {
+            a.restore_rate = a.second < 200 ? 70 : 0;
+            const struct model_group *g = poll_streams(&a);
+            if (a.second >= 60) {
+                expect("hanging", g, a.second < 540 ? GROUP_CAUSE_RESTORING : GROUP_CAUSE_STUCK,
+                       a.second < 540 ? "" : "restoring its state has not advanced for");
+            }
+        }
+        /* A console that starts now learns that only from a Barnabas coordinator. */
+        stop_streams(&a);
+        a.trends = trends_new();
+        a.last = NULL;
+        expect("new console", poll_streams(&a),
+               a.is_on_kafka ? GROUP_CAUSE_RESTORING : GROUP_CAUSE_STUCK, "");
+        stop_streams(&a);
+    }
+}
+
+static void test_restore_does_not_hide_a_stuck_task(UNUSED void **state)
+{
+    struct streams_app a = start_streams(1);
+    a.stuck_task = 0;
+    while (a.second < 600) {
+        const struct model_group *g = poll_streams(&a);
+        if (a.second >= 260) {
+            expect("running task", g, GROUP_CAUSE_STUCK, "group skip");
+            assert_int_equal(group_diagnosis_offset(g)->partition, 0);
+        }
+    }
+    stop_streams(&a);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -662,6 +797,9 @@ TEST_MAIN()
         cmocka_unit_test(test_periodic_job_is_quiet_until_it_is_overdue),
         cmocka_unit_test(test_share_group_advances_out_of_order),
         cmocka_unit_test(test_slow_share_group_is_not_stuck),
+        cmocka_unit_test(test_restore_is_no_problem),
+        cmocka_unit_test(test_restore_without_progress_is_stuck),
+        cmocka_unit_test(test_restore_does_not_hide_a_stuck_task),
         cmocka_unit_test(test_single_burst_is_no_problem),
         SLOW_TEST(cmocka_unit_test(test_bursts_and_deployments_are_no_problem)),
     };

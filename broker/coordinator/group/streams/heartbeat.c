@@ -427,6 +427,7 @@ static enum kafka_error advance(struct heartbeat *h)
     if (error == KAFKA_NONE) {
         error = streams_member_reconcile(member, h->base.owned, &tasks_changed);
     }
+    task_offsets_note_restore(member);
     bool has_endpoint = ((const streams_metadata *)member->metadata)->user_endpoint != NULL;
     if (!is_new && (endpoint_changed || (tasks_changed && has_endpoint))) {
         streams_endpoints_changed(h->group);

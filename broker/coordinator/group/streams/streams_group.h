@@ -31,6 +31,7 @@ struct streams_member {
     struct modern_member modern;
     uint64_t process_hash; /* Stands for the process ID in the index of owned tasks. */
     struct task_offsets offsets[OFFSET_KIND_COUNT]; /* These are not stored in the log. */
+    int64_t restore_digest; /* Changes with the reported offsets of its active tasks. */
 };
 
 /* The inputs of an assignment that the group's record stores. A change raises the group epoch. */
@@ -119,6 +120,9 @@ bool task_offsets_read(const struct streams_group_heartbeat_request_task_offset 
 /* Replaces the member's offsets of one kind with a copy. They only improve the next assignment, so
  * they are dropped if the group's owner has no memory for them. */
 void task_offsets_store(struct modern_member *member, int kind, struct task_offsets offsets);
+/* Tells the group's events if the offsets of the member's active tasks have changed. A member
+ * reports those only while it restores their state. */
+void task_offsets_note_restore(struct modern_member *member);
 void task_offsets_free(struct modern_member *member);
 /* Returns 0 if the task is not listed. */
 int64_t task_offsets_find(const struct task_offsets *offsets, struct partition_id task);

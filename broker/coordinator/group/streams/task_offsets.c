@@ -47,6 +47,22 @@ void task_offsets_store(struct modern_member *member, int kind, struct task_offs
     modern_group_recharge(member->group);
 }
 
+void task_offsets_note_restore(struct modern_member *member)
+{
+    struct streams_member *streams = (struct streams_member *)member;
+    int64_t digest = 0;
+    FOR_EACH_ITEM(reached, streams->offsets[OFFSETS_REACHED]) {
+        if (reached->offset >= 0 &&
+            partition_set_find(&member->current.assigned, reached->task) != NULL) {
+            digest += reached->offset % INT32_MAX + 1;
+        }
+    }
+    if (digest != streams->restore_digest) {
+        streams->restore_digest = digest;
+        group_events_note_restore(member->group->base);
+    }
+}
+
 void task_offsets_free(struct modern_member *member)
 {
     for (int kind = 0; kind < OFFSET_KIND_COUNT; kind++) {

@@ -187,6 +187,7 @@ static struct field_table activity_fields = TABLE(
         JSON("refused_error", TEXT, "Its error")},
     {9, AT(refused_bytes), FIELD_QUANTITY, .get = get_refused_bytes,
         JSON("refused_bytes", BYTES, "Its size, which may be an estimate")},
+    {0, AT(restore_advanced_ms), FIELD_TIME},
     {0, LIST(awaited, awaited_count), .of = &awaited_fields},
 );
 #undef OWNER
@@ -283,6 +284,21 @@ static struct field_table topology_fields = TABLE(
     {2, AT(process_count), FIELD_BOUNDED, .max = INT32_MAX},
     {3, LIST(subtopologies, subtopology_count), .of = &subtopology_fields},
     {4, LIST(tasks, task_count), .of = &task_fields},
+);
+#undef OWNER
+
+#define OWNER struct state_restore
+static struct field_table state_restore_fields = TABLE(
+    {1, AT(task_count), FIELD_BOUNDED, .max = INT32_MAX,
+        JSON("tasks", COUNT, "The active tasks that have a changelog")},
+    {2, AT(restoring_count), FIELD_BOUNDED, .max = INT32_MAX,
+        JSON("restoring_tasks", COUNT, "Those that have yet to restore it")},
+    {3, AT(records_left), FIELD_QUANTITY, MODEL_UNKNOWN,
+        JSON("records_left", COUNT, "The sum of their `state_lag`")},
+    {4, AT(advanced_ms), FIELD_TIME,
+        JSON("advanced_ms", TIME_OR_0, "When the members last reported progress")},
+    {5, AT(is_stuck), FIELD_FLAG, JSON("stuck", FLAG, "True if that was five minutes ago or more")},
+    {0, AT(digest), FIELD_NUMBER},
 );
 #undef OWNER
 
@@ -396,6 +412,7 @@ struct field_table offset_fields = TABLE(
     {DERIVED(get_offset_expired), COLUMN("expired", COUNT, "expired")},
     {DERIVED(get_offset_rejected), COLUMN("rejected", COUNT, "rejected")},
     {DERIVED(get_offset_discarded), COLUMN("discarded", COUNT, "discarded")},
+    {20, AT(is_restoring), FIELD_FLAG},
     {5, AT(commit_interval_ms), FIELD_NUMBER},
     {0, AT(unchanged_ms), FIELD_NUMBER},
     {18, AT(write_milli), FIELD_NUMBER, MODEL_UNKNOWN},
@@ -480,6 +497,9 @@ struct field_table group_fields = TABLE(
     {DERIVED(get_subtopologies), .of = &subtopology_fields,
         JSON("subtopologies", LIST, "Streams groups only")},
     {DERIVED(get_tasks), .of = &task_fields, JSON("tasks", LIST, "Streams groups only")},
+    {30, AT(restore), FIELD_OPTIONAL, .of = &state_restore_fields, JSON("restore", OBJECT,
+        "Streams groups only: how far it has [restored its state](consumer-lag.md#streams-groups), "
+        "or `null`")},
     {16, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_rate,
         OUTPUT("rate_milli", RECORD_RATE, "rec/s", "Its consumption rate")},
     {17, AT(lag_ms), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_lag_ms,

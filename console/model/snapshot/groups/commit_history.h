@@ -27,6 +27,7 @@ struct commit_history {
     int64_t commit_ms;        /* The last change of the committed offset. */
     int64_t caught_up_ms;     /* When the group last had consumed all that a poll had seen. */
     int64_t rewound_ms;
+    int64_t restoring_ms; /* When its streams task was last seen restoring its state. */
     int64_t
         lag_since_ms; /* As waiting_since_ms, but an outage or a new member does not restart it. */
     int64_t

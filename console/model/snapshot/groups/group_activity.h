@@ -45,6 +45,8 @@ struct group_activity {
     bool refused_commit;   /* It was an offset commit, and not the group's membership. */
     int16_t refused_error; /* The Kafka error of the log, not that which the client was told. */
     int64_t refused_bytes; /* The size that max.message.bytes must allow. */
+    /* When a member of a streams group last reported progress in restoring state. Not recorded. */
+    int64_t restore_advanced_ms;
 };
 
 /* Returns an empty activity if the group has none. */

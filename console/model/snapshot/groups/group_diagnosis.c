@@ -7,6 +7,7 @@
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_obstacle.h"
 #include "console/model/snapshot/groups/group_type.h"
+#include "console/model/snapshot/topology.h"
 #include "console/model/snapshot/totals.h"
 
 enum { IMMINENT_DELETION_MS = 3600000, NOTABLE_DELETION_MS = 3 * 86400000, MIB = 1 << 20 };
@@ -107,7 +108,7 @@ int64_t group_diagnosis_urgency(const struct model_group *g)
         return -2 * class_size +
                (has_time ? MIN(MAX(active_ms, 0), class_size) / 60000 : -g->muted);
     }
-    if (d->cause < GROUP_CAUSE_CATCHING_UP) {
+    if (d->cause < GROUP_CAUSE_RESTORING) {
         return 0;
     }
     bool loses_records = d->cause >= GROUP_CAUSE_RECORDS_DELETED ||
@@ -250,6 +251,22 @@ static void explain_catching_up(const struct subject *s, struct group_explanatio
     add_group_lag(s, out->evidence);
 }
 
+static void add_restored_tasks(const struct state_restore *r, char out[TEXT_MAX])
+{
+    text_add(out, "%s of %s task%s done", TEXT_COUNT(MAX(r->task_count - r->restoring_count, 0)),
+             TEXT_COUNT(r->task_count), text_plural(r->task_count));
+}
+
+static void explain_restore(const struct subject *s, struct group_explanation *out)
+{
+    const struct state_restore *r = s->group->restore;
+    add_restored_tasks(r, out->evidence);
+    if (model_known(r->records_left)) {
+        text_add(out->evidence, ", %s record%s left", TEXT_COUNT(r->records_left),
+                 text_plural(r->records_left));
+    }
+}
+
 static void explain_suspicion(const struct subject *s, struct group_explanation *out)
 {
     text_add(out->evidence, "no commit for %s, and the next record of %s-%d is %s old",
@@ -349,7 +366,18 @@ static void add_next_record(const struct subject *s, char out[TEXT_MAX])
 
 static void explain_stall(const struct subject *s, struct group_explanation *out)
 {
+    const struct model_offset *o = s->offset;
+    const struct state_restore *restore = s->group->restore;
     explain_position(s, out);
+    if (o->is_restoring && restore != NULL && restore->is_stuck) {
+        text_add(out->evidence, ", and restoring its state has not advanced for %s",
+                 TEXT_AGE(s->group->members_read_ms - restore->advanced_ms));
+        add_member(s, ", member ", out->evidence);
+        text_add(out->remedy, "check that instance's log and state directory, and the changelogs");
+        advice_add(out->remedy, "; see: barnabas group list-tasks %s",
+                   ADVICE_NAME(s->group->group));
+        return;
+    }
     if (s->group->waiting_ms > 0) {
         text_add(out->evidence, ", no progress for %s", TEXT_AGE(s->group->waiting_ms));
     }
@@ -486,18 +514,45 @@ static void explain_beyond_end(const struct subject *s, struct group_explanation
     add_reset(s, "to continue at the end", "latest", out->remedy);
 }
 
-/* Appends a phrase such as "412 of 420 records in 40s (10.3/s)". */
-static void add_failures(const struct subject *s, const struct model_deliveries *d,
-                         enum delivery_event event, int64_t of, const char *noun,
-                         char out[TEXT_MAX])
+/* Returns the event that the group's cause counts, or DELIVERY_EVENTS if it has another cause. */
+static enum delivery_event failure_of(const struct model_group *g)
 {
-    int64_t span_ms = MAX(d->last_ms[event] - d->recent_since_ms, 1000);
-    int64_t age_ms = s->group->offsets_read_ms - d->last_ms[event];
-    double rate_milli = (double)d->recent[event] * 1e6 / (double)span_ms;
+    enum group_cause cause = group_diagnosis_of(g)->cause;
+    return cause == GROUP_CAUSE_DISCARDS_RECORDS  ? DELIVERY_DISCARDED
+           : cause == GROUP_CAUSE_REJECTS_RECORDS ? DELIVERY_REJECTED
+           : cause == GROUP_CAUSE_LOCKS_EXPIRE    ? DELIVERY_EXPIRED
+                                                  : DELIVERY_EVENTS;
+}
+
+bool group_diagnosis_has_failures(const struct model_group *g, const struct model_offset *o)
+{
+    enum delivery_event event = failure_of(g);
+    return event != DELIVERY_EVENTS && o->deliveries != NULL && o->deliveries->recent[event] > 0;
+}
+
+static int64_t failure_span_ms(const struct model_deliveries *d, enum delivery_event event)
+{
+    return MAX(d->last_ms[event] - d->recent_since_ms, 1000);
+}
+
+static char *format_failure_rate(const struct model_deliveries *d, enum delivery_event event,
+                                 char out[TEXT_MAX])
+{
+    double rate_milli = (double)d->recent[event] * 1e6 / (double)failure_span_ms(d, event);
     bool is_slow = rate_milli < 1000;
-    text_add(out, "%s of %s %s in %s (%s/%s)", TEXT_COUNT(d->recent[event]), TEXT_COUNT(of), noun,
-             TEXT_AGE(span_ms), TEXT_RATE(model_from_double(rate_milli * (is_slow ? 60 : 1))),
-             is_slow ? "min" : "s");
+    return text_format(out, "%s/%s", TEXT_RATE(model_from_double(rate_milli * (is_slow ? 60 : 1))),
+                       is_slow ? "min" : "s");
+}
+
+/* Appends a phrase such as "412 of 420 records in 40s (10/s)". */
+static void add_failures(const struct subject *s, const struct model_deliveries *d, int64_t of,
+                         const char *noun, char out[TEXT_MAX])
+{
+    enum delivery_event event = failure_of(s->group);
+    ASSERT(event != DELIVERY_EVENTS);
+    int64_t age_ms = s->group->offsets_read_ms - d->last_ms[event];
+    text_add(out, "%s of %s %s in %s (%s)", TEXT_COUNT(d->recent[event]), TEXT_COUNT(of), noun,
+             TEXT_AGE(failure_span_ms(d, event)), format_failure_rate(d, event, TEXT_BUFFER));
     if (age_ms >= DELIVERY_PERIOD_MS) {
         text_add(out, ", until %s ago,", TEXT_AGE(age_ms));
     }
@@ -518,8 +573,7 @@ static void explain_discards(const struct subject *s, struct group_explanation *
     struct group_deliveries all = deliveries_of_group(s->group);
     const struct model_deliveries *d = &all.sum;
     const int64_t *recent = d->recent;
-    add_failures(s, d, DELIVERY_DISCARDED, deliveries_recently_finished(d), "records",
-                 out->evidence);
+    add_failures(s, d, deliveries_recently_finished(d), "records", out->evidence);
     text_add(out->evidence, " reached the limit of %d deliveries, because ", (int)d->count_limit);
     if (recent[DELIVERY_EXPIRED] > MAX(recent[DELIVERY_RELEASED], recent[DELIVERY_ABANDONED])) {
         text_add(out->evidence, "their locks expired after %s", TEXT_AGE(d->lock_ms));
@@ -540,8 +594,7 @@ static void explain_discards(const struct subject *s, struct group_explanation *
 static void explain_rejections(const struct subject *s, struct group_explanation *out)
 {
     struct model_deliveries d = deliveries_of_group(s->group).sum;
-    add_failures(s, &d, DELIVERY_REJECTED, deliveries_recently_finished(&d), "records",
-                 out->evidence);
+    add_failures(s, &d, deliveries_recently_finished(&d), "records", out->evidence);
     text_add(out->evidence, " were rejected by its workers");
     add_destination(&d, out->evidence);
 }
@@ -549,8 +602,7 @@ static void explain_rejections(const struct subject *s, struct group_explanation
 static void explain_expired_locks(const struct subject *s, struct group_explanation *out)
 {
     struct model_deliveries d = deliveries_of_group(s->group).sum;
-    add_failures(s, &d, DELIVERY_EXPIRED, deliveries_recently_ended(&d), "deliveries",
-                 out->evidence);
+    add_failures(s, &d, deliveries_recently_ended(&d), "deliveries", out->evidence);
     text_add(
         out->evidence,
         " outlasted the lock of %s, so a record is processed up to %d times and then discarded",
@@ -568,6 +620,7 @@ static const struct {
     [GROUP_CAUSE_IDLE] = {"idle", "is idle", explain_absence, NULL},
     [GROUP_CAUSE_NO_MEMBER] = {"no member", "has lag but no assigned member",
         explain_no_member, NULL},
+    [GROUP_CAUSE_RESTORING] = {"restoring", "is restoring its state", explain_restore, NULL},
     [GROUP_CAUSE_CATCHING_UP] = {"catching up", "is catching up", explain_catching_up, NULL},
     [GROUP_CAUSE_REWOUND] = {"rewound", "was rewound", explain_position,
         "expect records to be processed again"},
@@ -690,4 +743,20 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
     }
     group_diagnosis_disable_commands(out->what);
     group_diagnosis_disable_commands(out->evidence);
+}
+
+bool group_diagnosis_abridge(const struct model_group *g, char out[TEXT_MAX])
+{
+    enum delivery_event event = failure_of(g);
+    if (event != DELIVERY_EVENTS) {
+        struct model_deliveries d = deliveries_of_group(g).sum;
+        format_failure_rate(&d, event, out);
+        return true;
+    }
+    if (group_diagnosis_of(g)->cause == GROUP_CAUSE_RESTORING) {
+        out[0] = '\0';
+        add_restored_tasks(g->restore, out);
+        return true;
+    }
+    return false;
 }

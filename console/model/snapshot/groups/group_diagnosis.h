@@ -10,6 +10,7 @@ enum group_cause {
     GROUP_CAUSE_NONE, /* The group keeps up, or too little is known. */
     GROUP_CAUSE_IDLE,
     GROUP_CAUSE_NO_MEMBER, /* It has had no consumer for no longer than a restart takes. */
+    GROUP_CAUSE_RESTORING, /* Streams tasks restore their state, and make progress. */
     GROUP_CAUSE_CATCHING_UP,
     /* The remaining causes are problems. */
     GROUP_CAUSE_REWOUND,
@@ -86,6 +87,8 @@ const char *group_diagnosis_symptom_name(enum group_symptom symptom);
 /* These return the partition and the client id that the diagnosis names, or NULL. */
 const struct model_offset *group_diagnosis_offset(const struct model_group *g);
 const char *group_diagnosis_client_id(const struct model_group *g);
+/* Returns true if the group's cause is failed deliveries, of which `o` has recently had some. */
+bool group_diagnosis_has_failures(const struct model_group *g, const struct model_offset *o);
 /* Orders groups: problems by urgency, then those that work, then idle and muted ones. Returns a
  * higher number for the more urgent group. */
 int64_t group_diagnosis_urgency(const struct model_group *g);
@@ -102,5 +105,8 @@ struct group_explanation {
 void group_diagnosis_explain(const struct model_group *g, struct group_explanation *out);
 /* Alters the names and reasons that clients have chosen, so that none passes for a command. */
 void group_diagnosis_disable_commands(char text[TEXT_MAX]);
+/* Writes the evidence in a few words, such as "20/s", if the group's lag does not describe its
+ * cause. Otherwise returns false. */
+bool group_diagnosis_abridge(const struct model_group *g, char out[TEXT_MAX]);
 /* Appends " ID" of the transaction that blocks the partition, if it is known. */
 void group_diagnosis_add_transaction(const struct model_offset *o, char out[TEXT_MAX]);
