@@ -449,6 +449,34 @@ static void test_only_a_member_that_must_revoke_is_awaited(void **state)
     group_fixture_free(f);
 }
 
+static void test_a_new_coordinator_reads_the_runs_of_a_job_from_the_log(UNUSED void **state)
+{
+    struct group_fixture *f = group_fixture_new("offsets.retention.minutes=600");
+    struct console console = {.broker = f->broker};
+    for (int run = 0; run < 2; run++) {
+        assert_int_equal(commit(f, 9, "a", JOIN(f, "a").epoch, 1), KAFKA_NONE);
+        wait_ms(f, 10000);
+        heartbeat(f, "a", -1, NO_LIST);
+        wait_ms(f, 50000);
+    }
+    JOIN(f, "a");
+    reload(f);
+    heartbeat(f, "a", -1, NO_LIST);
+    const struct describe_statistics_response_activity *a = activity_of(&console);
+    assert_int_equal(a->triggers.count, 3);
+    for (int run = 0; run < 3; run++) {
+        const struct describe_statistics_response_trigger *t = &a->triggers.items[run];
+        assert_int_equal(t->kind, TRIGGER_LEFT);
+        assert_int_equal(t->member_id.size, run == 2);
+        assert_in_range(t->join_age_ms, (2 - run) * 60000, (2 - run) * 60000 + 5000);
+        assert_in_range(t->join_age_ms - t->age_ms, run == 2 ? 0 : 10000, 11000);
+    }
+    wait_ms(f, 5 * 3600000);
+    reload(f);
+    assert_int_equal(activity_of(&console)->triggers.count, 0);
+    group_fixture_free(f);
+}
+
 static void test_triggers_are_bounded_and_joins_displace_no_departure(void **state)
 {
     (void)state;
@@ -761,6 +789,7 @@ TEST_MAIN()
         cmocka_unit_test(test_consumer_group_membership),
         cmocka_unit_test(test_classic_group_membership),
         cmocka_unit_test(test_only_a_member_that_must_revoke_is_awaited),
+        cmocka_unit_test(test_a_new_coordinator_reads_the_runs_of_a_job_from_the_log),
         cmocka_unit_test(test_triggers_are_bounded_and_joins_displace_no_departure),
         cmocka_unit_test(test_the_size_of_a_refused_commit_covers_all_its_offsets),
         cmocka_unit_test(test_authorization),

@@ -150,6 +150,10 @@ bool classic_record_replay(struct group_shard *shard, struct coordinator_record 
         (value.protocol_type.size <= 0 || value.protocol.size < 0 || value.leader.size < 0)) {
         return false;
     }
-    load_group(classic_group_create(shard, key.group), &value, record->arena);
+    struct classic_group *group = classic_group_create(shard, key.group);
+    load_group(group, &value, record->arena);
+    if (shard->base.state == SHARD_LOADING) {
+        group_events_load_membership(group->base, group->member_count > 0, record->timestamp_ms);
+    }
     return true;
 }

@@ -7,6 +7,8 @@
 #include "common/wire/messages/describe_statistics.h"
 
 enum { WARNING_INTERVAL_MS = 10000, HISTORY_INTERVAL_MS = 10 * 60 * 1000 };
+/* Enough for three runs of an hourly job. Older ones would only take memory in idle groups. */
+enum { LOADED_RUNS_MAX_AGE_MS = 4 * 3600 * 1000 };
 enum { REPORT_TEXT_MAX_BYTES = 64 << 10 /* One more member ID may exceed it. */ };
 
 struct kept_trigger {
@@ -152,14 +154,10 @@ static void make_room(struct group *group, bool is_departure)
     }
 }
 
-void group_events_add(struct group *group, struct group_trigger trigger)
+/* Takes ownership of `kept`. */
+static void keep_trigger(struct group *group, struct kept_trigger *kept)
 {
-    struct kept_trigger *kept = copy_trigger(trigger, env_now_ms(group->shard->service->env));
-    if (trigger.kind == TRIGGER_JOINED) {
-        note_return(group, kept);
-    }
-    add_trigger_to_history(group, kept);
-    make_room(group, trigger_is_departure(trigger.kind));
+    make_room(group, trigger_is_departure(kept->trigger.kind));
     mark_changed(group);
     if (memory_has_room(group->charge.owned.account, MEMORY_GROUPS, kept->charged_bytes)) {
         coordinator_charge_add(&group->charge, kept->charged_bytes);
@@ -167,6 +165,37 @@ void group_events_add(struct group *group, struct group_trigger trigger)
     } else {
         mem_free(kept);
     }
+}
+
+void group_events_add(struct group *group, struct group_trigger trigger)
+{
+    if (trigger.joined_ms == 0) {
+        trigger.joined_ms = group->events.loaded_run_began_ms;
+    }
+    struct kept_trigger *kept = copy_trigger(trigger, env_now_ms(group->shard->service->env));
+    if (trigger.kind == TRIGGER_JOINED) {
+        note_return(group, kept);
+    }
+    add_trigger_to_history(group, kept);
+    keep_trigger(group, kept);
+}
+
+void group_events_load_membership(struct group *group, bool has_members, int64_t timestamp_ms)
+{
+    const struct env *env = group->shard->service->env;
+    int64_t *began_ms = &group->events.loaded_run_began_ms;
+    int64_t age_ms = MAX(env_timestamp_ms(env) - MAX(timestamp_ms, 0), 0);
+    int64_t at_ms = env_now_ms(env) - age_ms;
+    ASSERT(group->shard->base.state == SHARD_LOADING);
+    if (has_members) {
+        *began_ms = *began_ms != 0 ? *began_ms : at_ms;
+        return;
+    }
+    if (*began_ms != 0 && *began_ms <= at_ms && age_ms < LOADED_RUNS_MAX_AGE_MS) {
+        struct group_trigger left = {.kind = TRIGGER_LEFT, .joined_ms = *began_ms};
+        keep_trigger(group, copy_trigger(left, at_ms));
+    }
+    *began_ms = 0;
 }
 
 void group_events_note_restore(struct group *group)

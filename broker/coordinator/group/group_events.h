@@ -45,12 +45,18 @@ struct group_events {
     struct list triggers; /* Oldest first. */
     struct refused_write refused;
     int64_t restore_advanced_ms;
+    /* Since when the log shows members without a break, or 0. A loaded member joined no earlier. */
+    int64_t loaded_run_began_ms;
     int64_t next_history_ms[GROUP_EVENT_CLASSES];
 };
 
 /* Copies the trigger, and charges it to the group. It is dropped if the group's owner has no memory
  * left. */
 void group_events_add(struct group *group, struct group_trigger trigger);
+/* Notes a membership record with the Unix time `timestamp_ms` while the shard loads. Each time that
+ * the group became empty yields a departure without a member. Otherwise a job that runs every five
+ * minutes would seem to have lost its consumers in the three pauses after each rolling restart. */
+void group_events_load_membership(struct group *group, bool has_members, int64_t timestamp_ms);
 /* Records that a member of a streams group has reported progress in restoring its state. */
 void group_events_note_restore(struct group *group);
 /* Frees the triggers. */

@@ -266,10 +266,11 @@ static bool replay_record(const struct modern_protocol *protocol, struct group_s
         }
         group = get_or_create_group(protocol, shard, key.group_id);
         apply_value(group, record.type, key.member_id, value, &arena);
-        if (record.type == protocol->epoch_record.type) {
-            group->epoch_timestamp_ms = shard->base.state == SHARD_LOADING
-                                            ? record.timestamp_ms
-                                            : env_timestamp_ms(shard->service->env);
+        if (record.type == protocol->epoch_record.type && shard->base.state == SHARD_LOADING) {
+            group->epoch_timestamp_ms = record.timestamp_ms;
+            group_events_load_membership(group->base, group->members != NULL, record.timestamp_ms);
+        } else if (record.type == protocol->epoch_record.type) {
+            group->epoch_timestamp_ms = env_timestamp_ms(shard->service->env);
         }
     }
     modern_group_recharge(group);
