@@ -562,6 +562,19 @@ static int64_t committed_of(enum kafka_error error_code, int64_t offset)
     return offset < 0 ? MODEL_NONE : offset;
 }
 
+/* A coordinator with a slow replica answers OffsetFetch late, with the offset of the time when the
+ * request arrived. DescribeStatistics may have reported a later commit meanwhile, and the group
+ * would seem rewound. That API reports a real rewind too. */
+static void keep_reported_commit(struct model_offset *o, const struct model_group *old)
+{
+    const struct model_offset *previous =
+        model_find_offset(old, old->offset_count, o->topic, o->partition);
+    if (old->reporter == old->coordinator && previous != NULL && model_known(previous->commit_ms) &&
+        model_known(o->committed)) {
+        o->committed = MAX(o->committed, previous->committed);
+    }
+}
+
 static void read_committed(struct model *draft, struct model_group *g,
                            const struct offset_fetch_response_group *from)
 {
@@ -575,6 +588,7 @@ static void read_committed(struct model *draft, struct model_group *g,
             struct model_offset *o = &g->offsets[g->offset_count++];
             *o = model_offset_of(topic, p->partition_index);
             o->committed = committed_of(p->error_code, p->committed_offset);
+            keep_reported_commit(o, &old);
             keep_trends(o, &old);
         }
     }

@@ -4,7 +4,7 @@
 #include "console/model/snapshot/freshness.h"
 
 enum {
-    /* An outage counts at least this much: one quick restart is no warning, but two are. */
+    /* An outage counts this much, whatever its length: one restart is no warning, but two are. */
     OUTAGE_WEIGHT_MS = PAUSE_LIMIT_MS / 2,
     /* After a pause of this length, a controller may have removed the broker from the ISR. */
     ISR_PAUSE_MS = 1000
@@ -51,7 +51,7 @@ static struct summary summarize(const struct model *m, const struct model_broker
         int64_t length_ms = MIN(pause->length_ms, pause->ended_ms - (now_ms - PAUSE_WINDOW_MS));
         if (length_ms > 0) {
             sum.total_ms += length_ms;
-            sum.weighted_ms += pause->is_outage            ? MAX(length_ms, OUTAGE_WEIGHT_MS)
+            sum.weighted_ms += pause->is_outage            ? OUTAGE_WEIGHT_MS
                                : length_ms < PAUSE_LONG_MS ? length_ms / 2
                                                            : length_ms;
             sum.longest_ms = MAX(sum.longest_ms, pause->is_outage ? 0 : length_ms);

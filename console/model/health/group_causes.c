@@ -154,13 +154,18 @@ char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX])
 {
     int counts[GROUP_SYMPTOM_COUNT] = {0};
     FOR_EACH(g, m->groups, m->unreachable_ms == 0 ? m->group_count : 0) {
-        counts[group_diagnosis_symptom(g)] += !g->muted;
+        /* A cause can be known before any symptom, such as a rebalance that does not end. An
+         * operator's reset, and a mere suspicion, are no such causes. */
+        bool is_failing = group_diagnosis_of(g)->cause > GROUP_CAUSE_MAY_BE_STUCK;
+        enum group_symptom symptom = group_diagnosis_symptom(g);
+        counts[symptom] += !g->muted && (is_failing || symptom != GROUP_SYMPTOM_NONE);
     }
     out[0] = '\0';
-    for (enum group_symptom s = GROUP_SYMPTOM_COUNT - 1; s > GROUP_SYMPTOM_NONE; s--) {
+    for (int s = GROUP_SYMPTOM_COUNT - 1; s >= 0; s--) {
+        const char *name = group_diagnosis_symptom_name((enum group_symptom)s);
         if (counts[s] > 0) {
             text_add(out, "%s%s %s", out[0] == '\0' ? "applications: " : ", ",
-                     TEXT_COUNT(counts[s]), group_diagnosis_symptom_name(s));
+                     TEXT_COUNT(counts[s]), name != NULL ? name : "at risk");
         }
     }
     return out;

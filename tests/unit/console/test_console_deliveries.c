@@ -272,9 +272,10 @@ static void test_faults_are_named_steadily_and_end(UNUSED void **state)
         run(q, healthy, 0, 200, GROUP_CAUSE_NONE);
         run(q, fault->workload, fault->within_s, 1800, fault->cause);
         expect_text(q, fault->text);
-        assert_string_equal(
-            model_describe_symptoms(q->last, TEXT_BUFFER),
-            fault->cause == GROUP_CAUSE_LOCKS_EXPIRE ? "" : "applications: 1 losing records");
+        assert_string_equal(model_describe_symptoms(q->last, TEXT_BUFFER),
+                            fault->cause == GROUP_CAUSE_LOCKS_EXPIRE
+                                ? "applications: 1 at risk"
+                                : "applications: 1 losing records");
         run(q, healthy, fault == faults ? 30 : 125, 300, GROUP_CAUSE_NONE);
         queue_free(q);
     }

@@ -94,7 +94,8 @@ const struct model_offset *group_diagnosis_offset(const struct model_group *g)
 const char *group_diagnosis_client_id(const struct model_group *g)
 {
     struct subject s = subject_of(g);
-    return s.member != NULL ? s.member->client_id : s.trigger != NULL ? s.trigger->client_id : NULL;
+    bool names_member = s.trigger != NULL && s.trigger->member_id[0] != '\0';
+    return s.member != NULL ? s.member->client_id : names_member ? s.trigger->client_id : NULL;
 }
 
 int64_t group_diagnosis_urgency(const struct model_group *g)
@@ -212,7 +213,9 @@ static void explain_position(const struct subject *s, struct group_explanation *
 static void explain_absence(const struct subject *s, struct group_explanation *out)
 {
     const char *age = TEXT_AGE(s->diagnosis->duration_ms);
-    if (s->trigger != NULL) {
+    if (s->trigger != NULL && s->trigger->member_id[0] == '\0') {
+        text_add(out->evidence, "its last member left %s ago", age);
+    } else if (s->trigger != NULL) {
         text_add(out->evidence, "its last member, ");
         add_client(s->trigger->client_id, s->trigger->host, out->evidence);
         text_add(out->evidence, ", left %s ago", age);
@@ -420,7 +423,11 @@ static void explain_loop(const struct subject *s, struct group_explanation *out)
 {
     const struct group_diagnosis *d = s->diagnosis;
     const struct rebalance_trigger *t = s->trigger;
-    add_client(t->client_id, t->host, out->evidence);
+    if (t->member_id[0] == '\0') { /* A new coordinator has read the departure from the log. */
+        text_add(out->evidence, "a consumer");
+    } else {
+        add_client(t->client_id, t->host, out->evidence);
+    }
     switch (d->loop) {
     case LOOP_POLL_TIMEOUT:
         text_add(out->evidence, " exceeded max.poll.interval.ms");
