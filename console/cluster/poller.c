@@ -378,9 +378,27 @@ static bool cluster_was_read(const struct poll *p)
            p->part_errors[MODEL_CLUSTER] == NULL;
 }
 
+static bool cluster_is_due(const struct poll *p);
+
+static void begin_with_metadata(struct poll *p)
+{
+    p->stage = STAGE_CLUSTER;
+    p->skipped_metadata = false;
+    p->metadata_sent_ms = uv_now(p->loop);
+    poll_stage_begin(p, STAGE_CLUSTER);
+    poll_extend_stage(p);
+}
+
 static void next_stage(struct poll *p)
 {
     uv_timer_stop(&p->stage_timer);
+    /* The brokers have reported a change, so the poll starts again. With its old metadata, a broker
+     * that has handed over its partitions and stopped would still lead them, and block groups. */
+    if (p->stage == STAGE_STATISTICS && p->outstanding == 0 && p->skipped_metadata &&
+        cluster_is_due(p)) {
+        begin_with_metadata(p);
+        return;
+    }
     if (p->stage == STAGE_CLUSTER && !cluster_was_read(p) && !controller_responded(p)) {
         struct err_text errors;
         if (admin_client_is_unreachable(p->client, &errors)) {
@@ -531,13 +549,11 @@ static void start_round(struct poll *p)
     poll_send_probes(p);
     bool is_due = cluster_is_due(p);
     p->skipped_metadata = !is_due && poll_is_unchanged(p, MODEL_CLUSTER);
-    if (!is_due) {
+    if (is_due) {
+        begin_with_metadata(p);
+    } else {
         next_stage(p);
-        return;
     }
-    p->metadata_sent_ms = now;
-    poll_stage_begin(p, STAGE_CLUSTER);
-    poll_extend_stage(p);
 }
 
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,

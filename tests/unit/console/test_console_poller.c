@@ -701,9 +701,10 @@ static void test_statistics_replace_other_requests(void **state)
     assert_int_equal(model_replica_progress_of(&p[0].replicas[1])->lag_ms, 8000);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 0);
     reported.topics_version++;
-    run_next_poll(&r);
-    run_next_poll(&r);
-    assert_int_equal(count_of(WIRE_METADATA, -1, 0), 3);
+    for (int i = 0; i < 2; i++) { /* The snapshot that sees the change has the new leaders. */
+        run_next_poll(&r);
+        assert_int_equal(count_of(WIRE_METADATA, -1, 0), 3);
+    }
     end(&r);
 }
 
