@@ -4,8 +4,10 @@
 #include "console/model/snapshot/freshness.h"
 
 enum {
-    /* An outage counts this much, whatever its length: one restart is no warning, but two are. */
+    /* An outage counts at least this much: one restart is no warning, but two quick ones are. */
     OUTAGE_WEIGHT_MS = PAUSE_LIMIT_MS / 2,
+    /* Its length counts only if another outage has ended within this time before it. */
+    REPEATED_OUTAGE_MS = 300000,
     /* After a pause of this length, a controller may have removed the broker from the ISR. */
     ISR_PAUSE_MS = 1000
 };
@@ -40,6 +42,15 @@ struct broker_pause *broker_pauses_add(struct broker_pauses *p, int64_t ended_ms
     return pause;
 }
 
+static int64_t weigh_outage(const struct broker_pauses *p, const struct broker_pause *outage,
+                            int64_t length_ms)
+{
+    bool is_repeated = ARRAY_ANY(other, p->items, MIN(p->count, PAUSE_MAX_COUNT),
+                                 other->is_outage && other->ended_ms < outage->ended_ms &&
+                                     outage->ended_ms - other->ended_ms < REPEATED_OUTAGE_MS);
+    return MAX(is_repeated ? length_ms : 0, OUTAGE_WEIGHT_MS);
+}
+
 static struct summary summarize(const struct model *m, const struct model_broker *b)
 {
     const struct broker_pauses *p = broker_pauses_of(b);
@@ -51,7 +62,7 @@ static struct summary summarize(const struct model *m, const struct model_broker
         int64_t length_ms = MIN(pause->length_ms, pause->ended_ms - (now_ms - PAUSE_WINDOW_MS));
         if (length_ms > 0) {
             sum.total_ms += length_ms;
-            sum.weighted_ms += pause->is_outage            ? OUTAGE_WEIGHT_MS
+            sum.weighted_ms += pause->is_outage            ? weigh_outage(p, pause, length_ms)
                                : length_ms < PAUSE_LONG_MS ? length_ms / 2
                                                            : length_ms;
             sum.longest_ms = MAX(sum.longest_ms, pause->is_outage ? 0 : length_ms);

@@ -164,6 +164,19 @@ static void test_a_replica_outside_the_isr_is_not_always_lagging(void **state)
     model_unref(m);
 }
 
+static void test_only_a_repeated_outage_counts_as_a_pause(UNUSED void **state)
+{
+    struct model *m = new_cluster();
+    for (int outages = 1; outages <= 2; outages++) {
+        m->taken_ms += 60000;
+        broker_pauses_add(broker_pauses_set(m, &m->brokers[1]), m->taken_ms, 8000)->is_outage =
+            true;
+        respond(m, 1, 1);
+        assert_int_equal(strstr(causes_of(m), "broker 2 was unresponsive") != NULL, outages == 2);
+    }
+    model_unref(m);
+}
+
 static struct wire_bytes text_of(const char *text)
 {
     return (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)};
@@ -511,6 +524,7 @@ TEST_MAIN()
         cmocka_unit_test(test_fetches_of_consoles_are_not_traffic),
         cmocka_unit_test(test_brokers_send_the_metrics_that_fields_name),
         cmocka_unit_test(test_a_replica_outside_the_isr_is_not_always_lagging),
+        cmocka_unit_test(test_only_a_repeated_outage_counts_as_a_pause),
         cmocka_unit_test(test_slow_disks),
         cmocka_unit_test(test_conditions_that_nodes_report),
         cmocka_unit_test(test_a_forgotten_maintenance_mark_is_a_notice),
