@@ -273,4 +273,7 @@ void client_count_transfer(const struct client_ref *ref, const struct uuid *topi
     entry->counters.bytes_out += transfer.bytes_out;
     entry->counters.records_in += transfer.records_in;
     entry->counters.records_out += transfer.records_out;
+    if (transfer.next_offset > 0) {
+        entry->counters.next_offset = transfer.next_offset;
+    }
 }

@@ -68,6 +68,7 @@ struct client_transfer {
     int64_t bytes_out;
     int64_t records_in;
     int64_t records_out;
+    int64_t next_offset; /* The offset after those that the latest Fetch returned, or 0. */
 };
 
 struct client_partition {

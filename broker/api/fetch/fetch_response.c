@@ -89,7 +89,9 @@ static void count_for_client(struct request *request, const struct fetch_part *p
         request->last_error = part->result->out.error_code;
     } else if (part->result->range.size > 0) {
         struct client_transfer transfer = {.bytes_out = part->result->range.size,
-                                           .records_out = part->result->record_count};
+                                           .records_out = part->result->record_count,
+                                           .next_offset = part->requested.fetch_offset +
+                                                          part->result->record_count};
         client_count_transfer(&request->counted_as, &part->topic_id, part->requested.partition,
                               transfer, env_now_ms(request->api->env));
     }

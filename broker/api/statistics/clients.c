@@ -103,7 +103,8 @@ static void add_partitions(const struct client_listing *r,
                 .bytes_in = p->counters.bytes_in,
                 .bytes_out = p->counters.bytes_out,
                 .records_in = p->counters.records_in,
-                .records_out = p->counters.records_out};
+                .records_out = p->counters.records_out,
+                .next_offset = p->counters.next_offset};
     }
 }
 

@@ -269,6 +269,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       bytes_out int64 0-
       records_in int64 0-
       records_out int64 0-
+      next_offset int64 0- tag 0 0-  # The offset after those that the latest Fetch returned, or 0.
 
   # Section 16: what became of the records that this broker has delivered to share groups, if the caller may
   # DESCRIBE the group and the topic. An entry replaces any earlier one with the same slot. It is kept for an

@@ -34,6 +34,7 @@ struct tracked_partition {
     int64_t client_entry_id;
     int32_t partition;
     int64_t active_ms;
+    int64_t next_offset;
     struct counter_window counters;
     char topic[];
 };
@@ -234,6 +235,7 @@ static void apply_partition(struct tracked_broker *b,
                                              [CLIENT_RECORDS_IN] = from->records_in,
                                              [CLIENT_RECORDS_OUT] = from->records_out};
     p->active_ms = clamp_ms(from->active_ms);
+    p->next_offset = MAX(from->next_offset, 0);
     set_counters(&p->counters, values, is_new && from->created_ms < b->latest_ms);
 }
 
@@ -378,9 +380,13 @@ static void list_partitions(struct merge *m, const struct tracked_broker *b)
             c->partition_count = 0;
         }
         if (c != NULL) {
-            c->partitions[c->partition_count++] = (struct client_partition){
-                p->topic, p->partition, rates_of(b, &p->counters),
-                p->counters.latest[CLIENT_BYTES_IN] > 0, p->counters.latest[CLIENT_BYTES_OUT] > 0};
+            c->partitions[c->partition_count++] =
+                (struct client_partition){p->topic,
+                                          p->partition,
+                                          rates_of(b, &p->counters),
+                                          p->counters.latest[CLIENT_BYTES_IN] > 0,
+                                          p->counters.latest[CLIENT_BYTES_OUT] > 0,
+                                          p->next_offset};
         }
     }
 }
@@ -467,6 +473,7 @@ static struct model_client merge_entries(struct merge *m, const struct model_cli
             client_rates_add(&all[kept - 1].rates, &all[i].rates);
             all[kept - 1].has_written |= all[i].has_written;
             all[kept - 1].has_read |= all[i].has_read;
+            all[kept - 1].next_offset = MAX(all[kept - 1].next_offset, all[i].next_offset);
         } else {
             all[kept++] = all[i];
         }

@@ -105,7 +105,11 @@ static enum group_cause judge_wait(const struct facts *f, struct group_diagnosis
     const struct model_group *g = f->group;
     bool looks_stalled = g->progress == MODEL_STALLED || g->may_be_stalled;
     d->duration_ms = f->now_ms - f->activity->waiting_since_ms;
-    if (f->activity->waiting_since_ms == 0 ||
+    /* An instance of Kafka Streams closes without leaving, so each of its deployments waits until
+     * a session expires. So does each round of a crash loop, in which the wait is not the cause. */
+    bool is_excused = d->duration_ms < GROUP_DEAD_MEMBER_MS &&
+                      (model_group_is_classic_streams(g) || group_progress_outlasts_restarts(g));
+    if (f->activity->waiting_since_ms == 0 || is_excused ||
         d->duration_ms < (looks_stalled ? GROUP_MIN_OBSERVED_MS : GROUP_RESTART_MS)) {
         return GROUP_CAUSE_NONE;
     }
@@ -424,6 +428,10 @@ static enum group_cause judge_stall(const struct facts *f, struct group_diagnosi
     blame_oldest_record(g, d);
     int member = member_load_index(g, &g->offsets[d->offset]);
     d->member = member < g->member_count ? member : -1;
+    for (int i = 0; i < f->activity->trigger_count; i++) {
+        d->trigger = trigger_is_departure(f->activity->triggers[i].kind) ? i : d->trigger;
+    }
+    d->trigger = group_progress_outlasts_restarts(g) ? d->trigger : -1;
     return GROUP_CAUSE_STUCK;
 }
 

@@ -361,18 +361,27 @@ static int64_t find_unmoved_since_ms(const struct model_group *g, const struct m
 
 /* A consumer that fails on offset 798 and restarts every 14 seconds is never a member for long
  * enough to be stalled, and commits its other partitions like a periodic job. The difference is
- * that a job reads the records that were waiting when it started. Returns true if two successive
- * runs have left this partition's next record unread, and another run can be expected. */
+ * that a job reads the records that were waiting when it started. Returns true if successive
+ * members have left this partition's next record unread, and another can be expected. */
 static bool outlasts_restarts(const struct model_group *g, const struct model_offset *o)
 {
     int64_t since_ms = find_unmoved_since_ms(g, o);
-    if (g->offsets_read_ms - since_ms < GROUP_DEFAULT_STALL_MS) {
+    int64_t waited_ms = g->offsets_read_ms - since_ms;
+    if (waited_ms < GROUP_MIN_STALL_MS ||
+        group_runs_count_attempts(g, since_ms) < (waited_ms < GROUP_DEFAULT_STALL_MS ? 3 : 2)) {
         return false;
     }
-    struct group_runs runs = group_runs_since(g, since_ms);
+    struct group_runs runs = group_runs_since(g, 0);
     /* Kubernetes doubles the pause after each crash. */
     int64_t overdue_ms = runs.ended_ms + MAX(runs.pause_ms * 5 / 2, GROUP_DEFAULT_STALL_MS);
-    return runs.count >= 2 && (g->member_count > 0 || g->offsets_read_ms < overdue_ms);
+    return g->member_count > 0 || g->offsets_read_ms < overdue_ms;
+}
+
+bool group_progress_outlasts_restarts(const struct model_group *g)
+{
+    return ARRAY_ANY(o, g->offsets, g->offset_count,
+                     o->progress == MODEL_STALLED && o->history != NULL && is_sampled(o) &&
+                         outlasts_restarts(g, o));
 }
 
 /* Evaluates a partition that has lag and a commit history. */

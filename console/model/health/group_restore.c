@@ -1,6 +1,7 @@
 #include "console/model/health/group_restore.h"
 
 #include "console/model/health/group_progress.h"
+#include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/groups/commit_history.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/topology.h"
@@ -58,21 +59,17 @@ static int64_t find_advanced_ms(const struct model_group *g, const struct model_
     return saw_change || reported_ms == 0 ? g->members_read_ms : reported_ms;
 }
 
-void group_restore_update(struct model *draft, struct model_group *g,
-                          const struct model_group *previous)
+static struct state_restore read_reports(const struct model_group *g,
+                                         const struct model_group *previous)
 {
     const struct model_topology *t = topology_of(g);
     struct state_restore r = {0};
-    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
-        o->is_restoring = false;
-    }
     FOR_EACH(task, t->tasks, t->task_count) {
         r.task_count += has_state(g, task);
         r.digest += is_reported(g, task) ? task->changelog_offset % INT32_MAX + 1 : 0;
     }
-    g->restore = NULL;
     if (r.digest == 0) {
-        return;
+        return r;
     }
     r.advanced_ms = find_advanced_ms(g, previous, r.digest);
     FOR_EACH(task, t->tasks, t->task_count) {
@@ -85,7 +82,87 @@ void group_restore_update(struct model *draft, struct model_group *g,
         }
     }
     r.is_stuck = g->members_read_ms - r.advanced_ms >= RESTORE_STUCK_MS;
-    g->restore = arena_dup(&draft->arena, &r, sizeof r);
+    return r;
+}
+
+/* The classic protocol. */
+
+/* Returns the length of the instance's name in the id of a restore consumer, and otherwise 0. */
+static size_t find_instance_size(const char *client_id)
+{
+    if (client_id == NULL || !ends_with(client_id, "-restore-consumer")) {
+        return 0;
+    }
+    const char *thread = strstr(client_id, "-StateUpdater-");
+    thread = thread != NULL ? thread : strstr(client_id, "-StreamThread-");
+    return thread != NULL ? (size_t)(thread - client_id) : 0;
+}
+
+/* The same consumer also follows the changelogs of standby tasks. Those are being written, whereas
+ * a changelog whose active task restores is not. */
+static int64_t count_records_left(const struct model *m, const struct model_group *g,
+                                  const struct client_partition *read)
+{
+    if (read->next_offset == 0 || !starts_with(read->topic, g->group) ||
+        !ends_with(read->topic, "-changelog")) {
+        return 0;
+    }
+    const struct model_partition *p = model_find_partition(m, read->topic, read->partition);
+    return p != NULL && p->rate_milli == 0 && model_known(p->high_watermark)
+               ? MAX(p->high_watermark - read->next_offset, 0)
+               : 0;
+}
+
+/* A task's inputs and changelogs have the same partition number. Returns false if the instance has
+ * no such input. */
+static bool flag_inputs_of_instance(const struct model_group *g, const char *client_id,
+                                    size_t instance_size, int32_t partition)
+{
+    bool has_input = false;
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        if (o->partition != partition || o->member < 0 || o->member >= g->member_count) {
+            continue;
+        }
+        const char *owner = text_or(g->members[o->member].client_id, "");
+        if (strncmp(owner, client_id, instance_size) == 0 &&
+            starts_with(owner + instance_size, "-StreamThread-")) {
+            o->is_restoring = has_input = true;
+        }
+    }
+    return has_input;
+}
+
+static struct state_restore infer_from_fetches(const struct model *m, const struct model_group *g)
+{
+    struct state_restore r = {.advanced_ms = g->offsets_read_ms};
+    AUTO_FREE bool *is_counted = mem_array((size_t)g->offset_count + 1, sizeof *is_counted);
+    FOR_EACH(c, clients_of(m)->items, clients_of(m)->count) {
+        size_t size = find_instance_size(c->client_id);
+        FOR_EACH(read, c->partitions, size > 0 ? c->partition_count : 0) {
+            int64_t left = read->partition < g->offset_count ? count_records_left(m, g, read) : 0;
+            if (left > 0 && flag_inputs_of_instance(g, c->client_id, size, read->partition)) {
+                r.records_left = model_sum(r.records_left, left);
+                r.restoring_count += !is_counted[read->partition];
+                is_counted[read->partition] = true;
+            }
+        }
+    }
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        r.task_count = MAX(r.task_count, MIN(o->partition, g->offset_count - 1) + 1);
+    }
+    return r;
+}
+
+void group_restore_update(struct model *draft, struct model_group *g,
+                          const struct model_group *previous)
+{
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        o->is_restoring = false;
+    }
+    struct state_restore r = model_group_is_classic_streams(g) ? infer_from_fetches(draft, g)
+                                                               : read_reports(g, previous);
+    g->restore =
+        r.digest != 0 || r.restoring_count > 0 ? arena_dup(&draft->arena, &r, sizeof r) : NULL;
 }
 
 bool group_restore_needs_samples(const struct model_group *g)

@@ -1,8 +1,13 @@
-/* Finds out whether a streams group (KIP-1071) is restoring the state of its active tasks.
+/* Finds out whether a Kafka Streams application is restoring the state of its active tasks.
  *
- * Observed with Kafka Streams 4.4.0: a member reports the changelog offsets of the tasks that it
- * restores, and omits those that run. It does so every streams.task.offset.interval.ms (60 s), the
- * first time one interval after it has joined. A report may lack the end offsets. */
+ * Observed with Kafka Streams 4.4.0: in a streams group (KIP-1071), a member reports the changelog
+ * offsets of the tasks that it restores, and omits those that run. It does so every
+ * streams.task.offset.interval.ms (60 s), the first time one interval after it has joined. A report
+ * may lack the end offsets.
+ *
+ * In a classic group, a member reports nothing. But the member "a-StreamThread-1-consumer" restores
+ * through the client "a-StateUpdater-1-restore-consumer", and Barnabas reports how far that client
+ * has fetched. This evidence ends CLIENT_LINGER_MS after its last fetch. */
 #pragma once
 
 #include "console/model/snapshot/model.h"

@@ -2,7 +2,11 @@
 
 #include "console/model/snapshot/groups/group_activity.h"
 
-enum { PAUSE_JITTER_MS = 10000 };
+enum {
+    PAUSE_JITTER_MS = 10000,
+    /* Members that are killed together expire within one heartbeat interval of each other. */
+    SEPARATE_EXPIRY_MS = 20000
+};
 
 struct group_runs group_runs_since(const struct model_group *g, int64_t since_ms)
 {
@@ -19,6 +23,23 @@ struct group_runs group_runs_since(const struct model_group *g, int64_t since_ms
         runs.ended_ms = t->at_ms;
     }
     return runs;
+}
+
+int group_runs_count_attempts(const struct model_group *g, int64_t since_ms)
+{
+    const struct group_activity *a = group_activity_of(g);
+    int64_t ended_ms = since_ms;
+    int count = 0;
+    FOR_EACH(t, a->triggers, a->trigger_count) {
+        /* A killed member stays for 45 s, so its successor joins long before it departs. */
+        bool was_killed =
+            t->kind == TRIGGER_SESSION_EXPIRED && t->at_ms - ended_ms >= SEPARATE_EXPIRY_MS;
+        if (trigger_is_departure(t->kind) && (was_killed || t->joined_ms >= ended_ms)) {
+            ended_ms = t->at_ms;
+            count++;
+        }
+    }
+    return count;
 }
 
 int64_t group_runs_usual_pause_ms(const struct model_group *g)

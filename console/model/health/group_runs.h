@@ -15,5 +15,8 @@ struct group_runs {
 /* Returns the finished runs that began at or after `since_ms`, as far as the group's triggers
  * reach. */
 struct group_runs group_runs_since(const struct model_group *g, int64_t since_ms);
+/* Returns how many members, one after another, have had the chance to read a record that has waited
+ * since `since_ms`, and have departed. */
+int group_runs_count_attempts(const struct model_group *g, int64_t since_ms);
 /* Returns the pause between the runs of a periodic job, or 0 unless its last two pauses agree. */
 int64_t group_runs_usual_pause_ms(const struct model_group *g);

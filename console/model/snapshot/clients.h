@@ -53,6 +53,7 @@ struct client_partition {
     struct client_rates rates;
     bool has_written; /* At any time since the broker began to count. */
     bool has_read;
+    int64_t next_offset; /* The offset after those that it last fetched, or 0. Not recorded. */
 };
 
 struct model_client {

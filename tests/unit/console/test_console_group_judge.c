@@ -13,6 +13,9 @@
 #include "console/model/health/group_causes.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/rate_and_lag_trends.h"
+#include "console/model/health/group_restore.h"
+#include "console/model/health/group_runs.h"
+#include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/topology.h"
@@ -562,6 +565,33 @@ static void test_crash_loop_is_always_stuck(void **state)
     }
 }
 
+/* Observed with Kafka 4.4.0's consumer and Streams: a killed member stays for 45 s, and its
+ * successor joins after a few seconds, so that their memberships overlap. */
+static void test_only_successive_departures_are_attempts(UNUSED void **state)
+{
+#define EXPIRED(ago, joined) TRIGGER(TRIGGER_SESSION_EXPIRED, ago, "", AGO(joined), 0, 10000)
+    const struct {
+        const char *name;
+        struct group_activity activity;
+        int attempts;
+    } runs[] = {
+        {"killed in turn", {TRIGGERS(EXPIRED(55, 500), EXPIRED(8, 88))}, 2},
+        {"killed together", {TRIGGERS(EXPIRED(55, 500), EXPIRED(53, 500))}, 1},
+        {"overlapping restarts", {TRIGGERS(LEFT(90, 95), LEFT(88, 94), LEFT(80, 89))}, 2},
+        {"the end of an earlier run", {TRIGGERS(LEFT(99, 110), LEFT(98, 110))}, 0},
+        {"one run of two members", {TRIGGERS(LEFT(10, 30), LEFT(5, 30))}, 1},
+    };
+#undef EXPIRED
+    FOR_EACH(run, runs, ARRAY_LENGTH(runs)) {
+        struct group_activity activity = run->activity;
+        int attempts =
+            group_runs_count_attempts(&(struct model_group){.activity = &activity}, AGO(100));
+        if (attempts != run->attempts) {
+            fail_msg("%s: %d attempts instead of %d", run->name, attempts, run->attempts);
+        }
+    }
+}
+
 static void test_periodic_job_is_quiet_until_it_is_overdue(void **state)
 {
     (void)state;
@@ -772,6 +802,42 @@ static void test_restore_without_progress_is_stuck(UNUSED void **state)
     }
 }
 
+/* The client ids are those of Kafka Streams 4.4.0. */
+static void test_restore_of_a_classic_group_is_inferred_from_its_fetches(UNUSED void **state)
+{
+    const struct {
+        const char *client_id;
+        int64_t next_offset;
+        int64_t write_milli;
+        int64_t records_left;
+    } reads[] = {
+        {"a-StateUpdater-1-restore-consumer", 400, 0, 600},
+        {"a-StreamThread-2-restore-consumer", 400, 0, 600},
+        {"a-StateUpdater-1-restore-consumer", 1000, 0, 0},   /* It has finished. */
+        {"a-StateUpdater-1-restore-consumer", 400, 5000, 0}, /* The task is a standby. */
+        {"ab-StateUpdater-1-restore-consumer", 400, 0, 0},   /* Another instance. */
+        {"a", 400, 0, 0},
+    };
+    FOR_EACH(read, reads, ARRAY_LENGTH(reads)) {
+        struct model *m = model_new();
+        struct model_group *g = add_cluster(m, START_MS, 1, 1);
+        struct client_partition changelog = {"g00-totals-changelog", 2,
+                                             .next_offset = read->next_offset};
+        struct model_client client = {
+            .client_id = read->client_id, .partitions = &changelog, .partition_count = 1};
+        m->clients = &(struct model_clients){.items = &client, .count = 1};
+        m->topics->name = changelog.topic;
+        m->topics->partitions[2].rate_milli = read->write_milli;
+        g->members->client_id = "a-StreamThread-1-consumer";
+        group_restore_update(m, g, NULL);
+        assert_int_equal(g->restore != NULL ? g->restore->records_left : 0, read->records_left);
+        for (int i = 0; i < PARTITIONS; i++) {
+            assert_int_equal(g->offsets[i].is_restoring, i == 2 && read->records_left > 0);
+        }
+        model_unref(m);
+    }
+}
+
 static void test_restore_does_not_hide_a_stuck_task(UNUSED void **state)
 {
     struct streams_app a = start_streams(1);
@@ -794,10 +860,12 @@ TEST_MAIN()
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
         cmocka_unit_test(test_crash_loop_is_always_stuck),
+        cmocka_unit_test(test_only_successive_departures_are_attempts),
         cmocka_unit_test(test_periodic_job_is_quiet_until_it_is_overdue),
         cmocka_unit_test(test_share_group_advances_out_of_order),
         cmocka_unit_test(test_slow_share_group_is_not_stuck),
         cmocka_unit_test(test_restore_is_no_problem),
+        cmocka_unit_test(test_restore_of_a_classic_group_is_inferred_from_its_fetches),
         cmocka_unit_test(test_restore_without_progress_is_stuck),
         cmocka_unit_test(test_restore_does_not_hide_a_stuck_task),
         cmocka_unit_test(test_single_burst_is_no_problem),

@@ -44,8 +44,8 @@ static void add_partitions(struct arena *arena, const struct model_group *g,
         if (o->member >= 0) {
             struct model_client *c = &members[o->member];
             struct client_partition *p = &c->partitions[c->partition_count++];
-            *p = (struct client_partition){o->topic, o->partition, client_rates_unknown(), false,
-                                           true};
+            *p = (struct client_partition){o->topic, o->partition, client_rates_unknown(),
+                                           false,    true,         0};
             p->rates.milli[CLIENT_RECORDS_OUT] = o->rate_milli;
             client_rates_add(&c->rates, &p->rates);
         }

@@ -384,6 +384,13 @@ static void explain_stall(const struct subject *s, struct group_explanation *out
     if (s->group->waiting_ms > 0) {
         text_add(out->evidence, ", no progress for %s", TEXT_AGE(s->group->waiting_ms));
     }
+    if (s->trigger != NULL) {
+        text_add(out->evidence, ", and its consumers keep restarting");
+        add_reason(s->trigger, out->evidence);
+        text_add(out->remedy, "check the consumers' logs for crashes");
+        add_next_record(s, out->remedy);
+        return;
+    }
     add_member(s, ", member ", out->evidence);
     text_add(out->remedy, "%s", group_type_of(s->group)->stall_remedy);
     if (s->member != NULL && s->member->instance_id != NULL) {
