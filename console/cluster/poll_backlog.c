@@ -10,6 +10,7 @@
 #include "console/model/derive.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_judge.h"
+#include "console/model/health/group_progress.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_diagnosis.h"
 #include "console/model/snapshot/storage/tiering.h"
@@ -108,6 +109,17 @@ static void select_group(const struct poll *p, const struct model_group *g, int3
     }
 }
 
+/* These groups choose first. Otherwise hundreds of idle groups on the same partition could keep a
+ * short check from dating the record on which a crash loop fails. */
+static bool is_urgent(const struct model_group *g)
+{
+    const struct group_activity *a = group_activity_of(g);
+    return group_diagnosis_is_problem(g) ||
+           ARRAY_ANY(t, a->triggers, a->trigger_count,
+                     trigger_is_departure(t->kind) &&
+                         g->offsets_read_ms - t->at_ms < GROUP_DEFAULT_STALL_MS);
+}
+
 void poll_request_backlogs(struct poll *p)
 {
     struct model *m = p->draft;
@@ -120,9 +132,11 @@ void poll_request_backlogs(struct poll *p)
         int32_t id = m->brokers[i].id;
         struct selection s = {0};
         bool available = model_broker_responds(m, id) && !poll_has_overdue_call(p, id);
-        for (int j = 0; available && j < m->group_count; j++) {
-            if (m->groups[j].offsets_read_ms >= p->groups_sent_ms) {
-                select_group(p, &m->groups[j], id, &s);
+        for (int pass = 0; available && pass < 2; pass++) {
+            FOR_EACH(g, m->groups, m->group_count) {
+                if (g->offsets_read_ms >= p->groups_sent_ms && is_urgent(g) == (pass == 0)) {
+                    select_group(p, g, id, &s);
+                }
             }
         }
         if (s.count > 0) {

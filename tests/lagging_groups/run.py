@@ -124,7 +124,7 @@ class Run:
 
     def check(self):
         began = time.monotonic()
-        check = self.deployment.read_json('cluster', 'check')
+        check = self.deployment.read_json('cluster', 'check', *['--applications'] if len(self.faults) > 1 else [])
         self.log('cluster check from %.0f to %.0f s after the fault: %s%s' % (
             began - self.fault_at, time.monotonic() - self.fault_at, check['verdict'],
             ''.join('\n          [%s] %s | %s | %s | caused by %s | action %s' % (
@@ -270,7 +270,7 @@ class Run:
                 for words in commands_of(cause):
                     is_skip = words[:2] == ['group', 'skip']
                     last = poisons.get(tuple(words[2:4]), -1)
-                    is_right = is_skip and last >= 0 and all(int(word) <= last for word in words[4:5] if word.isdigit())
+                    is_right = is_skip and (words[4] == 'OFFSET' or int(words[4]) <= last)  # The operator chooses for the placeholder.
                     assert is_right or not (is_skip or words[:2] == ['group', 'reset']), 'a wrong skip is advised: ' + cause['remedy']
             for cause in group_problems(check):
                 assert cause['group'] in failing, 'a false alarm in a check: ' + cause['description']

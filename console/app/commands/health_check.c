@@ -277,10 +277,11 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
                       (health == MODEL_HEALTH_UNKNOWN && group_find_uncommitted(g) != NULL))) {
         return o->sample_ms;
     }
-    /* Sampling the groups must not delay the report of an outage. */
-    int64_t sample_ms = health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0
-                            ? 0
-                            : MAX(broker_ms, once_sampling_ms(o, m, o->check_group));
+    /* Sampling the groups must not delay the report of an outage, unless they were asked for. */
+    int64_t sample_ms =
+        health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0 && !o->counts_applications
+            ? 0
+            : MAX(broker_ms, once_sampling_ms(o, m, o->check_group));
     return health != MODEL_HEALTH_OK && sample_ms < RECHECK_MS ? RECHECK_MS : sample_ms;
 }
 

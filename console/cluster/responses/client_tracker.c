@@ -381,12 +381,13 @@ static void list_partitions(struct merge *m, const struct tracked_broker *b)
         }
         if (c != NULL) {
             c->partitions[c->partition_count++] =
-                (struct client_partition){p->topic,
-                                          p->partition,
-                                          rates_of(b, &p->counters),
-                                          p->counters.latest[CLIENT_BYTES_IN] > 0,
-                                          p->counters.latest[CLIENT_BYTES_OUT] > 0,
-                                          p->next_offset};
+                (struct client_partition){.topic = p->topic,
+                                          .partition = p->partition,
+                                          .rates = rates_of(b, &p->counters),
+                                          .has_written = p->counters.latest[CLIENT_BYTES_IN] > 0,
+                                          .has_read = p->counters.latest[CLIENT_BYTES_OUT] > 0,
+                                          .next_offset = p->next_offset,
+                                          .active_ms = unix_ms_of(b, p->active_ms)};
         }
     }
 }
@@ -474,6 +475,7 @@ static struct model_client merge_entries(struct merge *m, const struct model_cli
             all[kept - 1].has_written |= all[i].has_written;
             all[kept - 1].has_read |= all[i].has_read;
             all[kept - 1].next_offset = MAX(all[kept - 1].next_offset, all[i].next_offset);
+            all[kept - 1].active_ms = MAX(all[kept - 1].active_ms, all[i].active_ms);
         } else {
             all[kept++] = all[i];
         }

@@ -105,12 +105,11 @@ static enum group_cause judge_wait(const struct facts *f, struct group_diagnosis
     const struct model_group *g = f->group;
     bool looks_stalled = g->progress == MODEL_STALLED || g->may_be_stalled;
     d->duration_ms = f->now_ms - f->activity->waiting_since_ms;
-    /* An instance of Kafka Streams closes without leaving, so each of its deployments waits until
-     * a session expires. So does each round of a crash loop, in which the wait is not the cause. */
-    bool is_excused = d->duration_ms < GROUP_DEAD_MEMBER_MS &&
-                      (model_group_is_classic_streams(g) || group_progress_outlasts_restarts(g));
-    if (f->activity->waiting_since_ms == 0 || is_excused ||
-        d->duration_ms < (looks_stalled ? GROUP_MIN_OBSERVED_MS : GROUP_RESTART_MS)) {
+    /* A group also waits for a member that has gone without leaving, until its session expires.
+     * That happens in each deployment of Kafka Streams, and in each round of a crash loop. */
+    bool explains_stall = looks_stalled && !group_progress_outlasts_restarts(g);
+    if (f->activity->waiting_since_ms == 0 ||
+        d->duration_ms < (explains_stall ? GROUP_MIN_OBSERVED_MS : GROUP_DEAD_MEMBER_MS)) {
         return GROUP_CAUSE_NONE;
     }
     for (int i = 0; i < g->member_count; i++) {

@@ -18,6 +18,10 @@ enum {
     REWOUND_MS = 30000,
     IDLE_MS = 600000,
     LONGEST_JOB_MS = 3600000,
+    /* A consumer that works on a long job commits as little as one that hangs. While only a few
+     * records wait, it gets more time, and a few more jobs in its queue are no trend. */
+    FEW_RECORDS = 10,
+    FEW_RECORDS_STALL_MS = 100000,
     RELIABLE_SAMPLES = 2,
     REVOCATION_MS = 7000, /* After a trigger, members commit with their next heartbeat. */
     CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
@@ -384,6 +388,12 @@ bool group_progress_outlasts_restarts(const struct model_group *g)
                          outlasts_restarts(g, o));
 }
 
+/* The locks of a share group show its long jobs exactly; see excuse_long_jobs(). */
+static bool may_be_long_job(const struct model_offset *o)
+{
+    return o->lag <= FEW_RECORDS && o->deliveries == NULL;
+}
+
 /* Evaluates a partition that has lag and a commit history. */
 static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
 {
@@ -412,8 +422,9 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
     }
     /* The member may have had the partition only since the last rebalance. */
     int64_t waited_ms = MIN(waiting_ms_of(o, now_ms), now_ms - group_activity_rebalanced_ms(g));
-    if (!h->has_stalled && waited_ms < MAX(limit_ms, h->tolerated_ms)) {
-        return h->falls_behind                                    ? MODEL_FALLS_BEHIND
+    int64_t tolerated_ms = MAX(h->tolerated_ms, may_be_long_job(o) ? FEW_RECORDS_STALL_MS : 0);
+    if (!h->has_stalled && waited_ms < MAX(limit_ms, tolerated_ms)) {
+        return h->falls_behind && o->lag > FEW_RECORDS            ? MODEL_FALLS_BEHIND
                : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
                                                                   : MODEL_PROGRESS_UNKNOWN;
     }
@@ -737,10 +748,12 @@ static void find_longest_wait(struct model_group *g)
         if (o->history != NULL && o->progress == g->progress &&
             now_ms - o->history->first_ms >= GROUP_MIN_OBSERVED_MS) {
             g->waiting_ms = MAX(g->waiting_ms, waiting_ms_of(o, now_ms));
+            bool is_excused = may_be_long_job(o) && model_known(o->commit_ms);
             g->may_be_stalled =
                 g->may_be_stalled ||
                 (o->progress == MODEL_PROGRESS_UNKNOWN && !o->history->has_committed &&
-                 now_ms - o->history->waiting_since_ms >= GROUP_MIN_OBSERVED_MS && o->lag > 0 &&
+                 !is_excused && now_ms - o->history->waiting_since_ms >= GROUP_MIN_OBSERVED_MS &&
+                 o->lag > 0 &&
                  MIN(o->lag_ms,
                      now_ms - MAX(group_activity_rebalanced_ms(g), o->history->restoring_ms)) >
                      stall_limit_ms(g, o->history));

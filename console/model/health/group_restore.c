@@ -114,13 +114,14 @@ static int64_t count_records_left(const struct model *m, const struct model_grou
 }
 
 /* A task's inputs and changelogs have the same partition number. Returns false if the instance has
- * no such input. */
+ * no such input, or has committed it since it last fetched the changelog. */
 static bool flag_inputs_of_instance(const struct model_group *g, const char *client_id,
-                                    size_t instance_size, int32_t partition)
+                                    size_t instance_size, const struct client_partition *read)
 {
     bool has_input = false;
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
-        if (o->partition != partition || o->member < 0 || o->member >= g->member_count) {
+        if (o->partition != read->partition || o->member < 0 || o->member >= g->member_count ||
+            o->commit_ms > read->active_ms) {
             continue;
         }
         const char *owner = text_or(g->members[o->member].client_id, "");
@@ -140,7 +141,7 @@ static struct state_restore infer_from_fetches(const struct model *m, const stru
         size_t size = find_instance_size(c->client_id);
         FOR_EACH(read, c->partitions, size > 0 ? c->partition_count : 0) {
             int64_t left = read->partition < g->offset_count ? count_records_left(m, g, read) : 0;
-            if (left > 0 && flag_inputs_of_instance(g, c->client_id, size, read->partition)) {
+            if (left > 0 && flag_inputs_of_instance(g, c->client_id, size, read)) {
                 r.records_left = model_sum(r.records_left, left);
                 r.restoring_count += !is_counted[read->partition];
                 is_counted[read->partition] = true;
@@ -159,8 +160,9 @@ void group_restore_update(struct model *draft, struct model_group *g,
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         o->is_restoring = false;
     }
-    struct state_restore r = model_group_is_classic_streams(g) ? infer_from_fetches(draft, g)
-                                                               : read_reports(g, previous);
+    /* That is the name of the assignor of Kafka Streams. */
+    bool is_classic = g->topology == NULL && str_equal(g->protocol, "stream");
+    struct state_restore r = is_classic ? infer_from_fetches(draft, g) : read_reports(g, previous);
     g->restore =
         r.digest != 0 || r.restoring_count > 0 ? arena_dup(&draft->arena, &r, sizeof r) : NULL;
 }

@@ -1,6 +1,5 @@
 /* The functions of model.h that compute a value from one snapshot: lags, faults and counts. */
 
-#include "console/base/text_format.h"
 #include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/model.h"
@@ -125,12 +124,6 @@ bool model_group_is_current(const struct model_group *g)
     return g->reporter == g->coordinator && g->reporter != MODEL_NO_BROKER && !g->members_changed &&
            g->members_state == MODEL_READ && g->offsets_state == MODEL_READ && g->error == NULL &&
            !group_type_of(g)->has_share_state;
-}
-
-bool model_group_is_classic_streams(const struct model_group *g)
-{
-    return group_type_of(g)->id == GROUP_CLASSIC && g->member_count > 0 &&
-           strstr(text_or(g->members[0].client_id, ""), "-StreamThread-") != NULL;
 }
 
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r)

@@ -887,9 +887,6 @@ struct model_group *model_find_group(const struct model *m, const char *group);
 /* Returns true if the coordinator keeps the group's offsets up to date with DescribeStatistics, and
  * its members are unchanged. */
 bool model_group_is_current(const struct model_group *g);
-/* Returns true if the members are Kafka Streams on the classic protocol, judged by their client
- * ids. A group names its assignor only while it is stable. */
-bool model_group_is_classic_streams(const struct model_group *g);
 /* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
 bool model_group_is_rebalancing(const struct model_group *g);
 /* Returns true if a rebalance cannot finish until this member acts. In a classic group, that is

@@ -292,9 +292,7 @@ static void add_topics(struct view *v, const struct model_client *client)
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || strcmp(sorted[i].topic, sorted[i - 1].topic) != 0) {
             topics[topic_count++] = (struct topic_traffic){
-                {sorted[i].topic, WHOLE_TOPIC, client_rates_unknown(), false, false, 0},
-                &sorted[i],
-                0};
+                {sorted[i].topic, WHOLE_TOPIC, .rates = client_rates_unknown()}, &sorted[i], 0};
         }
         client_rates_add(&topics[topic_count - 1].total.rates, &sorted[i].rates);
         topics[topic_count - 1].count++;
@@ -319,8 +317,8 @@ static void load_detail(struct view *v)
         return;
     }
     add_topics(v, client);
-    struct client_partition rest = {"(not listed)", UNLISTED, client_unlisted_rates(client),
-                                    false,          false,    0};
+    struct client_partition rest = {"(not listed)", UNLISTED,
+                                    .rates = client_unlisted_rates(client)};
     if (rest.rates.milli[CLIENT_RECORDS_IN] > 0 || rest.rates.milli[CLIENT_RECORDS_OUT] > 0) {
         add_partition_row(v, arena_dup(&v->arena, &rest, sizeof rest));
     }

@@ -169,8 +169,8 @@ static struct overview_line shorten_names(const struct model *m, struct overview
     return l;
 }
 
-/* Fits a line into one row. Of a group's symptoms only the lag remains, and of a hot partition's
- * only the first. */
+/* Fits a line into one row. Of a group's symptoms only a few words or the lag remain, and of a hot
+ * partition's only the first. */
 static void shorten_symptoms(const struct model *m, struct overview_line *l, int cells)
 {
     char text[TEXT_MAX];
@@ -181,13 +181,17 @@ static void shorten_symptoms(const struct model *m, struct overview_line *l, int
     }
     if (l->partition != NULL) {
         c->symptoms[strcspn(c->symptoms, ",")] = '\0';
-    } else if (g != NULL && group_diagnosis_abridge(g, c->symptoms)) {
-        c->symptoms[0] = text_cells(cause_text(c, text)) > cells ? '\0' : c->symptoms[0];
-    } else if (g != NULL && model_known(model_group_lag(g))) {
+        return;
+    }
+    if (g == NULL ||
+        (group_diagnosis_abridge(g, c->symptoms) && text_cells(cause_text(c, text)) <= cells)) {
+        return;
+    }
+    if (model_group_lag(g) > 0) {
         text_format(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
                     text_count(model_group_lag(g), text));
-        c->symptoms[0] = text_cells(cause_text(c, text)) > cells ? '\0' : c->symptoms[0];
     }
+    c->symptoms[0] = text_cells(cause_text(c, text)) > cells ? '\0' : c->symptoms[0];
 }
 
 static bool needs_action(const struct model_cause *c)

@@ -810,25 +810,29 @@ static void test_restore_of_a_classic_group_is_inferred_from_its_fetches(UNUSED 
         int64_t next_offset;
         int64_t write_milli;
         int64_t records_left;
+        bool has_committed_since;
     } reads[] = {
-        {"a-StateUpdater-1-restore-consumer", 400, 0, 600},
-        {"a-StreamThread-2-restore-consumer", 400, 0, 600},
-        {"a-StateUpdater-1-restore-consumer", 1000, 0, 0},   /* It has finished. */
-        {"a-StateUpdater-1-restore-consumer", 400, 5000, 0}, /* The task is a standby. */
-        {"ab-StateUpdater-1-restore-consumer", 400, 0, 0},   /* Another instance. */
-        {"a", 400, 0, 0},
+        {"a-StateUpdater-1-restore-consumer", 400, .has_committed_since = true},
+        {"a-StateUpdater-1-restore-consumer", 400, 0, 600, false},
+        {"a-StreamThread-2-restore-consumer", 400, 0, 600, false},
+        {"a-StateUpdater-1-restore-consumer", 1000, 0, 0, false},   /* It has finished. */
+        {"a-StateUpdater-1-restore-consumer", 400, 5000, 0, false}, /* The task is a standby. */
+        {"ab-StateUpdater-1-restore-consumer", 400, 0, 0, false},   /* Another instance. */
+        {"a", 400, 0, 0, false},
     };
     FOR_EACH(read, reads, ARRAY_LENGTH(reads)) {
         struct model *m = model_new();
         struct model_group *g = add_cluster(m, START_MS, 1, 1);
         struct client_partition changelog = {"g00-totals-changelog", 2,
-                                             .next_offset = read->next_offset};
+                                             .next_offset = read->next_offset, AGO(5)};
         struct model_client client = {
             .client_id = read->client_id, .partitions = &changelog, .partition_count = 1};
         m->clients = &(struct model_clients){.items = &client, .count = 1};
         m->topics->name = changelog.topic;
         m->topics->partitions[2].rate_milli = read->write_milli;
         g->members->client_id = "a-StreamThread-1-consumer";
+        g->protocol = "stream";
+        g->offsets[2].commit_ms = read->has_committed_since ? AGO(2) : AGO(90);
         group_restore_update(m, g, NULL);
         assert_int_equal(g->restore != NULL ? g->restore->records_left : 0, read->records_left);
         for (int i = 0; i < PARTITIONS; i++) {

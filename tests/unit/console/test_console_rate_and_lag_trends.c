@@ -409,6 +409,10 @@ static void test_group_status(void **state)
             assert_true(offset(&s)->progress <= MODEL_KEEPS_UP);
         }
         steps(&s, 40, cases[i].written, cases[i].consumed);
+        if (cases[i].lag == 1) { /* The record may be a long job. */
+            assert_true(offset(&s)->progress <= MODEL_KEEPS_UP);
+            steps(&s, 10, 0, 0);
+        }
         if (offset(&s)->progress != cases[i].progress) {
             fail_msg("%s: unexpected group status %d", cases[i].name, (int)offset(&s)->progress);
         }

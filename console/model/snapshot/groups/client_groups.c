@@ -45,7 +45,7 @@ static void add_partitions(struct arena *arena, const struct model_group *g,
             struct model_client *c = &members[o->member];
             struct client_partition *p = &c->partitions[c->partition_count++];
             *p = (struct client_partition){o->topic, o->partition, client_rates_unknown(),
-                                           false,    true,         0};
+                                           .has_read = true};
             p->rates.milli[CLIENT_RECORDS_OUT] = o->rate_milli;
             client_rates_add(&c->rates, &p->rates);
         }

@@ -772,5 +772,10 @@ bool group_diagnosis_abridge(const struct model_group *g, char out[TEXT_MAX])
         add_restored_tasks(g->restore, out);
         return true;
     }
+    const struct model_offset *o = group_diagnosis_offset(g);
+    if (o != NULL && o->progress == MODEL_STALLED && model_known(o->committed)) {
+        text_format(out, "%s-%d at %s", o->topic, (int)o->partition, TEXT_NUMBER(o->committed));
+        return true;
+    }
     return false;
 }
