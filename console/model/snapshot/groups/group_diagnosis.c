@@ -386,7 +386,6 @@ static void explain_stall(const struct subject *s, struct group_explanation *out
     }
     if (s->trigger != NULL) {
         text_add(out->evidence, ", and its consumers keep restarting");
-        add_reason(s->trigger, out->evidence);
         text_add(out->remedy, "check the consumers' logs for crashes");
         add_next_record(s, out->remedy);
         return;
