@@ -24,9 +24,9 @@ pytestmark = pytest.mark.needs('kcat')
 HOUR_MS = 3600000
 LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -1, -2, -4, -5
 COVERED = set()
-# These need a damaged log, a backup or several nodes.
+# These need a damaged log, a backup, several nodes or a stuck group.
 ELSEWHERE = {'partition skip-damage': 'tests/integration/test_damage.py', 'backup purge': 'tests/integration/test_restore_points.py',
-             'partition elect-unclean': 'tests/console/test_unclean_election.py'}
+             'partition elect-unclean': 'tests/console/test_unclean_election.py', 'group skip': 'tests/console/test_group_skip.py'}
 WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster downgrade-feature', 'broker unregister', 'quorum remove-voter',
                    'quorum unregister'}
 REPLICA_COMMANDS = {'partition reassign', 'topic set-replicas'}  # See test_replica_consequences.py.
