@@ -28,6 +28,16 @@ static enum leader_rank rank_cautiously(const struct model *m, const struct mode
     return leader_rank_of(facts);
 }
 
+/* One slow measurement withholds an action, but only a warning may call the broker slow. */
+static const char *describe_rank(const struct model_broker *b, enum leader_rank rank)
+{
+    bool is_unconfirmed = rank == LEADER_LAGGING
+                              ? !broker_is_slow(b, SLOW_FOLLOWER)
+                              : rank == LEADER_SLOW && !broker_is_slow(b, SLOW_RESPONSES) &&
+                                    !broker_is_slow(b, SLOW_DISK);
+    return is_unconfirmed ? "may be slow" : leader_rank_text(rank);
+}
+
 /* Each precondition returns true, or completes "wait, because ..." in `why` and returns false. */
 
 static bool has_controller(const struct facts *f, char why[TEXT_MAX])
@@ -99,7 +109,7 @@ static bool has_healthy_successors(const struct facts *f, char why[TEXT_MAX])
         enum leader_rank rank = best == NULL ? LEADER_HEALTHY : rank_cautiously(m, p, best);
         if (rank != LEADER_HEALTHY) {
             text_add(why, "broker %d, which would lead instead, %s", (int)best->broker,
-                     leader_rank_text(rank));
+                     describe_rank(model_find_broker(m, best->broker), rank));
             return false;
         }
         can_move |= best != NULL;
@@ -165,7 +175,7 @@ static void describe_withheld(const struct model_broker *b, struct preference wi
 {
     text_add(c->what, "%s %s away from broker %d", TEXT_COUNT(withheld.count),
              withheld.count == 1 ? "leader stays" : "leaders stay", (int)b->id);
-    text_add(c->remedy, "wait, because broker %d %s", (int)b->id, leader_rank_text(withheld.rank));
+    text_add(c->remedy, "wait, because broker %d %s", (int)b->id, describe_rank(b, withheld.rank));
     cause_add_broker(c, b->id);
 }
 

@@ -272,7 +272,12 @@ static void test_leaders_return_only_to_healthy_brokers(UNUSED void **state)
                  NULL);
     status_of(suspect, 3)->slowness[SLOW_DISK].level_ms = 500;
     suspect->topics[2].partitions->leader = 4;
-    check_causes(suspect, "1 leader stays away from broker 3\n", "wait, because broker 3 is slow");
+    struct model *lagging = model_copy(suspect);
+    check_causes(suspect, "1 leader stays away from broker 3\n",
+                 "wait, because broker 3 may be slow");
+    status_of(lagging, 3)->slowness[SLOW_FOLLOWER].level_ms = 500;
+    check_causes(lagging, "1 leader stays away from broker 3\n",
+                 "wait, because broker 3 may be slow");
 }
 
 static void test_leaders_leave_a_slow_broker_only_for_healthy_ones(UNUSED void **state)
