@@ -114,7 +114,7 @@ def quorum_lost(t):
     for node in others:
         node.kill9()
     yield
-    t.terminal.expect(r'critical +\d+ groups? (is|are) blocked by this outage', 60)
+    t.terminal.expect(r'[├└] \d+ groups? (is|are) blocked by this outage', 60)
     t.expect_on_screen('9', 'no controller', '3 +voter, unreachable')
     t.expect_on_screen('2', 'no: no controller')
     t.expect_on_screen('3', r'^orders .* (leader silent|no controller|under|offline)')
@@ -198,11 +198,12 @@ def consumer_stuck(t):
     t.change('topic', 'create', 'clicks', '1', '3')
     workload.add_producer('web', {('clicks', 0): 20})
     workload.add_group('streams', [('clicks', 0)], members=1, commit_interval_s=15)
-    # Two commits reveal the commit interval.
     t.commit('stuck', 'letters', 1, join=False)
     t.commit('stuck', 'letters', 2)
     t.expect_on_screen('5', 'streams')
     t.expect_output(['group', 'check', 'streams'], 0, '^ok +group streams is keeping up')
+    # The last commit followed a rebalance, so the documented limit for a stall is 75 seconds, which is longer than the fixture waits.
+    t.terminal.expect('group stuck is stalled', 75 + 5)
     yield
     t.assertNotIn('streams', t.barnabas('cluster', 'check', '--sample', '2').stdout)
     t.terminal.expect_gone('group streams (is|may)', 0)

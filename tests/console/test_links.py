@@ -87,7 +87,7 @@ def test_a_broker_that_no_follower_reaches():
     for source in 1, 2:
         block(cluster, source, 3, BROKER_PORT)
     wait_for_links(cluster, 12, {(1, 3, 'broker'): 'silent', (2, 3, 'broker'): 'silent'})
-    status, text = expect(cluster, 'cluster check --sample 0', 'repair the links before moving leaders back')
+    status, text = expect(cluster, 'cluster check --sample 0', 'stays? away from broker 3.*wait, because broker 3 is unreachable for a follower')
     assert status == WARNING and 'partition elect' not in text
     assert 'nodes 1, 2 cannot reach broker 3 at 10.77.0.4:9092 (silent)' in text and 'firewall' in text
     for command in 'partition elect', 'partition elect orders-0', 'partition lead orders-0 3':

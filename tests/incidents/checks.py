@@ -142,8 +142,9 @@ class Operator:
                 break
             time.sleep(10)
         self.require(not worse, 'advice made the verdict worse', '%s: %s' % (list(changes), worse and worse[0]))
-        if self.faults and changes.get('partition elect') == 0:
-            self.require(not all('partition elect -b' in output.stdout for output in after), 'an advised election did not last', after[0])
+        for name, status in changes.items():
+            if self.faults and status == 0 and re.fullmatch(r'partition elect( broker=\d+)?', name):
+                self.require(not all(name + ' -b' in output.stdout for output in after), 'an advised election did not last', after[0])
 
     def run_advised(self, command, condition):
         """Returns the output of a command that may have changed something, or else None."""
