@@ -250,11 +250,9 @@ static int64_t link_wait_ms(const struct options *o, const struct model *m,
     return o->check_group == NULL && health == MODEL_HEALTH_UNKNOWN ? once_quorum_wait_ms(o, m) : 0;
 }
 
-static int64_t poll_duration_ms(const struct options *o, const struct model *m)
+static int64_t broker_sampling_ms(const struct options *o, const struct model *m,
+                                  enum model_health health, bool of_cluster)
 {
-    char summary[TEXT_MAX];
-    enum model_health health = check(o, m, summary);
-    bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
     int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m) : link_wait_ms(o, m, health);
     if (of_cluster && health == MODEL_HEALTH_OK && lacks_evidence(o, m)) {
         broker_ms = o->sample_ms;
@@ -265,6 +263,15 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
             broker_ms = o->sample_ms + o->sample_ms / 4;
         }
     }
+    return broker_ms;
+}
+
+static int64_t poll_duration_ms(const struct options *o, const struct model *m)
+{
+    char summary[TEXT_MAX];
+    enum model_health health = check(o, m, summary);
+    bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
+    int64_t broker_ms = broker_sampling_ms(o, m, health, of_cluster);
     if (o->wait_healthy &&
         !(of_cluster && health == MODEL_HEALTH_UNKNOWN && model_health_is_denied(m))) {
         bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;

@@ -331,17 +331,23 @@ static bool may_be_restarting(const struct model *m, const struct model_cause *c
            c->severity < MODEL_HEALTH_CRITICAL;
 }
 
+static void advise_stopped_broker(const struct model *m, const struct model_broker *b,
+                                  enum fault fault, struct model_cause *c)
+{
+    if (may_be_restarting(m, c)) {
+        text_format(c->remedy, "wait if it is restarting; otherwise %s", faults[fault].remedy);
+    }
+    if (!explain_diverged_metadata(m, c)) {
+        broker_advice_add_for_down(m, b, c->remedy);
+    }
+}
+
 /* Completes the remedy with the command for `b`, which has the fault. */
 static void add_command(const struct model *m, const struct model_broker *b, enum fault fault,
                         struct model_cause *c)
 {
     if (fault == DOWN || fault == SILENT) {
-        if (may_be_restarting(m, c)) {
-            text_format(c->remedy, "wait if it is restarting; otherwise %s", faults[fault].remedy);
-        }
-        if (!explain_diverged_metadata(m, c)) {
-            broker_advice_add_for_down(m, b, c->remedy);
-        }
+        advise_stopped_broker(m, b, fault, c);
     } else if (fault == LAGGING || fault == SLOW_IN_ISR) {
         if (broker_is_slow(b, SLOW_FOLLOWER)) {
             follower_lag_advise(m, c);

@@ -325,6 +325,17 @@ static int64_t lowest_next_high_watermark(const struct replica *replica,
     return may_fall ? 0 : retained_high_watermark(replica);
 }
 
+/* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
+static void skip_below_log_start(struct tracked_log *tracked, struct cursor *cursor,
+                                 const struct log *log)
+{
+    int64_t start = log_start(log);
+    tracked->start = start > tracked->start ? start : tracked->start;
+    start = log_local_start(log);
+    start = tracked->start > start ? tracked->start : start;
+    cursor->next = exempt(EXEMPT_BELOW_LOG_START, start > cursor->next) ? start : cursor->next;
+}
+
 static void check_replica(void *ctx, struct replica *replica)
 {
     const struct visit *visit = ctx;
@@ -384,12 +395,7 @@ static void check_replica(void *ctx, struct replica *replica)
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
     }
     if (tracked->pruned && !tracked->has_only_excused_gaps) {
-        /* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
-        int64_t start = log_start(replica_log(replica));
-        tracked->start = start > tracked->start ? start : tracked->start;
-        start = log_local_start(replica_log(replica));
-        start = tracked->start > start ? tracked->start : start;
-        cursor->next = exempt(EXEMPT_BELOW_LOG_START, start > cursor->next) ? start : cursor->next;
+        skip_below_log_start(tracked, cursor, replica_log(replica));
     }
     if (cursor->next < high) {
         tracked_log_verify(tracked, cursor, visit->server,

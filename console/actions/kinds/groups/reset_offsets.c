@@ -432,6 +432,23 @@ static bool is_blocked_by_members(const struct planner *pl)
     return g->member_count > 0 && pl->plan->row_count == 0 && !pl->spec->undo;
 }
 
+static void refuse_active_group(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    const struct model_group *g = pl->group;
+    /* The operator wants to check the targets before stopping the consumers. */
+    plan->pending = pl->waits && pl->blocker[0] == '\0';
+    text_add(plan->notice,
+             "Cannot reset: the group has %d active member%s. Stop its consumers first.",
+             g->member_count, text_plural(g->member_count));
+    if (pl->type->accepts_leave_group && g->group[0] != '-') {
+        advice_add(plan->notice,
+                   " If they were killed, wait, or run: barnabas group remove-member %s all "
+                   "--confirm %s",
+                   ADVICE_NAME(g->group), ADVICE_NAME(g->group));
+    }
+}
+
 static void validate(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
@@ -447,17 +464,7 @@ static void validate(const struct planner *pl)
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
                  g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
     } else if (is_blocked_by_members(pl)) {
-        /* The operator wants to check the targets before stopping the consumers. */
-        plan->pending = pl->waits && pl->blocker[0] == '\0';
-        text_add(notice,
-                 "Cannot reset: the group has %d active member%s. Stop its consumers first.",
-                 g->member_count, text_plural(g->member_count));
-        if (pl->type->accepts_leave_group && g->group[0] != '-') {
-            advice_add(notice,
-                       " If they were killed, wait, or run: barnabas group remove-member %s all "
-                       "--confirm %s",
-                       ADVICE_NAME(g->group), ADVICE_NAME(g->group));
-        }
+        refuse_active_group(pl);
     } else if (plan->row_count == 0 && !pl->spec->undo && reset->target == TO_LIST) {
         text_add(notice, "Cannot reset: the file does not list these partitions.");
     } else if (plan->row_count == 0 && !pl->spec->undo) {
