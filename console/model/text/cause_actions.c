@@ -120,23 +120,25 @@ static bool has_healthy_successors(const struct facts *f, char why[TEXT_MAX])
 enum { MAX_PRECONDITIONS = 3 };
 static const struct {
     bool (*preconditions[MAX_PRECONDITIONS])(const struct facts *f, char why[TEXT_MAX]);
-    const char *instead; /* The advice if one of them fails. NULL means "wait". */
+    const char *instead; /* The advice if one of them fails. */
 } kinds[ADVICE_ACTION_KINDS] = {
-    [ADVICE_ELECT] = {{has_controller, has_working_links, lets_clients_connect}},
+    [ADVICE_ELECT] = {{has_controller, has_working_links, lets_clients_connect}, "wait"},
     [ADVICE_TRANSFER_LEADERS] = {{has_controller, lets_clients_connect, has_healthy_successors},
                                  "leave its leaders"},
-    [ADVICE_BALANCE_TRAFFIC] = {{has_healthy_brokers, has_working_links, lets_clients_connect}},
+    [ADVICE_BALANCE_TRAFFIC] = {{has_healthy_brokers, has_working_links, lets_clients_connect},
+                                "wait"},
     [ADVICE_REMOVE_THROTTLE] = {{has_controller, has_no_reassignment, has_no_slow_broker},
                                 "keep it"},
-    [ADVICE_ADD_REPLICAS] = {{has_healthy_brokers, has_working_links, has_no_reassignment}},
-    [ADVICE_ALTER_CONFIG] = {{has_controller}},
-    [ADVICE_ABORT_HANGING] = {{NULL}}, /* The partition's leader writes the marker by itself. */
+    [ADVICE_ADD_REPLICAS] = {{has_healthy_brokers, has_working_links, has_no_reassignment}, "wait"},
+    [ADVICE_ALTER_CONFIG] = {{has_controller}, "wait"},
+    /* The partition's leader writes the marker by itself. */
+    [ADVICE_ABORT_HANGING] = {{NULL}, NULL},
 };
 
 static void check_action(const struct facts *f, struct model_cause *c)
 {
     char why[TEXT_MAX] = "";
-    const char *instead = text_or(kinds[c->action.kind].instead, "wait");
+    const char *instead = kinds[c->action.kind].instead;
     if (ARRAY_ALL(holds, kinds[c->action.kind].preconditions, MAX_PRECONDITIONS,
                   *holds == NULL || (*holds)(f, why))) {
         return;
