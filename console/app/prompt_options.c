@@ -73,6 +73,10 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
         topic_consume_add_conditions(&o.records, &q, &why) &&
         query_parse(&q, jq, ui->now_ms, &why)) {
         record_commands_open_query(ui, &q);
+        /* The advice for a stalled group has this option, and must work at the prompt too. */
+        if (o.records.limit > 0) {
+            UI_INFORM(ui, "--limit applies only in a shell; this list continues past it");
+        }
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
         query_free(&q);

@@ -413,7 +413,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:topic list a b\n", "usage: topic list [PATTERN]"},
         {"1:topic delete orders --dry-run\n", "--dry-run works only in a shell"},
         {"1:topic create t -b far:1\n", "--bootstrap-server works only in a shell"},
-        {"1:topic consume orders --limit 5\n", "--limit works only in a shell"},
+        {"1:topic consume orders --committed\n", "--committed works only in a shell"},
         {"1:broker 77\n", "broker 77: not found"},
         {"1:group delete\n", "usage: group delete GROUP"},
         {"1:cluster check\n", "run this command in a shell"},
@@ -423,6 +423,9 @@ static void test_explicit_and_default_command_targets(void **state)
         ui.message[strlen(invalid[i][1])] = 0;
         assert_string_equal(ui.message, invalid[i][1]);
     }
+    keys("1:topic consume --from 1 --limit 100 orders:0\n");
+    assert_non_null(ui_view(&ui)->records);
+    assert_true(starts_with(ui.message, "--limit applies only in a shell"));
 }
 
 static void test_copying_the_kafka_command(void **state)
