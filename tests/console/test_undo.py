@@ -326,7 +326,7 @@ ACTIONS = {
     'cluster acknowledge-losses': Elsewhere('tests/console/test_timeline.py'),
     'set-aside purge': Elsewhere('tests/console/test_set_aside.py'),
     'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),
-    'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),
+    'group delete': Irreversible('h --confirm h', 'does not keep the offsets', commands('group reset h 1 t')),
     'transaction abort': Irreversible('payments --confirm payments', 'cannot be committed', open_transaction),
     'cluster apply': Elsewhere('tests/console/test_apply.py'),
     'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
