@@ -60,6 +60,7 @@ struct field_table client_partition_fields = TABLE(
     {3, AT(rates), FIELD_STRUCT, .of = &rate_fields},
     {4, AT(has_written), FIELD_FLAG},
     {5, AT(has_read), FIELD_FLAG},
+    {0, AT(next_offset), FIELD_NUMBER},
 );
 #undef OWNER
 
