@@ -342,8 +342,11 @@ class RealClients(SkipTest):
             self.start_crash_loop(group, 'classic', 'close')
         terminal = self.servers.terminal('--interval', '1')
         self.addCleanup(terminal.close)
-        terminal.expect('(?s)(?=.*group first)(?=.*group second)(.*offset 5){2}', 240)
+        # Each of several notices takes one row, and shows its evidence when it is selected.
+        for group in 'first', 'second':
+            terminal.expect(r'group %s .*\* records' % group, 240)
         terminal.select('group second')
+        terminal.expect(r'group second .*offset 5')
         terminal.keys('*')
         terminal.expect(r'(?s)Offset 7 differs.*Group second is at 5')
         terminal.keys('j', 'j', 'C-d')
