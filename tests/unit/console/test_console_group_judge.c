@@ -117,7 +117,8 @@ static const struct {
     const char *instance_id;
 } facts[] = {
     {"healthy", GROUP_CAUSE_NONE, "", 2, .progress = MODEL_KEEPS_UP},
-    {"stuck", GROUP_CAUSE_STUCK, "group skip g00 orders:0 OFFSET", 2, MODEL_STALLED, .waiting_s = 50},
+    {"stuck", GROUP_CAUSE_STUCK, "group skip g00 orders:0 OFFSET", 2, MODEL_STALLED,
+     .waiting_s = 50},
     {"stuck or killed", GROUP_CAUSE_STUCK, "member m0@h", 2, MODEL_STALLED, .waiting_s = 40},
     {"stuck at several offsets", GROUP_CAUSE_STUCK, "2 more partitions", 1, MODEL_STALLED, 2,
         .waiting_s = 90},
@@ -151,12 +152,15 @@ static const struct {
         TRIGGERS(TRIGGER(TRIGGER_LEFT, 40, JAVA_REASON, AGO(900), 0, 10000))}},
     {"crash loop", GROUP_CAUSE_KEEPS_REBALANCING, "left 8s after it joined", 1, MODEL_STALLED,
         .waiting_s = 90, .activity = {TRIGGERS(LEFT(25, 33), LEFT(15, 23), LEFT(5, 13))}},
-    {"crash loop names its record", GROUP_CAUSE_KEEPS_REBALANCING, "--from 900 --limit 100 orders:0", 0,
+    {"crash loop names its record", GROUP_CAUSE_KEEPS_REBALANCING,
+     "--from 900 --limit 100 orders:0", 0,
         MODEL_STALLED, .commit_s = 6, .activity = {
         .empty_since_ms = AGO(5), TRIGGERS(LEFT(45, 50), LEFT(25, 30), LEFT(5, 10))}},
-    {"a loop hides no loss", GROUP_CAUSE_KEEPS_REBALANCING, "orders-0 has lost the unread offsets", 1,
+    {"a loop hides no loss", GROUP_CAUSE_KEEPS_REBALANCING,
+     "orders-0 has lost the unread offsets", 1,
         MODEL_BELOW_START, .activity = {TRIGGERS(LEFT(25, 33), LEFT(15, 23), LEFT(5, 13))}},
-    {"a long rebalance hides no stall", GROUP_CAUSE_AWAITS_MEMBER, "offset 900, lag 100, like 2 more", 2,
+    {"a long rebalance hides no stall", GROUP_CAUSE_AWAITS_MEMBER,
+     "offset 900, lag 100, like 2 more", 2,
         MODEL_STALLED, 2, .activity = {true, .waiting_since_ms = AGO(80)}},
     {"deployment", GROUP_CAUSE_NONE, "", 3, MODEL_KEEPS_UP,
         .activity = {TRIGGERS(LEFT(25, 900), LEFT(15, 900), LEFT(5, 900))}},

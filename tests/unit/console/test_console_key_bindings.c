@@ -307,7 +307,7 @@ static void test_the_help_has_every_key_and_command(void **state)
     int count = 0;
     const struct key_binding *bindings = keys_table(&count);
     ui_show(&ui, model);
-    for (char view = '1'; view <= '9'; view++) {
+    for (int view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
         keys("?/.\n");
         assert_int_equal(ui_view(&ui)->id, VIEW_HELP);

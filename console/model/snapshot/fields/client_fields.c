@@ -61,6 +61,7 @@ struct field_table client_partition_fields = TABLE(
     {4, AT(has_written), FIELD_FLAG},
     {5, AT(has_read), FIELD_FLAG},
     {0, AT(next_offset), FIELD_NUMBER},
+    {0, AT(active_ms), FIELD_TIME},
 );
 #undef OWNER
 
