@@ -463,6 +463,7 @@ static void test_a_new_coordinator_reads_the_runs_of_a_job_from_the_log(UNUSED v
     reload(f);
     heartbeat(f, "a", -1, NO_LIST);
     const struct describe_statistics_response_activity *a = activity_of(&console);
+    assert_in_range(a->load_age_ms, 0, 1000);
     assert_int_equal(a->triggers.count, 3);
     for (int run = 0; run < 3; run++) {
         const struct describe_statistics_response_trigger *t = &a->triggers.items[run];

@@ -60,7 +60,7 @@ def consumers_command(client):
 def slow_disk_library():
     source = FOLDER / 'slow_disk.c'
     return str(downloads.cached('slow-disk', [source], lambda folder: downloads.run(
-        'cc', '-shared', '-fPIC', '-o', folder / 'slow_disk.so', source, '-ldl')) / 'slow_disk.so')
+        'cc', '-shared', '-fPIC', '-D_GNU_SOURCE', '-o', folder / 'slow_disk.so', source, '-ldl')) / 'slow_disk.so')
 
 
 def diagnosis_of(cause):

@@ -1,7 +1,6 @@
 /* An LD_PRELOAD library that makes a disk slow. SLOW_DISK names a symbolic link whose target is a
  * number of milliseconds. While the link exists, each pwritev() and each sync takes that much
  * longer. The broker writes only its log directories with these calls. */
-#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdlib.h>
 #include <sys/uio.h>

@@ -72,6 +72,7 @@ static void on_loaded(struct coordinator_shard *base)
 {
     struct group_shard *shard = group_shard_of(base);
     shard->loaded_at = shard->service->changes.table.clock;
+    shard->loaded_ms = env_now_ms(shard->service->env);
     groups_invalidate_changes(shard->service);
     group_shard_start_cleanup(shard);
     coordinator_timer_after(base, &shard->expiry, shard->service->config.offsets_check_interval_ms);

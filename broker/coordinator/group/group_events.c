@@ -318,6 +318,7 @@ void group_events_report(const struct group *group, struct activity_report *repo
         .refused_commit = refused->kind == WRITE_COMMIT,
         .refused_error = refused->error,
         .refused_bytes = refused->bytes,
+        .load_age_ms = age_of(report, group->shard->loaded_ms),
         .restore_age_ms = age_of(report, group->events.restore_advanced_ms)};
     LIST_FOREACH_ENTRY(kept, &group->events.triggers, const struct kept_trigger, node) {
         const struct group_trigger *t = &kept->trigger;

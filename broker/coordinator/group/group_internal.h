@@ -107,6 +107,7 @@ struct group_shard {
     struct string_set next_deleted_topics;
     struct shard_scan scan; /* For metrics. */
     int64_t loaded_at;      /* The change table's clock when the shard became active. */
+    int64_t loaded_ms;      /* The same moment, in monotonic time. */
 };
 
 struct group {

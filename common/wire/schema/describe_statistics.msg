@@ -228,6 +228,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       refused_bytes int64 0-
       # In a streams group: since a member last reported other changelog offsets for its active tasks.
       restore_age_ms int64 0- tag 0 0- default -1
+      load_age_ms int64 0- tag 1 0- default -1  # Since this coordinator loaded the group's partition.
 
   # Section 8. Null unless it is requested and the caller has DESCRIBE on the cluster. It comes from
   # two bounded tables, so it is not paged and ignores the cursor. An entry replaces any earlier one

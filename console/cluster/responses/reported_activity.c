@@ -71,6 +71,9 @@ void reported_activity_apply(struct model *draft, struct model_group *g,
     }
     ARRAY_SORT(a.awaited, a.awaited_count, by_id);
     g->activity = arena_dup(arena, &a, sizeof a);
+    /* An automatic commit that is due while the coordinator moves may fail. A healthy group that
+     * commits every 60 s then commits nothing for 120 s. */
+    g->outage_ms = MAX(g->outage_ms, time_of(from->load_age_ms, now_ms));
     reported_activity_flag_members(g);
 }
 

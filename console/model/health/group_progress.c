@@ -259,6 +259,19 @@ static void excuse_wait(struct commit_history *h, const struct step *s)
         h->waiting_since_ms = MIN(until_ms, s->now_ms);
         h->unseen_commit_ms = 0;
     }
+    if (h->unseen_commit_ms != 0) {
+        h->unseen_commit_ms = MAX(h->unseen_commit_ms, until_ms);
+    }
+}
+
+/* This time outlasts a restart of the history. */
+static int64_t carry_unmoved_since_ms(const struct step *s)
+{
+    const struct model_offset *o = s->offset;
+    const struct commit_history *last = s->previous != NULL ? s->previous->history : o->history;
+    bool is_unmoved =
+        last != NULL && last->committed == progress_offset(o) && last->unmoved_since_ms != 0;
+    return o->lag == 0 ? 0 : is_unmoved ? last->unmoved_since_ms : s->now_ms;
 }
 
 /* Leaves offset->history NULL if the partition is idle or the snapshot is full. */
@@ -286,10 +299,7 @@ static void update_history(struct model *draft, const struct step *s, bool resta
     if (previous != NULL) {
         add_sample(&h, s);
     }
-    const struct commit_history *last = s->previous != NULL ? s->previous->history : o->history;
-    bool is_unmoved =
-        last != NULL && last->committed == progress_offset(o) && last->unmoved_since_ms != 0;
-    h.unmoved_since_ms = o->lag == 0 ? 0 : is_unmoved ? last->unmoved_since_ms : s->now_ms;
+    h.unmoved_since_ms = carry_unmoved_since_ms(s);
     h.committed = progress_offset(o);
     if (o->lag > 0 && h.waiting_since_ms == 0) {
         h.waiting_since_ms = h.lag_since_ms = s->now_ms;
@@ -394,14 +404,32 @@ static bool may_be_long_job(const struct model_offset *o)
     return o->lag <= FEW_RECORDS && o->deliveries == NULL;
 }
 
+/* Evaluates a partition whose consumer should commit, by how long it has not done so. */
+static enum model_progress evaluate_wait(const struct model_group *g, const struct model_offset *o)
+{
+    const struct commit_history *h = o->history;
+    int64_t now_ms = g->offsets_read_ms;
+    int64_t limit_ms = stall_limit_ms(g, h);
+    /* The member may have had the partition only since the last rebalance. */
+    int64_t waited_ms = MIN(waiting_ms_of(o, now_ms), now_ms - group_activity_rebalanced_ms(g));
+    int64_t tolerated_ms = MAX(h->tolerated_ms, may_be_long_job(o) ? FEW_RECORDS_STALL_MS : 0);
+    if (!h->has_stalled && waited_ms < MAX(limit_ms, tolerated_ms)) {
+        return h->falls_behind && o->lag > FEW_RECORDS            ? MODEL_FALLS_BEHIND
+               : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
+                                                                  : MODEL_PROGRESS_UNKNOWN;
+    }
+    return may_be_marker(o)               ? MODEL_PROGRESS_UNKNOWN
+           : model_at_open_transaction(o) ? MODEL_BLOCKED
+                                          : MODEL_STALLED;
+}
+
 /* Evaluates a partition that has lag and a commit history. */
 static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
 {
     const struct commit_history *h = o->history;
     int64_t now_ms = g->offsets_read_ms;
-    int64_t limit_ms = stall_limit_ms(g, h);
-    bool is_committing =
-        h->has_committed && h->rewound_ms < h->commit_ms && now_ms - h->commit_ms < limit_ms;
+    bool is_committing = h->has_committed && h->rewound_ms < h->commit_ms &&
+                         now_ms - h->commit_ms < stall_limit_ms(g, h);
     bool was_active = h->has_committed || h->caught_up_ms != 0;
     if (h->rewound_ms != 0 && now_ms - h->rewound_ms <= REWOUND_MS) {
         return MODEL_REWOUND;
@@ -420,17 +448,7 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
         now_ms - h->waiting_since_ms >= (was_active ? GROUP_MIN_STALL_MS : GROUP_MIN_OBSERVED_MS)) {
         return MODEL_BLOCKED;
     }
-    /* The member may have had the partition only since the last rebalance. */
-    int64_t waited_ms = MIN(waiting_ms_of(o, now_ms), now_ms - group_activity_rebalanced_ms(g));
-    int64_t tolerated_ms = MAX(h->tolerated_ms, may_be_long_job(o) ? FEW_RECORDS_STALL_MS : 0);
-    if (!h->has_stalled && waited_ms < MAX(limit_ms, tolerated_ms)) {
-        return h->falls_behind && o->lag > FEW_RECORDS            ? MODEL_FALLS_BEHIND
-               : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
-                                                                  : MODEL_PROGRESS_UNKNOWN;
-    }
-    return may_be_marker(o)               ? MODEL_PROGRESS_UNKNOWN
-           : model_at_open_transaction(o) ? MODEL_BLOCKED
-                                          : MODEL_STALLED;
+    return evaluate_wait(g, o);
 }
 
 static enum model_progress evaluate(const struct model_group *g, const struct model_offset *o)
@@ -736,6 +754,20 @@ static void sum_offsets(struct model_group *g)
 }
 
 /* An old backlog without a commit is either a stall or a slow committer that is catching up. */
+static bool may_be_stalled(const struct model_group *g, const struct model_offset *o)
+{
+    const struct commit_history *h = o->history;
+    int64_t now_ms = g->offsets_read_ms;
+    int64_t able_since_ms =
+        MAX(MAX(group_activity_rebalanced_ms(g), g->outage_ms), h->restoring_ms);
+    if (may_be_long_job(o) && model_known(o->commit_ms)) {
+        return false;
+    }
+    return o->progress == MODEL_PROGRESS_UNKNOWN && !h->has_committed && o->lag > 0 &&
+           now_ms - h->waiting_since_ms >= GROUP_MIN_OBSERVED_MS &&
+           MIN(o->lag_ms, now_ms - able_since_ms) > stall_limit_ms(g, h);
+}
+
 static void find_longest_wait(struct model_group *g)
 {
     int64_t now_ms = g->offsets_read_ms;
@@ -748,15 +780,7 @@ static void find_longest_wait(struct model_group *g)
         if (o->history != NULL && o->progress == g->progress &&
             now_ms - o->history->first_ms >= GROUP_MIN_OBSERVED_MS) {
             g->waiting_ms = MAX(g->waiting_ms, waiting_ms_of(o, now_ms));
-            bool is_excused = may_be_long_job(o) && model_known(o->commit_ms);
-            g->may_be_stalled =
-                g->may_be_stalled ||
-                (o->progress == MODEL_PROGRESS_UNKNOWN && !o->history->has_committed &&
-                 !is_excused && now_ms - o->history->waiting_since_ms >= GROUP_MIN_OBSERVED_MS &&
-                 o->lag > 0 &&
-                 MIN(o->lag_ms,
-                     now_ms - MAX(group_activity_rebalanced_ms(g), o->history->restoring_ms)) >
-                     stall_limit_ms(g, o->history));
+            g->may_be_stalled |= may_be_stalled(g, o);
         }
     }
 }

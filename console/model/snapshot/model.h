@@ -515,7 +515,7 @@ struct model_group {
     /* The status is still unknown, but the group has an old backlog and has not committed. */
     bool may_be_stalled;
     bool in_outage;    /* A failure in the cluster keeps its members from fetching or committing. */
-    int64_t outage_ms; /* When in_outage was last true, or 0. */
+    int64_t outage_ms; /* When in_outage was last true or the coordinator moved, or 0. */
     bool muted;        /* The operator has silenced the group's problems. */
     const char *connector; /* The id of the sink connector that uses the group, or NULL. */
 };
