@@ -5,6 +5,7 @@
  * itself. */
 #include <stdio.h>
 
+#include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/messages/elect_leaders.h"
@@ -70,7 +71,11 @@ static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
     /* Without a loss, only a new replica can seem lost; see the README. */
     bool is_explained = tracked < 0 || faults_explain_loss(run, tracked) ||
                         checker_high_watermark(run->checker, tracked) == 0;
-    if (!is_explained || healing_has_lost_replica(run, partition) ||
+    /* Self-healing must replace a lost replica without an operator. But a topic can be undeleted
+     * after its held copies were erased, and the controller then asks for this election. */
+    bool must_heal = healing_has_lost_replica(run, partition) &&
+                     !held_topic_was_undeleted(checker_committed_image(run->checker), &topic->id);
+    if (!is_explained || must_heal ||
         has_candidate(checker_committed_image(run->checker), partition)) {
         return true;
     }
