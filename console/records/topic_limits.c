@@ -41,6 +41,8 @@ enum kafka_error topic_limits_read(const struct describe_configs_response *respo
     out->is_compacted = strstr(text, "compact") != NULL;
     out->retention_ms =
         strstr(text, "delete") != NULL ? config_limit(topic, "retention.ms") : INT64_MAX;
+    out->retention_bytes =
+        strstr(text, "delete") != NULL ? config_limit(topic, "retention.bytes") : INT64_MAX;
     out->before_max_ms = config_limit(topic, "message.timestamp.before.max.ms");
     out->after_max_ms = config_limit(topic, "message.timestamp.after.max.ms");
     out->max_message_bytes = config_limit(topic, "max.message.bytes");

@@ -9,6 +9,7 @@ struct topic_limits {
     int64_t before_max_ms;
     int64_t after_max_ms;
     int64_t max_message_bytes;
+    int64_t retention_bytes;
     bool is_compacted;
     bool uses_append_time;
 };

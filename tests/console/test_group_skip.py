@@ -176,6 +176,27 @@ class Skip(SkipTest):
         self.assertIn('offset has changed from 5 to 15', process.stdout.read())
         self.assertEqual((process.wait(), self.committed()), (1, 15))
 
+    def test_topic_is_recreated_during_the_wait(self):
+        self.create()
+        self.fill()
+        _, _, leave = self.join()
+        process = self.start_skip(7)
+        self.barnabas('topic', 'delete', self.topic, '--confirm', self.topic)
+        self.create()
+        self.fill()
+        leave()
+        self.assertIn('has been recreated, so the offset has not moved', process.stdout.read())
+        self.assertEqual(process.wait(), 1)
+        fetched, = self.call('OffsetFetch', 8, Groups=[dict(GroupId=self.group, Topics=None)])['Groups']
+        self.assertEqual(fetched['Topics'], [])
+
+    def test_size_limit_of_the_dead_letter_topic(self):
+        self.stage()
+        self.barnabas('topic', 'create', self.dlq, '1', 'retention.bytes=100')
+        self.assertIn('keeps only 100 B (retention.bytes)', self.skip(7, status=1))
+        self.barnabas('topic', 'alter-config', self.dlq, 'retention.bytes=1048576')
+        self.assertRegex(self.skip(7), 'keeps only 1.0 MiB in each partition')
+
     def test_interrupted_skip_of_a_streams_group(self):
         self.stage()
         self.barnabas('group', 'delete', self.group, '--confirm', self.group)
@@ -249,6 +270,22 @@ class Skip(SkipTest):
         *_, records, _, _, preview = self.screens(':group describe ' + self.group, 'Enter', 'j', 'j', 'Ctrl+D')
         self.assertRegex(records, r'(?s)Ctrl\+D.* 5 .* 7 [^\n]*\[not JSON\] not json')
         self.assertIn('skips offset 7 and 2 other records', preview)
+
+
+class StrictDefaults(SkipTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.start_cluster(1, 'log.retention.bytes=100', 'log.message.timestamp.before.max.ms=60000', 'log.message.timestamp.type=LogAppendTime')
+
+    def test_new_topic_does_not_inherit_them(self):
+        self.create(configs=[('retention.bytes', '-1'), ('message.timestamp.type', 'CreateTime'), ('message.timestamp.before.max.ms', str(9 * DAY_MS))])
+        written_ms = int(time.time() * 1000) - DAY_MS
+        self.append(batch_of([b'v'], timestamp_ms=written_ms))
+        self.commit(0)
+        self.skip(0)
+        self.assertEqual([record['timestamp_ms'] for record in self.copies()], [written_ms])
+        configs, = self.call('DescribeConfigs', 1, Resources=[dict(ResourceType=2, ResourceName=self.dlq, ConfigurationKeys=['retention.bytes'])])['Results']
+        self.assertEqual(configs['Configs'][0]['Value'], '-1')
 
 
 class Security(SkipTest):
@@ -382,4 +419,4 @@ class RealClients(SkipTest):
         self.assertEqual(([record['value'] for record in self.copies()], self.committed()), (['a', 'c'], 7))
 
 
-kafka = Variant('long', 'interop', only=('Skip', 'Security', 'RealClients'), SOFTWARE=KAFKA)
+kafka = Variant('long', 'interop', only=('Skip', 'StrictDefaults', 'Security', 'RealClients'), SOFTWARE=KAFKA)

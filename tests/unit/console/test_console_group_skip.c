@@ -5,6 +5,7 @@
 #include <cmocka.h>
 
 #include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "console/actions/engine/action_ops.h"
@@ -26,7 +27,7 @@ static struct dead_letter_survey survey;
 static int setup(UNUSED void **state)
 {
     survey = (struct dead_letter_survey){
-        .letters = {.range = {50, 53}, .limits = {INT64_MAX, .max_message_bytes = 1000}},
+        .letters = {.range = {50, 53}, .limits = {INT64_MAX, .max_message_bytes = 1000, INT64_MAX}},
         .is_topic_missing = true,
         .last = SKIPPED_RECORD,
         .records = 3};
@@ -154,6 +155,10 @@ static void answer_round(int members, int64_t committed, enum kafka_error code)
     struct offset_fetch_response_group_topic t = {.partitions = {&p, 1}};
     struct offset_fetch_response_group g = {.topics = {&t, 1}};
     respond(WIRE_DESCRIBE_GROUPS, &(struct describe_groups_response){.groups = {&described, 1}});
+    if (members == 0) {
+        struct metadata_response_topic topic = {.topic_id = action.plan.rows->topic_id};
+        respond(WIRE_METADATA, &(struct metadata_response){.topics = {&topic, 1}});
+    }
     assert_true(((const struct offset_fetch_request *)sent.body)->require_stable);
     respond(WIRE_OFFSET_FETCH, &(struct offset_fetch_response){.groups = {&g, 1}});
 }

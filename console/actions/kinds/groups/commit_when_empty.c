@@ -2,8 +2,8 @@
  * finds no member and the expected offset, the new offset is committed.
  *
  * Failure modes: if a member joins just before the commit, the coordinator rejects it, and the
- * rounds go on. They also outlast a change of coordinator. They end if the offset changes, at the
- * deadline, or if the outcome of a commit is unknown.
+ * rounds go on. They also outlast a change of coordinator. They end if the offset changes or the
+ * topic is recreated, at the deadline, or if the outcome of a commit is unknown.
  *
  * OffsetCommit has no condition on the old offset, so one race remains. The round reads offset 798.
  * A consumer joins, commits 900 and leaves, all before the commit of 799 arrives. The group then
@@ -12,6 +12,7 @@
 
 #include "common/wire/codec_table.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/reflection.h"
 #include "console/actions/engine/admin_request.h"
@@ -24,7 +25,8 @@ enum {
     ROUND_GAP_MS = 100, /* Two requests each, which keeps within POLL_MAX_REQUESTS_PER_S. */
     /* The OffsetFetch versions that take a list of groups, and identify topics by name. */
     MIN_FETCH_VERSION = 8,
-    MAX_FETCH_VERSION = 9
+    MAX_FETCH_VERSION = 9,
+    MIN_METADATA_VERSION = 10 /* The first with topic ids (KIP-516). */
 };
 
 struct waiter {
@@ -33,6 +35,7 @@ struct waiter {
     const struct action_row *row;
     int64_t deadline_ms;
     const void *describe_body;
+    struct metadata_request *metadata_body;
     struct offset_fetch_request *fetch_body;
     int members;             /* As of this round; -1 if the group could not be described. */
     char obstacle[TEXT_MAX]; /* Why the latest round did not commit. */
@@ -158,6 +161,35 @@ static void on_offset(void *ctx, const struct client_result *result)
     }
 }
 
+static void read_offset(struct waiter *w)
+{
+    struct client_request request =
+        client_request_of(WIRE_OFFSET_FETCH, w->fetch_body, ADMIN_TIMEOUT_MS, on_offset, w);
+    request.min_version = MIN_FETCH_VERSION;
+    request.max_version = MAX_FETCH_VERSION;
+    admin_client_send(w->step->client, cluster_coordinator(w->options.group), &request);
+}
+
+/* A group without a commit has the same offset, none, in a recreated topic. The commit names the
+ * topic, so it would pass over new records of which there is no copy. */
+static void on_topic(void *ctx, const struct client_result *result)
+{
+    struct waiter *w = ctx;
+    const struct metadata_response *r = result->response;
+    if (result->error != ERR_NONE) {
+        end_round(w, result->error_message);
+    } else if (r->topics.count != 1 || r->topics.items->error_code != KAFKA_NONE) {
+        end_round(w, TEXT_FORMAT("the cluster does not describe topic %s", w->row->topic));
+    } else if (!uuid_equal(&r->topics.items->topic_id, &w->row->topic_id)) {
+        give_up(
+            w,
+            TEXT_FORMAT("topic %s has been recreated, so the offset has not moved", w->row->topic),
+            "The copies are of the old topic. Check whether the group is still stuck.");
+    } else {
+        read_offset(w);
+    }
+}
+
 static void on_described(void *ctx, const struct client_result *result)
 {
     struct waiter *w = ctx;
@@ -184,11 +216,14 @@ static void on_described(void *ctx, const struct client_result *result)
     w->members = wire_value_count(wire_value_field(group, "members"));
     text_format(w->obstacle, "group %.100s still has %d member%s", w->options.group, w->members,
                 text_plural(w->members));
+    if (w->members != 0) {
+        read_offset(w);
+        return;
+    }
     struct client_request request =
-        client_request_of(WIRE_OFFSET_FETCH, w->fetch_body, ADMIN_TIMEOUT_MS, on_offset, w);
-    request.min_version = MIN_FETCH_VERSION;
-    request.max_version = MAX_FETCH_VERSION;
-    admin_client_send(w->step->client, cluster_coordinator(w->options.group), &request);
+        client_request_of(WIRE_METADATA, w->metadata_body, ADMIN_TIMEOUT_MS, on_topic, w);
+    request.min_version = MIN_METADATA_VERSION;
+    admin_client_send(w->step->client, cluster_any(), &request);
 }
 
 static void start_round(void *ctx)
@@ -209,6 +244,14 @@ static const void *build_describe(struct admin_request *r, int16_t api_key, cons
     wire_value_set_items(
         wire_value_field(request, api_key == WIRE_DESCRIBE_GROUPS ? "groups" : "group_ids"),
         arena_dup(&r->arena, &id, sizeof id), 1);
+    return body;
+}
+
+static struct metadata_request *build_metadata(struct admin_request *r, const char *topic)
+{
+    ADMIN_BODY(r, metadata_request, body);
+    ADMIN_ARRAY(r, body->topics, 1)->name = wire_str(topic);
+    body->allow_auto_topic_creation = false;
     return body;
 }
 
@@ -242,6 +285,7 @@ void commit_when_empty_start(struct admin_request *r, const struct commit_when_e
                             .deadline_ms = clock_ms() + options->wait_ms,
                             .describe_body =
                                 build_describe(r, describe_apis[options->type], options->group),
+                            .metadata_body = build_metadata(r, r->plan->rows->topic),
                             .fetch_body = build_fetch(r, options->group, r->plan->rows)};
     r->data = arena_dup(&r->arena, &waiter, sizeof waiter);
     r->release = release_waiter;

@@ -22,8 +22,9 @@ enum {
     SEARCH_MARGIN_OFFSETS = 1000
 };
 
-/* Kafka 4.4.0's defaults, except for the retention. */
+/* Kafka 4.4.0's defaults, except for the retention. create_topic() sets each of them. */
 static const struct topic_limits new_topic_limits = {.retention_ms = INT64_MAX,
+                                                     .retention_bytes = INT64_MAX,
                                                      .before_max_ms = INT64_MAX,
                                                      .after_max_ms = 3600000,
                                                      .max_message_bytes = 1048588};
@@ -135,6 +136,7 @@ static bool survey_record(void *ctx, const struct message *m)
     s->payload_bytes += message_payload_bytes(m);
     s->restamped += letter->timestamp_ms != m->timestamp_ms;
     int64_t bytes = measure_batch(letter, s->letters.limits.max_message_bytes);
+    s->stored_bytes += bytes;
     if (bytes > s->largest_bytes) {
         s->largest_bytes = bytes;
         s->largest_offset = m->offset;
@@ -390,8 +392,8 @@ static void on_created(void *ctx, const struct action_response *response)
             "repeat the command.");
 }
 
-/* The cluster's defaults could compact the copies, delete old ones at once, or reject large ones.
- */
+/* The cluster's defaults could compact the copies, delete them at once, or reject old or large
+ * ones. */
 static void create_topic(struct writer *w)
 {
     struct admin_request *r = w->step;
@@ -399,6 +401,12 @@ static void create_topic(struct writer *w)
     struct config_change configs[] = {
         {"cleanup.policy", "delete"},
         {"retention.ms", "-1"},
+        {"retention.bytes", "-1"},
+        {"message.timestamp.type", "CreateTime"},
+        {"message.timestamp.before.max.ms",
+         arena_printf(&r->arena, "%" PRId64, d->limits.before_max_ms)},
+        {"message.timestamp.after.max.ms",
+         arena_printf(&r->arena, "%" PRId64, d->limits.after_max_ms)},
         {"max.message.bytes", arena_printf(&r->arena, "%" PRId64, d->limits.max_message_bytes)}};
     admin_request_init(&w->creation, r->client, r->plan, r->batch, on_created, w);
     resource_requests_create_topics(

@@ -37,6 +37,7 @@ struct dead_letter_survey {
     enum skipped_offset last;
     int64_t records; /* Those to copy. */
     int64_t payload_bytes;
+    int64_t stored_bytes; /* An upper bound on the size of the copies in the log. */
     int64_t aborted;
     int64_t markers;
     int64_t restamped;     /* The copies that would get the current time. */

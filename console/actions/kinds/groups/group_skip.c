@@ -226,6 +226,11 @@ static bool check_survey(struct action_plan *plan, const struct action_spec *spe
         PLAN_WAIT(plan, "Waiting for the records, the dead-letter topic's configs and the ACLs.");
     } else if (s->letters.limits.is_compacted) {
         refuse_topic(plan, d->topic, "is compacted, so it could discard copies");
+    } else if (s->stored_bytes > s->letters.limits.retention_bytes) {
+        refuse_topic(
+            plan, d->topic,
+            TEXT_FORMAT("keeps only %s (retention.bytes), so it could delete copies at once",
+                        TEXT_SIZE(s->letters.limits.retention_bytes)));
     } else if (s->problem[0] != '\0') {
         refuse_without_copy(plan, spec, s->problem);
     } else if (s->exceeds_bounds) {
@@ -311,6 +316,11 @@ static void describe_copies(struct action_plan *plan, const struct dead_letters 
                  config_value_describe(
                      "retention.ms", TEXT_FORMAT("%" PRId64, d->limits.retention_ms), TEXT_BUFFER));
     }
+    if (d->limits.retention_bytes != INT64_MAX) {
+        PLAN_NOTE(plan,
+                  "%s keeps only %s in each partition, so later records can displace the copies.",
+                  TEXT_SAFE(d->topic), TEXT_SIZE(d->limits.retention_bytes));
+    }
     if (s->restamped > 0) {
         text_add(consequences_add_line(plan, "timestamps"),
                  "%s %s the current time, because the topic would %s", TEXT_COUNT(s->restamped),
@@ -342,12 +352,16 @@ static void describe_readers(struct action_plan *plan, const struct model *m,
     text_add(line, "super users%s%s",
              readers[0] != '\0' ? ", and by the ACLs " : "; no ACL grants Read",
              TEXT_SAFE(readers));
-    if (topic_access_format_gains(&source, &copy, ACL_READ, gains)) {
-        PLAN_NOTE(plan, "The copies, but not the source, can be read by %s.", TEXT_SAFE(gains));
-    }
+    bool has_gains = topic_access_format_gains(&source, &copy, ACL_READ, gains);
     source.default_access = copy.default_access = BACKUP_ACCESS_ALLOWED;
-    if (topic_access_format_gains(&source, &copy, ACL_READ, by_default) &&
-        !str_equal(by_default, gains)) {
+    bool has_default_gains = topic_access_format_gains(&source, &copy, ACL_READ, by_default);
+    bool depends_on_default = !str_equal(by_default, gains);
+    if (has_gains) {
+        PLAN_NOTE(plan, "%s copies, but not the source, can be read by %s.",
+                  depends_on_default ? "If allow.everyone.if.no.acl.found is false, the" : "The",
+                  TEXT_SAFE(gains));
+    }
+    if (has_default_gains && depends_on_default) {
         PLAN_NOTE(plan,
                   "If allow.everyone.if.no.acl.found is true, the copies, but not the source, can "
                   "be read by %s.",
