@@ -565,7 +565,9 @@ groups:
 
       - alert: BarnabasShareGroupDiscards
         expr: |
-          sum by (job, group) (increase(barnabas_share_group_records_total{event="discarded"}[5m])) >= 3
+          sum by (job, group) ((barnabas_share_group_records_total{event="discarded"} unless
+          barnabas_share_group_records_total{event="discarded"} offset 5m) and on (job, instance) barnabas_ready offset 5m or
+          increase(barnabas_share_group_records_total{event="discarded"}[5m])) >= 3
         for: 1m
         labels: {severity: info, condition: group_behind}
         annotations:

@@ -313,6 +313,13 @@ class Prometheus(unittest.TestCase):
                                         'eval_time': '30m',
                                         'exp_samples': [{'labels': '{alertname="Barnabas%s"}' % alert, 'value': 1}] * faulty}]}
                  for alert, series in [*FAULTS.items(), *REDUCED_FAULTS.items()] for faulty in (0, 1)]
+        # A new group discards all of its records between two scrapes. After a gap in the scrapes, the same total is old.
+        tests += [{'name': 'a burst of discards', 'interval': '1m',
+                   'input_series': [{'series': 'barnabas_share_group_records_total{event="discarded", group="g"}', 'values': '_x10 200x10'},
+                                    {'series': 'barnabas_ready', 'values': ready}],
+                   'promql_expr_test': [{'expr': 'count(ALERTS{alertstate="firing", alertname="BarnabasShareGroupDiscards"})', 'eval_time': '13m',
+                                         'exp_samples': [{'labels': '{}', 'value': 1}] * fires}]}
+                  for ready, fires in (('1x20', 1), ('_x10 1x10', 0))]
         subprocess.run(['promtool', 'test', 'rules', self.write('tests.yml', json.dumps({'rule_files': [ALERTS], 'tests': tests}))], check=True)
 
     def test_runbook(self):

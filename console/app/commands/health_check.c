@@ -15,6 +15,7 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/groups/deliveries.h"
+#include "console/model/snapshot/groups/group_activity.h"
 #include "console/model/snapshot/groups/group_type.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/text/causes.h"
@@ -277,6 +278,14 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
         bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;
         return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
                                                           : o->timeout_ms;
+    }
+    /* On Apache Kafka, only a long observation tells a fast crash loop from an idle group. */
+    if (!o->has_default_sample &&
+        ARRAY_ANY(each, m->groups, m->group_count,
+                  (o->check_group != NULL ? str_equal(each->group, o->check_group)
+                                          : o->counts_applications && !each->muted) &&
+                      !group_activity_of(each)->is_reported && each->progress == MODEL_STOPPED)) {
+        return o->sample_ms;
     }
     const struct model_group *g =
         o->check_group == NULL ? NULL : model_find_group(m, o->check_group);

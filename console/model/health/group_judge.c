@@ -250,7 +250,8 @@ static struct last_activity find_last_activity(const struct facts *f)
 static enum group_cause judge_absence(const struct facts *f, struct group_diagnosis *d)
 {
     const struct model_group *g = f->group;
-    if (g->member_count > 0 || g->members_state != MODEL_READ || g->progress == MODEL_REWOUND) {
+    if (g->member_count > 0 || g->members_state != MODEL_READ || g->progress == MODEL_REWOUND ||
+        g->progress == MODEL_STALLED) {
         return GROUP_CAUSE_NONE;
     }
     struct last_activity last = find_last_activity(f);

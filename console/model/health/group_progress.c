@@ -373,6 +373,22 @@ static int64_t find_unmoved_since_ms(const struct model_group *g, const struct m
     return MAX(since_ms, g->outage_ms);
 }
 
+/* Kafka's APIs do not show a member that joins and fails between two polls. It leaves only its
+ * commits. Returns true if another partition of the topic has had two since `since_ms`. */
+static bool has_unseen_attempts(const struct model_group *g, const struct model_offset *o,
+                                int64_t since_ms)
+{
+    if (group_activity_of(g)->is_reported || g->is_simple || g->member_count > 0 ||
+        g->commit_interval_ms == 0) {
+        return false;
+    }
+    return ARRAY_ANY(other, g->offsets, g->offset_count,
+                     other->history != NULL && other->history->last_gap_ms > 0 &&
+                         other->history->commit_ms - other->history->last_gap_ms > since_ms &&
+                         g->offsets_read_ms - other->history->commit_ms < GROUP_DEFAULT_STALL_MS &&
+                         str_equal(other->topic, o->topic));
+}
+
 /* A consumer that fails on offset 798 and restarts every 14 seconds is never a member for long
  * enough to be stalled, and commits its other partitions like a periodic job. The difference is
  * that a job reads the records that were waiting when it started. Returns true if successive
@@ -381,6 +397,9 @@ static bool outlasts_restarts(const struct model_group *g, const struct model_of
 {
     int64_t since_ms = find_unmoved_since_ms(g, o);
     int64_t waited_ms = g->offsets_read_ms - since_ms;
+    if (waited_ms >= GROUP_DEFAULT_STALL_MS && has_unseen_attempts(g, o, since_ms)) {
+        return true;
+    }
     if (waited_ms < GROUP_MIN_STALL_MS ||
         group_runs_count_attempts(g, since_ms) < (waited_ms < GROUP_DEFAULT_STALL_MS ? 3 : 2)) {
         return false;
@@ -569,9 +588,13 @@ static int64_t most_finished(const struct model_offset *o)
  * progress is the end offset minus the lag. But the two are not read together. Suppose that the end
  * is 150 in one poll and 160 in the next, and that the lag is 55 in between. The group has then
  * reached an offset from 95 to 105, and a stuck group would seem to move within such ranges. Only a
- * range that lies wholly above a recent one proves progress. */
+ * range that lies wholly above a recent one proves progress. A slow broker can skew the two by more
+ * than one poll, so without members only the start offset counts. */
 static bool has_finished_records(const struct model_offset *o, const struct model_offset *old)
 {
+    if (o->member < 0 && old->member < 0) {
+        return o->committed > old->committed;
+    }
     int64_t least_finished = model_known(old->end_offset) ? old->end_offset - o->lag : 0;
     return o->committed > old->committed || o->lag < old->lag ||
            (model_known(old->earlier_finished) && least_finished > old->earlier_finished);

@@ -20,6 +20,7 @@
 #define QUOTE(text)    #text
 #define NUMBER(macro)  QUOTE(macro)
 #define MINUTES(macro) QUOTE(macro) "m"
+#define SHARE_DISCARDS "barnabas_share_group_records_total{event=\"discarded\"}"
 #define SHARE_RECORDS(event)                                                                       \
     "sum by (job, group) (increase(barnabas_share_group_records_total{event=\"" event "\"}[5m]))"
 
@@ -1245,7 +1246,10 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "application. Remove an abandoned group with `barnabas group delete GROUP`. "
                 "`barnabas group mute GROUP` silences it in the console only."},
         .alerts[1] = {.name = "BarnabasShareGroupDiscards", .duration = "1m",
-            .expr = SHARE_RECORDS("discarded") " >= 3",
+            /* A new group's series can appear with its final value, which is no increase. */
+            .expr = "sum by (job, group) ((" SHARE_DISCARDS " unless " SHARE_DISCARDS " offset 5m) "
+                "and on (job, instance) barnabas_ready offset 5m "
+                "or increase(" SHARE_DISCARDS "[5m])) >= 3",
             .summary = "Share group {{ $labels.group }} discards records at its delivery limit.",
             .runbook = "Workers release the records, crash, or take longer than the lock, until "
                 "the broker [gives up](share-groups.md#failing-workers). The lag stays low "

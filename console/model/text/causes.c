@@ -94,7 +94,7 @@ static const struct {
                      "fetch settings"},
     [EVACUATED] = {MODEL_REASON_IDLE, "leads no replicated partitions",
                    "lead no replicated partitions",
-                   "after maintenance, run: barnabas cluster balance-leaders"},
+                   "when it is ready to lead, run: barnabas cluster balance-leaders"},
     [EMPTY] = {MODEL_REASON_IDLE, "has no replicas", "have no replicas", ""},
 };
 

@@ -292,7 +292,7 @@ static void test_a_few_failures_are_only_numbers(UNUSED void **state)
     poisoned.discard_period_s = 1;
     run(q, poisoned, 0, 300, GROUP_CAUSE_NONE);
     run(q, releases_all, 30, 60, GROUP_CAUSE_DISCARDS_RECORDS);
-    expect_text(q, "they go to its dead-letter topic");
+    expect_text(q, "a dead-letter topic is configured for them");
     queue_free(q);
 }
 

@@ -464,6 +464,7 @@ struct restarting {
     bool has_quiet_partition; /* Partition 0 receives a record only every tenth minute. */
     bool is_failing;          /* It no longer passes the next record of partition 0. */
     bool has_stopped;
+    bool is_never_seen; /* It joins and leaves between two polls. */
     int second;
     int start_s;
     int64_t ends[PARTITIONS];
@@ -503,7 +504,7 @@ static const struct model_group *poll_restarting(struct restarting *r)
     }
     struct model *m = r->last == NULL ? model_new() : model_copy(r->last);
     struct group_activity *observed = m->group_count > 0 ? m->groups->activity : NULL;
-    struct model_group *g = add_cluster(m, now_ms, r->second >= r->start_s, 1);
+    struct model_group *g = add_cluster(m, now_ms, r->second >= r->start_s && !r->is_never_seen, 1);
     for (int i = 0; i < PARTITIONS; i++) {
         m->topics->partitions[i].high_watermark = r->ends[i];
         g->offsets[i].committed = r->commits[i];
@@ -569,6 +570,17 @@ static void test_crash_loop_is_always_stuck(void **state)
     }
 }
 
+static void test_unseen_crash_loop_on_kafka_is_stuck(UNUSED void **state)
+{
+    struct restarting r = {6, 1, true, .is_never_seen = true, .trends = trends_new()};
+    expect_symptom(&r, 0, 600, GROUP_SYMPTOM_NONE);
+    r.is_failing = true;
+    expect_symptom(&r, 90, 900, GROUP_SYMPTOM_STUCK);
+    expect("unseen", r.last->groups, GROUP_CAUSE_STUCK, "orders-0 at offset");
+    model_unref(r.last);
+    trends_free(r.trends);
+}
+
 /* Observed with Kafka 4.4.0's consumer and Streams: a killed member stays for 45 s, and its
  * successor joins after a few seconds, so that their memberships overlap. */
 static void test_only_successive_departures_are_attempts(UNUSED void **state)
@@ -621,13 +633,15 @@ struct job_queue {
     int64_t end_offset;
     int64_t finished_count;
     bool is_in_order; /* There is no long job, so the start offset follows. */
+    bool is_empty;
+    int64_t skew; /* The lag is older than the end offset by this many further records. */
 };
 
 static const struct model_group *poll_queue(struct job_queue *q, int written, int finished)
 {
     int early_count = (int)rng_below(&q->rng, (uint64_t)written + 1);
     struct model *m = q->last == NULL ? model_new() : model_copy(q->last);
-    struct model_group *g = add_cluster(m, q->now_ms += POLL_S * 1000, 1, 1);
+    struct model_group *g = add_cluster(m, q->now_ms += POLL_S * 1000, !q->is_empty, 1);
     q->end_offset += early_count;
     q->finished_count = MIN(q->finished_count + finished, q->end_offset - 1);
     g->type = "share";
@@ -635,6 +649,7 @@ static const struct model_group *poll_queue(struct job_queue *q, int written, in
     g->offsets->committed = q->is_in_order ? q->finished_count : 0;
     g->offsets->lag = q->end_offset - q->finished_count;
     m->topics->partitions->high_watermark = q->end_offset += written - early_count;
+    g->offsets->lag -= q->skew;
     model_derive(m);
     trends_update(q->trends, m);
     model_freeze(m);
@@ -667,6 +682,21 @@ static void test_share_group_advances_out_of_order(void **state)
         model_unref(q.last);
         trends_free(q.trends);
     }
+}
+
+/* Seen on an overloaded Kafka 4.4.0, which was then said to have a slow consumer. */
+static void test_late_lag_is_no_progress_of_an_empty_share_group(UNUSED void **state)
+{
+    struct job_queue q = {
+        .trends = trends_new(), .now_ms = START_MS, .end_offset = 100, .is_empty = true};
+    rng_seed(&q.rng, 1);
+    for (int second = 0; second < 300; second += POLL_S) {
+        q.skew = second % 30 == 28 ? 40 : 0;
+        const struct model_group *g = poll_queue(&q, 10, 0);
+        assert_true(second < 10 || g->progress == MODEL_STOPPED);
+    }
+    model_unref(q.last);
+    trends_free(q.trends);
 }
 
 /* Its progress is far less than the writes between two requests of the console. */
@@ -868,9 +898,11 @@ TEST_MAIN()
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
         cmocka_unit_test(test_crash_loop_is_always_stuck),
+        cmocka_unit_test(test_unseen_crash_loop_on_kafka_is_stuck),
         cmocka_unit_test(test_only_successive_departures_are_attempts),
         cmocka_unit_test(test_periodic_job_is_quiet_until_it_is_overdue),
         cmocka_unit_test(test_share_group_advances_out_of_order),
+        cmocka_unit_test(test_late_lag_is_no_progress_of_an_empty_share_group),
         cmocka_unit_test(test_slow_share_group_is_not_stuck),
         cmocka_unit_test(test_restore_is_no_problem),
         cmocka_unit_test(test_restore_of_a_classic_group_is_inferred_from_its_fetches),

@@ -574,7 +574,7 @@ static void add_failures(const struct subject *s, const struct model_deliveries 
 static void add_destination(const struct model_deliveries *d, char out[TEXT_MAX])
 {
     text_add(out, "; %s",
-             d->has_dead_letters ? "they go to its dead-letter topic"
+             d->has_dead_letters ? "a dead-letter topic is configured for them"
                                  : "it has no dead-letter topic");
 }
 
@@ -763,7 +763,12 @@ bool group_diagnosis_abridge(const struct model_group *g, char out[TEXT_MAX])
     enum delivery_event event = failure_of(g);
     if (event != DELIVERY_EVENTS) {
         struct model_deliveries d = deliveries_of_group(g).sum;
-        format_failure_rate(&d, event, out);
+        int64_t age_ms = g->offsets_read_ms - d.last_ms[event];
+        if (age_ms >= DELIVERY_PERIOD_MS) {
+            text_format(out, "%s, %s ago", TEXT_COUNT(d.recent[event]), TEXT_AGE(age_ms));
+        } else {
+            format_failure_rate(&d, event, out);
+        }
         return true;
     }
     if (group_diagnosis_of(g)->cause == GROUP_CAUSE_RESTORING) {
