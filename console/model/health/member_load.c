@@ -10,7 +10,8 @@ enum {
     BACKLOG_MS = 3000, /* A commit that leaves less work shows that the member keeps up. */
     /* A burst that is older has left the window of the partition's current rate. */
     OLD_BACKLOG_MS = MODEL_RATE_WINDOW_MS + 2000,
-    MIN_ETA_MS = 1000
+    MIN_ETA_MS = 1000,
+    MIN_STABLE_MS = 30000 /* A trend needs this time since the last rebalance. */
 };
 
 /* Rates that are closer than this ratio may be equal. */
@@ -118,14 +119,15 @@ static int64_t evaluate_backlog(struct backlog *b, const struct member_load *loa
     return work_ms < MIN_ETA_MS ? 0 : model_from_double(MAX(eta_ms, MIN_ETA_MS));
 }
 
-/* A rare commit may fall into a burst, and a deployment leaves a backlog too. */
+/* A rare commit may fall into a burst, and a deployment or the pause of a periodic job leaves a
+ * backlog too. */
 static bool is_premature(const struct model_group *g, const struct backlog *b,
                          const struct member_load *load)
 {
+    int64_t stable_ms = g->offsets_read_ms - group_activity_rebalanced_ms(g);
     return b->age_ms < MIN(b->interval_ms, GROUP_BURST_TREND_MS) ||
            (load->lacks_rates && b->age_ms < GROUP_BURST_TREND_MS) ||
-           (load->lacks_rates &&
-            g->offsets_read_ms - group_activity_rebalanced_ms(g) < 2 * GROUP_BURST_TREND_MS);
+           stable_ms < (load->lacks_rates ? 2 * GROUP_BURST_TREND_MS : MIN_STABLE_MS);
 }
 
 static void apply_trend(const struct model_group *g, struct model_offset *o,
