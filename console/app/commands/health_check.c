@@ -267,6 +267,20 @@ static int64_t broker_sampling_ms(const struct options *o, const struct model *m
     return broker_ms;
 }
 
+/* On Apache Kafka, only a long observation tells a fast crash loop from an idle group. A check
+ * makes one only if --sample asks for it. */
+static bool may_hide_crash_loop(const struct options *o, const struct model *m)
+{
+    FOR_EACH(g, m->groups, o->has_default_sample ? 0 : m->group_count) {
+        bool counts = o->check_group != NULL ? str_equal(g->group, o->check_group)
+                                             : o->counts_applications && !g->muted;
+        if (counts && !group_activity_of(g)->is_reported && g->progress == MODEL_STOPPED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 {
     char summary[TEXT_MAX];
@@ -279,12 +293,7 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
         return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
                                                           : o->timeout_ms;
     }
-    /* On Apache Kafka, only a long observation tells a fast crash loop from an idle group. */
-    if (!o->has_default_sample &&
-        ARRAY_ANY(each, m->groups, m->group_count,
-                  (o->check_group != NULL ? str_equal(each->group, o->check_group)
-                                          : o->counts_applications && !each->muted) &&
-                      !group_activity_of(each)->is_reported && each->progress == MODEL_STOPPED)) {
+    if (may_hide_crash_loop(o, m)) {
         return o->sample_ms;
     }
     const struct model_group *g =

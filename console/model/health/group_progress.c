@@ -680,7 +680,8 @@ static enum model_progress evaluate_uncommitted(struct model *draft, const struc
                : MODEL_PROGRESS_UNKNOWN;
 }
 
-/* A slow member works through one partition's backlog while its other partitions wait. */
+/* A slow member works through one partition's backlog while its other partitions wait. So does one
+ * in a crash loop, until it reaches the bad record. */
 static void excuse_busy_members(struct model_group *g)
 {
     AUTO_FREE bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
@@ -693,7 +694,7 @@ static void excuse_busy_members(struct model_group *g)
     }
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         if (o->progress == MODEL_STALLED && o->member >= 0 && o->member < g->member_count &&
-            is_busy[o->member]) {
+            is_busy[o->member] && !(is_sampled(o) && outlasts_restarts(g, o))) {
             o->progress = MODEL_FALLS_BEHIND;
         }
     }

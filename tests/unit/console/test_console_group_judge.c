@@ -464,7 +464,8 @@ struct restarting {
     bool has_quiet_partition; /* Partition 0 receives a record only every tenth minute. */
     bool is_failing;          /* It no longer passes the next record of partition 0. */
     bool has_stopped;
-    bool is_never_seen; /* It joins and leaves between two polls. */
+    bool leaves_backlog; /* It commits only half of what waits, and is replaced at once. */
+    bool is_never_seen;  /* It joins and leaves between two polls. */
     int second;
     int start_s;
     int64_t ends[PARTITIONS];
@@ -481,7 +482,7 @@ static void end_run(struct restarting *r, int64_t now_ms)
 {
     for (int i = r->is_failing; i < PARTITIONS; i++) {
         r->changed_ms[i] = r->commits[i] == r->ends[i] ? r->changed_ms[i] : now_ms;
-        r->commits[i] = r->ends[i];
+        r->commits[i] = r->leaves_backlog ? (r->commits[i] + r->ends[i] + 1) / 2 : r->ends[i];
     }
     r->commit_ms = now_ms;
     if (r->departure_count == TRIGGERS_KEPT) {
@@ -504,7 +505,8 @@ static const struct model_group *poll_restarting(struct restarting *r)
     }
     struct model *m = r->last == NULL ? model_new() : model_copy(r->last);
     struct group_activity *observed = m->group_count > 0 ? m->groups->activity : NULL;
-    struct model_group *g = add_cluster(m, now_ms, r->second >= r->start_s && !r->is_never_seen, 1);
+    struct model_group *g = add_cluster(
+        m, now_ms, r->leaves_backlog || (r->second >= r->start_s && !r->is_never_seen), 1);
     for (int i = 0; i < PARTITIONS; i++) {
         m->topics->partitions[i].high_watermark = r->ends[i];
         g->offsets[i].committed = r->commits[i];
@@ -568,6 +570,18 @@ static void test_crash_loop_is_always_stuck(void **state)
         model_unref(r.last);
         trends_free(r.trends);
     }
+}
+
+static void test_progress_elsewhere_does_not_excuse_a_crash_loop(UNUSED void **state)
+{
+    struct restarting r = {20, 1, .leaves_backlog = true, .trends = trends_new()};
+    while (r.second < 60) {
+        poll_restarting(&r);
+    }
+    r.is_failing = true;
+    expect_symptom(&r, 120, 900, GROUP_SYMPTOM_STUCK);
+    model_unref(r.last);
+    trends_free(r.trends);
 }
 
 static void test_unseen_crash_loop_on_kafka_is_stuck(UNUSED void **state)
@@ -898,6 +912,7 @@ TEST_MAIN()
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
         cmocka_unit_test(test_crash_loop_is_always_stuck),
+        cmocka_unit_test(test_progress_elsewhere_does_not_excuse_a_crash_loop),
         cmocka_unit_test(test_unseen_crash_loop_on_kafka_is_stuck),
         cmocka_unit_test(test_only_successive_departures_are_attempts),
         cmocka_unit_test(test_periodic_job_is_quiet_until_it_is_overdue),
