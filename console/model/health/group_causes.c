@@ -155,8 +155,8 @@ char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX])
     int counts[GROUP_SYMPTOM_COUNT] = {0};
     FOR_EACH(g, m->groups, m->unreachable_ms == 0 ? m->group_count : 0) {
         /* A cause can be known before any symptom, such as a rebalance that does not end. An
-         * operator's reset, and a mere suspicion, are no such causes. */
-        bool is_failing = group_diagnosis_of(g)->cause > GROUP_CAUSE_MAY_BE_STUCK;
+         * operator's reset is no such cause. */
+        bool is_failing = group_diagnosis_of(g)->cause > GROUP_CAUSE_REWOUND;
         enum group_symptom symptom = group_diagnosis_symptom(g);
         counts[symptom] += !g->muted && (is_failing || symptom != GROUP_SYMPTOM_NONE);
     }
