@@ -183,6 +183,29 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
     return false;
 }
 
+/* Judges a batch that follows damage and has no successor. Suppose that the damaged batches have
+ * the offsets 0 to 5, and that one bit has changed this one's base offset from 6 to 4. If it were
+ * believed, its records would be served at wrong offsets, and no replica's batches would fit the
+ * range before it. Each damaged header has its number of records in two fields. */
+static bool contradicts_damaged_headers(struct segment_checker *c,
+                                        const struct scanned_batch *found)
+{
+    struct batch batch;
+    int64_t offset = c->damage.first_offset;
+    int64_t at = c->damage.position;
+    for (int i = 0; i < LOOKAHEAD_BATCHES && offset >= 0 && at < found->position; i++) {
+        offset = gap_reader_skip(&c->gaps, offset);
+        if (offset < 0 || !peek_header(c, at, &batch) ||
+            batch.records_count != offset_count(&batch)) {
+            return false;
+        }
+        offset += batch.records_count;
+        at += (int64_t)batch.size;
+    }
+    offset = at == found->position && offset >= 0 ? gap_reader_skip(&c->gaps, offset) : -1;
+    return offset >= 0 && differs_in_one_bit(offset, found->batch.base_offset);
+}
+
 /* Judges a batch whose predecessor is unknown: one of the next two must be where the gap index then
  * expects it. Where an iteration begins, a doubt only makes the caller begin earlier. */
 static bool is_confirmed_by_successor(struct segment_checker *c, const struct scanned_batch *found)
@@ -198,7 +221,8 @@ static bool is_confirmed_by_successor(struct segment_checker *c, const struct sc
         }
         if (expected < 0 || !peek_header(c, position, &next)) {
             return i == 0 && (c->follows_damage || expected < 0 || position == c->scan.size) &&
-                   (expected < 0 || !overlaps_invalid_successor(c, found));
+                   (expected < 0 || !overlaps_invalid_successor(c, found)) &&
+                   !(c->follows_damage && contradicts_damaged_headers(c, found));
         }
         if (next.base_offset == expected) {
             return true;

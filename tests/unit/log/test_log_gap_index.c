@@ -171,6 +171,31 @@ static void test_flipped_base_offset_is_restored(void **state)
     }
 }
 
+/* Seed 662 of --servers 3 found this. The last batch moves from offset 24 to 16, where the gap
+ * index also has a batch, and only the headers of the two damaged batches before it show the truth.
+ */
+static void test_flipped_base_offset_after_damage_is_not_believed(UNUSED void **state)
+{
+    for (enum restart how = CLEAN_RESTART; how < RESTARTS; how++) {
+        struct log_fixture *fx = open_empty_log(1);
+        for (int64_t at = 0; at <= 3 * STRIDE; at += STRIDE) {
+            replicate(fx, at);
+        }
+        assert_true(fixture_run(fx, 1000));
+        struct path path = file_of(fx, 0, ".log");
+        int64_t size = batch_bytes(fx);
+        stop(fx, how);
+        assert_true(sim_disk_flip_bit(fx->node, path.text, 2 * size - 1, 1, true));
+        assert_true(sim_disk_flip_bit(fx->node, path.text, 3 * size - 1, 1, true));
+        assert_true(sim_disk_flip_bit(fx->node, path.text, 3 * size + 7, STRIDE, true));
+        start(fx, how);
+        expect_unreadable(fx, 2 * STRIDE);
+        assert_true(repair_from_replica(fx, STRIDE));
+        assert_string_equal(describe_log(fx), "a0 b8 c16 d24");
+        fixture_free(fx);
+    }
+}
+
 /* Asserts that the records of CONTENT are readable. A repair may add empty batches. */
 static void check_records(struct log_fixture *fx)
 {
@@ -490,6 +515,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(test_flipped_base_offset_is_restored)),
+        cmocka_unit_test(test_flipped_base_offset_after_damage_is_not_believed),
         cmocka_unit_test(test_missing_or_cut_segment_is_repaired),
         cmocka_unit_test(test_unexplained_gap_waits_for_a_replica),
         cmocka_unit_test(test_confirmed_gap_changes_no_segment),
