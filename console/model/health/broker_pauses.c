@@ -6,7 +6,8 @@
 enum {
     /* An outage counts at least this much: one restart is no warning, but two quick ones are. */
     OUTAGE_WEIGHT_MS = PAUSE_LIMIT_MS / 2,
-    /* Its length counts only if another outage has ended within this time before it. */
+    /* Its length counts only if clients were still sent to the broker, unlike after a clean stop,
+       or if another outage has ended within this time before it. */
     REPEATED_OUTAGE_MS = 300000,
     /* After a pause of this length, a controller may have removed the broker from the ISR. */
     ISR_PAUSE_MS = 1000
@@ -38,7 +39,8 @@ struct broker_pauses *broker_pauses_set(struct model *draft, struct model_broker
 struct broker_pause *broker_pauses_add(struct broker_pauses *p, int64_t ended_ms, int64_t length_ms)
 {
     struct broker_pause *pause = &p->items[p->count++ % PAUSE_MAX_COUNT];
-    *pause = (struct broker_pause){ended_ms, (int32_t)MIN(length_ms, PAUSE_WINDOW_MS), false};
+    *pause =
+        (struct broker_pause){ended_ms, (int32_t)MIN(length_ms, PAUSE_WINDOW_MS), false, false};
     return pause;
 }
 
@@ -48,7 +50,7 @@ static int64_t weigh_outage(const struct broker_pauses *p, const struct broker_p
     bool is_repeated = ARRAY_ANY(other, p->items, MIN(p->count, PAUSE_MAX_COUNT),
                                  other->is_outage && other->ended_ms < outage->ended_ms &&
                                      outage->ended_ms - other->ended_ms < REPEATED_OUTAGE_MS);
-    return MAX(is_repeated ? length_ms : 0, OUTAGE_WEIGHT_MS);
+    return MAX(is_repeated || outage->was_abrupt ? length_ms : 0, OUTAGE_WEIGHT_MS);
 }
 
 static struct summary summarize(const struct model *m, const struct model_broker *b)
@@ -78,11 +80,16 @@ void broker_pauses_update(struct model *draft, struct model_broker *b)
     struct broker_pauses *p = broker_pauses_set(draft, b);
     if (!model_broker_responds(draft, b->id)) {
         p->down_since_ms = p->down_since_ms == 0 ? draft->taken_ms : p->down_since_ms;
+        p->is_abrupt = p->is_abrupt || b->alive;
     } else if (p->down_since_ms != 0) {
         /* A long pause looks like an outage while it lasts, and must not count twice. */
         int64_t began_ms = MAX(p->down_since_ms, summarize(draft, b).last_ended_ms);
-        broker_pauses_add(p, draft->taken_ms, draft->taken_ms - began_ms)->is_outage = true;
+        struct broker_pause *outage =
+            broker_pauses_add(p, draft->taken_ms, draft->taken_ms - began_ms);
+        outage->is_outage = true;
+        outage->was_abrupt = p->is_abrupt;
         p->down_since_ms = 0;
+        p->is_abrupt = false;
     }
     struct summary sum = summarize(draft, b);
     bool is_frequent = sum.is_recent && sum.weighted_ms >= PAUSE_LIMIT_MS;

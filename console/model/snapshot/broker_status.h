@@ -52,6 +52,7 @@ enum { PAUSE_WINDOW_MS = 20000, PAUSE_MAX_COUNT = 100 };
 /* The times at which a broker did not run or respond. health/broker_pauses.h keeps them. */
 struct broker_pauses {
     bool is_self_reported;
+    bool is_abrupt; /* During the current outage, the metadata has still listed the broker. */
     int64_t known_since_ms; /* The start of the broker's pause list or of the probes, or 0. */
     int64_t down_since_ms;  /* When the current outage began, or 0. */
     int64_t count;          /* Since the start. `items` is a ring of the latest. */
@@ -59,6 +60,7 @@ struct broker_pauses {
         int64_t ended_ms;
         int32_t length_ms;
         bool is_outage; /* The broker was down, fenced or unreachable. */
+        bool was_abrupt;
     } items[PAUSE_MAX_COUNT];
 };
 
