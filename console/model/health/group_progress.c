@@ -22,6 +22,7 @@ enum {
      * records wait, it gets more time, and a few more jobs in its queue are no trend. */
     FEW_RECORDS = 10,
     FEW_RECORDS_STALL_MS = 100000,
+    LONG_JOB_MS = 60000, /* A longer wait, which may have been a stall, counts only this much. */
     RELIABLE_SAMPLES = 2,
     REVOCATION_MS = 7000, /* After a trigger, members commit with their next heartbeat. */
     CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
@@ -99,7 +100,7 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
     }
     if (o->commit_interval_ms > 0) {
         h.interval_ms = MIN(o->commit_interval_ms, MAX_REPORTED_INTERVAL_MS);
-        h.last_gap_ms = o->commit_interval_ms;
+        h.last_gap_ms = h.last_wait_ms = o->commit_interval_ms;
         h.interval_samples = RELIABLE_SAMPLES;
     }
     if (o->lag == 0) {
@@ -124,6 +125,7 @@ static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t 
     bool recurs =
         gap_ms > 0 && MAX(gap_ms, h->last_gap_ms) - MIN(gap_ms, h->last_gap_ms) <= gap_ms / 8;
     h->last_gap_ms = gap_ms;
+    h->last_wait_ms = waited_ms;
     if (!recurs) {
         waited_ms = MIN(waited_ms, MAX_IDLE_INTERVAL_MS);
         h->interval_ms =
@@ -423,6 +425,13 @@ static bool may_be_long_job(const struct model_offset *o)
     return o->lag <= FEW_RECORDS && o->deliveries == NULL;
 }
 
+/* Observed with Kafka 4.4.0's consumer and group.protocol=consumer: between jobs of 58 s, one
+ * automatic commit can cover two of them. */
+static int64_t long_job_limit_ms(const struct commit_history *h)
+{
+    return MAX(MIN(h->last_wait_ms, LONG_JOB_MS) * 5 / 2, FEW_RECORDS_STALL_MS);
+}
+
 /* Evaluates a partition whose consumer should commit, by how long it has not done so. */
 static enum model_progress evaluate_wait(const struct model_group *g, const struct model_offset *o)
 {
@@ -431,7 +440,7 @@ static enum model_progress evaluate_wait(const struct model_group *g, const stru
     int64_t limit_ms = stall_limit_ms(g, h);
     /* The member may have had the partition only since the last rebalance. */
     int64_t waited_ms = MIN(waiting_ms_of(o, now_ms), now_ms - group_activity_rebalanced_ms(g));
-    int64_t tolerated_ms = MAX(h->tolerated_ms, may_be_long_job(o) ? FEW_RECORDS_STALL_MS : 0);
+    int64_t tolerated_ms = MAX(h->tolerated_ms, may_be_long_job(o) ? long_job_limit_ms(h) : 0);
     if (!h->has_stalled && waited_ms < MAX(limit_ms, tolerated_ms)) {
         return h->falls_behind && o->lag > FEW_RECORDS            ? MODEL_FALLS_BEHIND
                : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP

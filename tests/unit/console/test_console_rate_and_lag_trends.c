@@ -375,6 +375,24 @@ static void steps(struct fixture *s, int count, int64_t written, int64_t consume
     }
 }
 
+/* Each job takes 58 s, and the second commit covers two of them. */
+static void test_queue_of_long_jobs(UNUSED void **state)
+{
+    struct fixture s = begin();
+    s.members = 1;
+    steps(&s, 20, 0, 0);
+    s.end += 4;
+    s.follower += 4;
+    for (int second = 2; second <= 340; second += 2) {
+        s.committed += second == 58 ? 1 : second == 174 ? 2 : 0;
+        steps(&s, 1, 0, 0);
+        bool hangs = second >= 174 + 150;
+        assert_true(hangs ? group(&s)->progress == MODEL_STALLED
+                          : group(&s)->progress <= MODEL_KEEPS_UP);
+    }
+    end(&s);
+}
+
 static void test_group_status(void **state)
 {
     (void)state;
@@ -830,6 +848,7 @@ TEST_MAIN()
         cmocka_unit_test(test_follower_read_before_leader_is_not_blamed),
         cmocka_unit_test(test_idle_partition_has_no_history),
         cmocka_unit_test(test_stalled_follower_time_lag),
+        cmocka_unit_test(test_queue_of_long_jobs),
         cmocka_unit_test(test_group_status),
         cmocka_unit_test(test_a_stall_is_relative_to_the_commit_interval),
         cmocka_unit_test(test_stalls_that_began_before_the_observation),

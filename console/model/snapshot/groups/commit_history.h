@@ -37,6 +37,7 @@ struct commit_history {
     int64_t pause_ms;     /* The last long time without a write. */
     int64_t backlog_commit_ms; /* The last commit that left an old backlog. */
     int64_t last_gap_ms;       /* The time between the last two commits. */
+    int64_t last_wait_ms;      /* How long records had waited for the last commit. */
     /* The last commit caught up after about this long, so such a wait may be the group's interval.
      */
     int64_t tolerated_ms;
