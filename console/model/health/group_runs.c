@@ -30,16 +30,19 @@ int group_runs_count_attempts(const struct model_group *g, int64_t since_ms)
     const struct group_activity *a = group_activity_of(g);
     int64_t ended_ms = since_ms;
     int count = 0;
+    bool has_lost_newcomer = false;
     FOR_EACH(t, a->triggers, a->trigger_count) {
         /* A killed member stays for 45 s, so its successor joins long before it departs. */
         bool was_killed =
             t->kind == TRIGGER_SESSION_EXPIRED && t->at_ms - ended_ms >= SEPARATE_EXPIRY_MS;
         if (trigger_is_departure(t->kind) && (was_killed || t->joined_ms >= ended_ms)) {
             ended_ms = t->at_ms;
+            has_lost_newcomer = has_lost_newcomer || t->joined_ms >= since_ms;
             count++;
         }
     }
-    return count;
+    /* The old instances of Kafka Streams also expire in turn during a rolling deployment. */
+    return has_lost_newcomer ? count : MAX(count - 1, 0);
 }
 
 int64_t group_runs_usual_pause_ms(const struct model_group *g)

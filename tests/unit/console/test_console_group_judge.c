@@ -606,7 +606,8 @@ static void test_only_successive_departures_are_attempts(UNUSED void **state)
         int attempts;
     } runs[] = {
         {"killed in turn", {TRIGGERS(EXPIRED(55, 500), EXPIRED(8, 88))}, 2},
-        {"killed together", {TRIGGERS(EXPIRED(55, 500), EXPIRED(53, 500))}, 1},
+        {"killed together", {TRIGGERS(EXPIRED(55, 90), EXPIRED(53, 90))}, 1},
+        {"deployment of Streams", {TRIGGERS(EXPIRED(55, 500), EXPIRED(8, 500))}, 1},
         {"overlapping restarts", {TRIGGERS(LEFT(90, 95), LEFT(88, 94), LEFT(80, 89))}, 2},
         {"the end of an earlier run", {TRIGGERS(LEFT(99, 110), LEFT(98, 110))}, 0},
         {"one run of two members", {TRIGGERS(LEFT(10, 30), LEFT(5, 30))}, 1},
