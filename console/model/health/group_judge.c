@@ -165,6 +165,17 @@ static bool has_kept_up_since(const struct model_offset *o, int64_t since_ms)
                : o->history != NULL && o->history->unmoved_since_ms >= since_ms;
 }
 
+/* A share group's offsets cannot be read for a moment when its share coordinator moves. That is no
+ * evidence, so the group stays what it was. */
+static bool was_job_before_failed_read(const struct model_group *g)
+{
+    bool has_failed = g->offsets_state == MODEL_FAILED ||
+                      ARRAY_ANY(o, g->offsets, g->offset_count,
+                                o->committed == MODEL_UNKNOWN ||
+                                    (model_known(o->committed) && o->lag == MODEL_UNKNOWN));
+    return has_failed && group_diagnosis_of(g)->cause != GROUP_CAUSE_KEEPS_REBALANCING;
+}
+
 /* A job that runs alone, commits, leaves and then pauses disturbs no other member. A commit of one
  * partition does not excuse another that is stalled. */
 static bool is_periodic_job(const struct model_group *g, const struct rebalance_trigger *t,
@@ -173,7 +184,7 @@ static bool is_periodic_job(const struct model_group *g, const struct rebalance_
     return t->kind == TRIGGER_LEFT && t->returned_ms == 0 && g->member_count <= 1 &&
            g->progress != MODEL_STALLED &&
            period_ms - (t->at_ms - t->joined_ms) >= MIN_JOB_PAUSE_MS &&
-           (model_group_lag(g) == 0 ||
+           (model_group_lag(g) == 0 || was_job_before_failed_read(g) ||
             ARRAY_ANY(o, g->offsets, g->offset_count, has_kept_up_since(o, t->joined_ms)));
 }
 

@@ -465,7 +465,8 @@ struct restarting {
     bool is_failing;          /* It no longer passes the next record of partition 0. */
     bool has_stopped;
     bool leaves_backlog; /* It commits only half of what waits, and is replaced at once. */
-    bool is_never_seen;  /* It joins and leaves between two polls. */
+    bool read_fails;
+    bool is_never_seen; /* It joins and leaves between two polls. */
     int second;
     int start_s;
     int64_t ends[PARTITIONS];
@@ -514,6 +515,10 @@ static const struct model_group *poll_restarting(struct restarting *r)
             g->offsets[i].commit_ms = r->commit_ms;
             g->offsets[i].unchanged_ms = (int32_t)(r->commit_ms - r->changed_ms[i]);
         }
+    }
+    if (r->read_fails) {
+        g->offsets_state = MODEL_FAILED;
+        g->offset_count = 0;
     }
     if (r->is_on_kafka) { /* The console notices the departures by itself. */
         g->members->member_id = arena_printf(&m->arena, "m%d", r->start_s);
@@ -570,6 +575,18 @@ static void test_crash_loop_is_always_stuck(void **state)
         model_unref(r.last);
         trends_free(r.trends);
     }
+}
+
+static void test_failed_read_does_not_turn_a_job_into_a_loop(UNUSED void **state)
+{
+    struct restarting r = {60, 1, .trends = trends_new()};
+    expect_symptom(&r, 300, 400, GROUP_SYMPTOM_NONE);
+    r.read_fails = true;
+    expect_symptom(&r, 0, 4, GROUP_SYMPTOM_NONE);
+    r.read_fails = false;
+    expect_symptom(&r, 0, 200, GROUP_SYMPTOM_NONE);
+    model_unref(r.last);
+    trends_free(r.trends);
 }
 
 static void test_progress_elsewhere_does_not_excuse_a_crash_loop(UNUSED void **state)
@@ -913,6 +930,7 @@ TEST_MAIN()
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
         cmocka_unit_test(test_crash_loop_is_always_stuck),
+        cmocka_unit_test(test_failed_read_does_not_turn_a_job_into_a_loop),
         cmocka_unit_test(test_progress_elsewhere_does_not_excuse_a_crash_loop),
         cmocka_unit_test(test_unseen_crash_loop_on_kafka_is_stuck),
         cmocka_unit_test(test_only_successive_departures_are_attempts),
