@@ -1,7 +1,7 @@
 #include "broker/api/request_metrics.h"
 
 #include "broker/api/access.h"
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_request.h"
 #include "broker/metrics/counters.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"

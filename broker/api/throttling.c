@@ -1,6 +1,6 @@
 #include "broker/api/throttling.h"
 
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_request.h"
 #include "broker/api/request_metrics.h"
 #include "broker/metrics/quota_usage.h"
 #include "broker/security/client_quotas.h"

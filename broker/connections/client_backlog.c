@@ -2,7 +2,7 @@
  * measured every second, and at once if an account seems to be at its limit. */
 #include "broker/connections/client_backlog.h"
 
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_set.h"
 #include "broker/connections/client_connection.h"
 #include "broker/connections/connection_limits.h"
 #include "broker/memory/budget.h"

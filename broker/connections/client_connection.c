@@ -10,7 +10,7 @@
  * CONN_INPUT_MAX bytes of them, or more than CONN_OUTPUT_MAX bytes of unsent responses. */
 #include "broker/connections/client_connection.h"
 
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_sessionless.h"
 #include "broker/api/frame_inspectors.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"

@@ -1,5 +1,6 @@
 """Checks that module dependencies are acyclic, and that includes and symbols follow the declared dependencies."""
 
+import itertools
 import re
 
 from call_graph import file_graph
@@ -10,8 +11,10 @@ VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
 BACKUP_FILES_MAX = 30
-# The folders of these modules are layers, lowest first. Their other files are above all layers.
+# The subfolders or files of these folders are layers, lowest first. Their other files are above all layers.
 LAYERS = {
+    "broker/api/fetch": ("fetch_progress.c", "fetch_set.c", "fetch_session.c", "fetch_sessionless.c", "fetch_consumer.c",
+                         "fetch_follower.c", "fetch_repair.c", "fetch_check.c", "fetch_reader.c", "fetch_pass.c", "fetch_response.c"),
     "broker/log": ("state", "files", "set_aside", "dir", "journal", "producers", "write", "repair", "append", "cleaner", "read",
                    "trim", "load", "scrub", "lifecycle", "move"),
     "broker/quorum": ("state", "format", "io", "leader", "roles", "storage", "outbound", "handlers"),
@@ -95,19 +98,21 @@ def check_symbols(tree):
                               symbol)
 
 
-def layer_of(module, path):
-    layers = LAYERS[module.folder]
-    return next((i for i, layer in enumerate(layers) if path.startswith(f"{module.folder}/{layer}/")), len(layers))
+def layer_of(folder, path):
+    layers = LAYERS[folder]
+    name = path[len(folder) + 1:].split("/")[0]
+    return layers.index(name) if name in layers else len(layers)
 
 
 def check_layers(tree):
     for module in tree.modules.values():
-        if module.folder in LAYERS and not tree.unbuilt_modules():
-            for path, uses in file_graph(tree, module).items():
-                for used, symbol in uses.items():
-                    if layer_of(module, used) > layer_of(module, path):
-                        yield Finding("layer", path, 1, f"{symbol} is in {used}, which is in a higher layer",
-                                      "move one of the two functions, or else use a callback")
+        folders = [folder for folder in LAYERS if (folder + "/").startswith(module.folder + "/")]
+        graph = file_graph(tree, module) if folders and not tree.unbuilt_modules() else {}
+        for folder, path in itertools.product(folders, graph):
+            for used, symbol in graph[path].items():
+                if path.startswith(folder + "/") and used.startswith(folder + "/") and layer_of(folder, used) > layer_of(folder, path):
+                    yield Finding("layer", path, 1, f"{symbol} is in {used}, which is in a higher layer",
+                                  "move one of the two functions, or else use a callback")
 
 
 def check_action_kinds(tree):

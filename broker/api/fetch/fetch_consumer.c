@@ -5,7 +5,7 @@
  * leader outside the consumer's rack returns no records and redirects the consumer to an in-sync
  * replica in that rack. It prefers the highest log end offset, then the most recent catch-up, then
  * the highest broker id. */
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_roles.h"
 #include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
 #include "common/wire/kafka_error.h"
@@ -54,24 +54,23 @@ static int32_t preferred_replica(struct request *request, const struct fetch_par
 
 /* Returns true if the consumer's last fetched epoch and offset diverge from this log. The
  * partition's response then contains the diverging epoch or OFFSET_OUT_OF_RANGE. */
-static bool diverges(struct fetch_part *part, const struct log *log)
+static bool diverges(const struct request *request, struct fetch_part *part, const struct log *log)
 {
-    if (fetch_part_request(part)->header.api_version < 12 ||
-        part->requested.last_fetched_epoch < 0) {
+    if (request->header.api_version < 12 || part->requested.last_fetched_epoch < 0) {
         return false;
     }
     int32_t epoch = -1;
     int64_t end = -1;
     log_end_of_epoch(log, part->requested.last_fetched_epoch, &epoch, &end);
     if (epoch < 0 && end < 0) {
-        fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
+        fetch_part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
         return true;
     }
     if (epoch < part->requested.last_fetched_epoch || end < part->requested.fetch_offset) {
         part->result->out.diverging_epoch.epoch = epoch;
         part->result->out.diverging_epoch.end_offset = end;
         part->needs_recheck = true;
-        fetch_respond_now(part);
+        part->result->is_urgent = true;
         return true;
     }
     return false;
@@ -92,14 +91,15 @@ bool fetch_consumer_is_still_served(struct request *request, const struct fetch_
            preferred_replica(request, part, part->replica) < 0;
 }
 
-bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
+bool fetch_consumer_check(struct request *request, struct fetch_part *part)
 {
-    bool any_replica = fetch_part_request(part)->header.api_version >= ANY_REPLICA_VERSION;
-    bool is_leader = replica_leader_id(replica) == fetch_part_request(part)->api->broker_id;
+    struct replica *replica = part->replica;
+    bool any_replica = request->header.api_version >= ANY_REPLICA_VERSION;
+    bool is_leader = replica_leader_id(replica) == request->api->broker_id;
     replica_prioritize(replica);
-    enum kafka_error error = check_replica(fetch_part_request(part), part, replica);
+    enum kafka_error error = check_replica(request, part, replica);
     if (error != KAFKA_NONE) {
-        fetch_error(part, error);
+        fetch_part_fail(part, error);
         return false;
     }
     const struct log *log = replica_log(replica);
@@ -108,35 +108,34 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
     part->result->out.last_stable_offset =
         log_reported_stable_offset(log, part->result->out.high_watermark);
     part->result->out.log_start_offset = log_start(log);
-    part->result->limit_offset = fetch_reads_committed(fetch_part_request(part))
+    part->result->limit_offset = fetch_reads_committed(request)
                                      ? log_last_stable_offset(log, part->result->out.high_watermark)
                                      : part->result->out.high_watermark;
     part->result->out.preferred_read_replica =
-        any_replica ? preferred_replica(fetch_part_request(part), part, replica) : -1;
+        any_replica ? preferred_replica(request, part, replica) : -1;
     if (part->result->out.preferred_read_replica >= 0) {
         part->needs_recheck = true;
-        fetch_respond_now(part);
+        part->result->is_urgent = true;
         return false;
     }
     /* A lagging follower cannot tell whether the offset exists. This error makes the consumer retry
      * at the leader instead of resetting its position. */
     if (offset > log_end(log) && !is_leader) {
-        fetch_error(part, KAFKA_OFFSET_NOT_AVAILABLE);
+        fetch_part_fail(part, KAFKA_OFFSET_NOT_AVAILABLE);
         return false;
     }
     /* A consumer without leader epochs (KIP-320) may have read from this leader's successor. */
     enum { LEADER_EPOCH_VERSION = 9 };
-    if (offset > log_end(log) &&
-        fetch_part_request(part)->header.api_version < LEADER_EPOCH_VERSION &&
+    if (offset > log_end(log) && request->header.api_version < LEADER_EPOCH_VERSION &&
         replica_awaits_followers(replica)) {
-        fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        fetch_part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
-    if (offset >= log_start(log) && diverges(part, log)) {
+    if (offset >= log_start(log) && diverges(request, part, log)) {
         return false;
     }
     if (offset < log_start(log) || offset > log_end(log)) {
-        fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
+        fetch_part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
         return false;
     }
     return offset < part->result->limit_offset;

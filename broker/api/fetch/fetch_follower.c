@@ -2,9 +2,9 @@
  * which can advance the high watermark.
  *
  * A forged replica id could therefore cause data loss (CVE-2018-1288). The client needs
- * ClusterAction (fetch.c), the id must belong to a registered broker, the broker epoch must be
- * current (KIP-903) and, in the replica module, the broker must host the partition. */
-#include "broker/api/fetch/fetch.h"
+ * ClusterAction (fetch_check.c), the id must belong to a registered broker, the broker epoch must
+ * be current (KIP-903) and, in the replica module, the broker must host the partition. */
+#include "broker/api/fetch/fetch_roles.h"
 #include "broker/replica/leader/compaction_progress.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
@@ -40,9 +40,8 @@ bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_s
     return false;
 }
 
-static void schedule_recheck(struct fetch_part *part)
+static void schedule_recheck(const struct request *request, struct fetch_part *part)
 {
-    const struct request *request = fetch_part_request(part);
     if (!part->result->follower.is_outside_isr) {
         list_remove(&part->outside_isr);
     } else if (list_empty(&part->outside_isr)) {
@@ -69,9 +68,8 @@ static enum kafka_error validate_follower(const struct request *request,
                                                : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-static void fill_replica_fetch(struct fetch_part *part)
+static void fill_replica_fetch(const struct request *request, struct fetch_part *part)
 {
-    const struct request *request = fetch_part_request(part);
     const struct fetch_request *body = request->body;
     const struct fetch_request_partition *requested = &part->requested;
     int16_t version = request->header.api_version;
@@ -98,7 +96,8 @@ static void fill_replica_fetch(struct fetch_part *part)
  * is up to date needs no ages, because it notes when records are committed. They are sent while it
  * copies old records, and in its first response: it may have loaded producers from remote storage,
  * or have crashed before it saved the ages. */
-static void describe_producer_expiry(struct fetch_part *part, const struct log *log)
+static void describe_producer_expiry(struct request *request, struct fetch_part *part,
+                                     const struct log *log)
 {
     struct fetch_result *result = part->result;
     result->out.expired_producers_offset = log_expired_producers_offset(log);
@@ -107,15 +106,15 @@ static void describe_producer_expiry(struct fetch_part *part, const struct log *
      * delete this replica before a long poll ends, and the follower would never get the ages. */
     if (log_configuration(log)->tiered && part->sent_high_watermark < 0 &&
         part->set->session != NULL && MAX(dated_end, result->out.expired_producers_offset) > 0) {
-        fetch_respond_now(part);
+        part->result->is_urgent = true;
     }
     bool needs_ages = result->follower.sent_offset < dated_end || part->sent_high_watermark < 0;
     if (dated_end == 0 || !needs_ages) {
         return;
     }
     if (result->append_ages == NULL) {
-        result->append_ages = arena_array(&fetch_part_request(part)->arena, LOG_APPEND_AGES_MAX,
-                                          sizeof *result->append_ages);
+        result->append_ages =
+            arena_array(&request->arena, LOG_APPEND_AGES_MAX, sizeof *result->append_ages);
     }
     struct log_append_age ages[LOG_APPEND_AGES_MAX];
     size_t count = log_append_ages(log, ages);
@@ -127,20 +126,21 @@ static void describe_producer_expiry(struct fetch_part *part, const struct log *
     result->out.append_ages.count = (int32_t)count;
 }
 
-bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
+bool fetch_follower_check(struct request *request, struct fetch_part *part)
 {
+    struct replica *replica = part->replica;
     struct replica_fetch *fetch = &part->result->follower;
     struct fetch_response_partition *out = &part->result->out;
-    fill_replica_fetch(part);
-    enum kafka_error error = validate_follower(fetch_part_request(part), fetch);
+    fill_replica_fetch(request, part);
+    enum kafka_error error = validate_follower(request, fetch);
     if (error != KAFKA_NONE) {
-        fetch_error(part, error);
+        fetch_part_fail(part, error);
         return false;
     }
     bool more = replica_follower_fetch(replica, fetch);
     part->is_probe_recorded |= fetch->recorded;
     if (fetch->error != KAFKA_NONE) {
-        fetch_error(part, fetch->error);
+        fetch_part_fail(part, fetch->error);
         if (fetch->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
             out->high_watermark = fetch->high_watermark; /* As in Kafka. */
             out->log_start_offset = fetch->leader_log_start_offset;
@@ -153,21 +153,22 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
     compaction_describe(replica_log(replica), out);
-    describe_producer_expiry(part, replica_log(replica));
+    describe_producer_expiry(request, part, replica_log(replica));
     part->result->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
     if (more && part->set->is_pipelined) {
         part->result->previous_epoch = log_epoch_at(replica_log(replica), fetch->sent_offset - 1);
     }
-    schedule_recheck(part);
-    bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;
+    schedule_recheck(request, part);
+    bool followers_serve_consumers = request->api->rack_aware;
     if (fetch->diverging_epoch >= 0 || (fetch->offsets_changed && followers_serve_consumers)) {
-        fetch_respond_now(part);
+        part->result->is_urgent = true;
     } else if (fetch->offsets_changed) {
-        fetch_respond_within(part, OFFSETS_LINGER_MS);
+        part->result->max_delay_ms = OFFSETS_LINGER_MS;
     }
-    if (fetch->move_delay_ms > 0) {
-        fetch_respond_within(part, fetch->move_delay_ms);
+    if (fetch->move_delay_ms > 0 &&
+        (!fetch->offsets_changed || fetch->move_delay_ms < OFFSETS_LINGER_MS)) {
+        part->result->max_delay_ms = fetch->move_delay_ms;
     }
     return more;
 }

@@ -1,7 +1,7 @@
-/* Builds a Fetch response from the results of the last pass, and counts its records. */
+#include "broker/api/fetch/fetch_response.h"
+
 #include <endian.h>
 
-#include "broker/api/fetch/fetch.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "broker/metrics/counters.h"
@@ -10,35 +10,20 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 
-void fetch_response_init_entry(struct fetch_response_partition *out, int32_t partition,
-                               bool reads_committed)
-{
-    *out = (struct fetch_response_partition){.partition_index = partition};
-    out->aborted_transactions.count = reads_committed ? 0 : -1;
-    out->preferred_read_replica = -1;
-    out->damage_end_offset = -1;
-    out->diverging_epoch.epoch = -1;
-    out->diverging_epoch.end_offset = -1;
-    out->current_leader.leader_id = -1;
-    out->current_leader.leader_epoch = -1;
-    out->snapshot_id.end_offset = -1;
-    out->snapshot_id.epoch = -1;
-}
-
 /* Appends pointers to the partitions of the response to `chosen`. */
-static void select_partitions(struct fetch_set *set, struct list *checked, struct bytes *chosen)
+static void select_partitions(struct fetch_set *set, bool is_incremental, struct bytes *chosen)
 {
     if (set->listed_count > 0) {
         bytes_append(chosen, set->listed, (size_t)set->listed_count * sizeof(struct fetch_part *));
         return;
     }
-    if (checked == NULL) {
+    if (!is_incremental) {
         for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
             bytes_append(chosen, &part, sizeof(struct fetch_part *));
         }
         return;
     }
-    LIST_FOREACH_ENTRY(part, checked, struct fetch_part, touched) {
+    LIST_FOREACH_ENTRY(part, &set->touched, struct fetch_part, touched) {
         if (fetch_part_changed(part)) {
             bytes_append(chosen, &part, sizeof(struct fetch_part *));
         }
@@ -131,7 +116,7 @@ static void put_idle_part(const struct request *request, const struct fetch_part
 {
     ASSERT(part->is_at_end);
     request_metrics_fetched(request, &part->topic_id, KAFKA_NONE, 0);
-    fetch_response_init_entry(out, fetch_part_index(part), fetch_reads_committed(request));
+    fetch_entry_init(out, fetch_part_index(part), fetch_reads_committed(request));
     out->high_watermark = part->sent_high_watermark;
     out->last_stable_offset = part->sent_high_watermark;
     out->log_start_offset = part->sent_log_start;
@@ -202,17 +187,16 @@ static void put_parts(struct request *request, struct fetch_response *response,
 }
 
 struct fetch_response *fetch_response_build(struct request *request, struct fetch_set *set,
-                                            struct list *checked, bool may_have_errors)
+                                            bool is_incremental, bool may_have_errors)
 {
     struct fetch_response *response = api_response(request);
     LOCAL_BYTES(chosen);
-    select_partitions(set, checked, &chosen);
+    select_partitions(set, is_incremental, &chosen);
     struct fetch_part **parts = (void *)chosen.data;
     int32_t count = (int32_t)(chosen.size / sizeof(struct fetch_part *));
     if (may_have_errors && request->header.api_version >= 16) {
         add_leader_hints(request, response, parts, count);
     }
     put_parts(request, response, parts, count);
-    response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
     return response;
 }

@@ -19,7 +19,7 @@
  * its session is evicted, and gets an empty response if the client closes the session. */
 #include "broker/api/fetch/fetch_session.h"
 
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_set.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
 #include "broker/security/authorizer.h"
@@ -116,9 +116,16 @@ struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
     return cache;
 }
 
+static void abort_requests(struct fetch_session *session, enum kafka_error error)
+{
+    if (session->set.abort != NULL) {
+        session->set.abort(&session->set, error);
+    }
+}
+
 void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session)
 {
-    fetch_abort(&session->set, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    abort_requests(session, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
     if (--session->owner->count == 0) {
         HASH_DEL(cache->owners, session->owner);
         mem_free(session->owner);
@@ -477,8 +484,8 @@ static enum kafka_error continue_session(struct fetch_sessions *cache,
         return KAFKA_NONE;
     }
     /* Followers supersede their delayed requests on purpose (broker/replica/follower/fetcher.c). */
-    fetch_abort(&session->set,
-                session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
+    abort_requests(session,
+                   session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
     if (!fetch_session_apply(session, request)) {
         fetch_session_end(cache, session);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
@@ -509,7 +516,7 @@ enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set
     }
     struct fetch_session *old = find_own(cache, request);
     if (old != NULL) {
-        fetch_abort(&old->set, KAFKA_NONE); /* Closing a session is not an error. */
+        abort_requests(old, KAFKA_NONE); /* Closing a session is not an error. */
         fetch_session_end(cache, old);
     }
     if (body->session_epoch == EPOCH_FULL) {

@@ -8,7 +8,7 @@
  *
  * Failure modes: the set is freed with the response if a partition failed or if there is no memory,
  * and the next request builds a new one. */
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_sessionless.h"
 
 /* A set is compared with a request, and is freed, within one turn. */
 enum { KEPT_MAX_BYTES = 4 << 20 };

@@ -1,7 +1,7 @@
 /* The linker passes the calls through this file. */
 #include "tests/sim/checkers/idle_fetches.h"
 
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_sessionless.h"
 #include "broker/api/handlers.h"
 
 __typeof__(fetch_sessionless_begin) __real_fetch_sessionless_begin, __wrap_fetch_sessionless_begin;

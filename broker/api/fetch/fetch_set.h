@@ -1,21 +1,16 @@
-/* The state of a Fetch request, and the state that a fetch session keeps between requests.
+/* The partitions of a Fetch request, and their state between requests.
  *
- * A fetch_set holds the requested partitions. It belongs either to one sessionless request or to a
- * fetch session (KIP-227). fetch.c checks only the partitions on the set's `due` list: those that
- * the request lists, that changed since their last check, that have unsent records, or that must be
- * checked on every request. Idle partitions in a session therefore cost nothing.
- *
- * fetch_partitions.c manages sets and fetch_session.c manages sessions. fetch_sessionless.c
- * passes a set on to the next request of its connection. fetch_consumer.c and fetch_follower.c
- * decide which offsets a consumer or a follower may read. fetch_response.c builds the response. */
+ * A fetch_set belongs either to one sessionless request or to a fetch session (KIP-227). A request
+ * checks only the partitions on the set's `due` list: those that it lists, that changed since their
+ * last check, that have unsent records, or that must be checked on every request. Idle partitions
+ * in a session therefore cost nothing. */
 #pragma once
 
-#include "broker/api/api.h"
 #include "broker/api/fetch/fetch_progress.h"
+#include "broker/api/fetch/fetch_request.h"
 #include "broker/memory/account.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
-#include "common/wire/messages/fetch.h"
 
 struct fetch;
 struct fetch_session;
@@ -33,14 +28,18 @@ struct fetch_result {
     struct replica_fetch follower;
     /* The buffer for out.append_ages in the request's arena, or NULL. Each check reuses it. */
     struct fetch_response_append_age *append_ages;
+    /* How the latest check affects the request's wait for min_bytes. */
+    bool is_urgent;       /* The wait must end. */
+    bool is_unknown;      /* A consumer's partition does not exist, which does not end the wait. */
+    int32_t max_delay_ms; /* If positive, the wait must end within this time. */
 };
 
 struct fetch_part {
     struct fetch_set *set;
-    UT_hash_handle hh;       /* Entry in set->parts, which keeps the order of insertion. */
-    struct list touched;     /* Entry in fetch->touched, the partitions checked for this request. */
-    struct list outside_isr; /* Entry in set->outside_isr. */
-    int64_t recheck_ms;      /* When that entry is due. */
+    UT_hash_handle hh;              /* Entry in set->parts, which keeps the order of insertion. */
+    struct list touched;            /* Entry in set->touched. */
+    struct list outside_isr;        /* Entry in set->outside_isr. */
+    int64_t recheck_ms;             /* When that entry is due. */
     struct fetch_progress progress; /* Stays at the fetch offset unless the set is pipelined. */
     struct replica_watch watch;
     bool changed;       /* The replica has changed since the last check. */
@@ -60,11 +59,11 @@ struct fetch_part {
      * only those from `result` on. They are adjacent because cache misses are most of that cost. */
 
     /* Links the partition into one of the lists of partitions to read or to send: set->due,
-     * fetch->todo or fetch->served. */
+     * pass->todo or pass->served. */
     struct list due;
     struct fetch_request_partition requested;
     struct replica *replica;     /* Valid until `watch` fires or is cancelled. */
-    struct fetch_result *result; /* NULL unless the partition is in fetch->touched. */
+    struct fetch_result *result; /* NULL unless the partition is in set->touched. */
     struct uuid topic_id;        /* Zero if the topic is unknown. */
     /* The high watermark and log start offset that were last sent in this fetch session. Both are
      * -1 initially and after an error. */
@@ -81,11 +80,15 @@ struct fetch_part {
 struct fetch_set {
     struct fetch_part *parts; /* A hash table of all partitions in the set. */
     struct list due;
+    struct list touched;     /* The partitions that have a result for the request in progress. */
     struct list outside_isr; /* The partitions whose ISR the follower has yet to join. */
     int64_t bytes;           /* The memory of the partitions. */
     bool by_id;
-    struct fetch *fetch;           /* The request in progress, or NULL. */
-    struct long_poll *poll;        /* That request's wait, which a changed partition wakes. */
+    struct fetch *fetch;    /* The request in progress, or NULL. */
+    struct long_poll *poll; /* That request's wait, which a changed partition wakes. */
+    /* Completes the requests in progress, if any, with a top-level error and no partitions. The
+     * session's next request reports the changes that they had found. NULL before the first one. */
+    void (*abort)(struct fetch_set *set, enum kafka_error error);
     struct fetch_session *session; /* NULL for a sessionless request. */
     /* The time of the last fetch in a follower's fetch session; NULL for consumers. */
     struct session_clock *pulse;
@@ -135,84 +138,19 @@ bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *
 struct wire_str fetch_part_topic_name(const struct fetch_part *part);
 struct uuid fetch_part_topic_id(const struct fetch_part *part);
 int32_t fetch_part_index(const struct fetch_part *part);
+/* Gives the partition a result with default values, for a new check. */
+void fetch_part_reset_result(struct fetch_part *part, bool reads_committed);
+/* Sets the result's error, and makes it urgent. The next request checks the partition again. */
+void fetch_part_fail(struct fetch_part *part, enum kafka_error error);
+/* Releases the records of the partition's result. */
+void fetch_part_drop_records(struct fetch_part *part);
+/* Frees all results. Unless they were sent, the partitions that had changed are queued again. */
+void fetch_set_drop_results(struct fetch_set *set, bool were_sent);
+/* Sets a partition's response entry to its default values. */
+void fetch_entry_init(struct fetch_response_partition *out, int32_t partition,
+                      bool reads_committed);
 /* Returns true if an incremental response must include the partition, because it has records, an
  * error or changed offsets (Kafka's CachedPartition.maybeUpdateResponseData). */
 bool fetch_part_changed(const struct fetch_part *part);
 /* Records the offsets sent for the partition, for comparison in the session's next response. */
 void fetch_part_mark_sent(struct fetch_part *part);
-
-/* These two functions validate the fetch of one partition by a consumer or a follower, and fill in
- * its response entry result->out, which must hold its default values. They return true if the
- * caller should read the records in [progress.next_offset, limit_offset) from the log. */
-bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
-bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
-/* For a partition whose watch has not fired, repeats the checks that depend on the time and on
- * other brokers. Returns true if the consumer gets no error, redirection or new high watermark. */
-bool fetch_consumer_is_still_served(struct request *request, const struct fetch_part *part);
-/* Queues a slice of the due partitions of set->outside_isr. Returns true if more are due. */
-bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_set *set);
-
-struct request *fetch_part_request(const struct fetch_part *part);
-/* Sets a partition error and forces an immediate response. The next request rechecks the
- * partition. */
-void fetch_error(struct fetch_part *part, enum kafka_error error);
-/* Makes the Fetch request complete as soon as its remaining partitions have been checked, even if
- * min_bytes has not been reached. */
-void fetch_respond_now(struct fetch_part *part);
-/* Shortens the wait for min_bytes, so that the Fetch request completes within `delay_ms`. */
-void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
-/* Completes a session's requests, if any, with a top-level error and no partitions. The session's
- * next request reports the changes that they had found. */
-void fetch_abort(struct fetch_set *set, enum kafka_error error);
-
-/* Sets a partition's response entry to its default values. */
-void fetch_response_init_entry(struct fetch_response_partition *out, int32_t partition,
-                               bool reads_committed);
-/* Returns the response, in the request's arena, and moves the partitions' records into it. For an
- * incremental fetch, `checked` links the partitions that may have changed through `touched`.
- * Otherwise it is NULL. */
-struct fetch_response *fetch_response_build(struct request *request, struct fetch_set *set,
-                                            struct list *checked, bool may_have_errors);
-
-/* Returns the replica id in the request, which is negative for a consumer. */
-static inline int32_t fetch_replica_id(const struct request *request)
-{
-    const struct fetch_request *body = request->body;
-    return request->header.api_version >= 15 ? body->replica_state.replica_id : body->replica_id;
-}
-
-/* Returns true if another replica asks for batches that are damaged in its log. */
-bool fetch_is_repair(const struct request *request);
-/* Like fetch_check_consumer, for such a request. */
-bool fetch_check_repair(struct fetch_part *part, struct replica *replica);
-/* Returns true for a consumer with isolation.level=read_committed. */
-static inline bool fetch_reads_committed(const struct request *request)
-{
-    const struct fetch_request *body = request->body;
-    return body->isolation_level == 1 && fetch_replica_id(request) < 0;
-}
-
-/* Returns the set that the connection has kept, which the caller then owns, or NULL. */
-struct fetch_set *fetch_sessionless_take(struct request *request);
-typedef bool fetch_part_test(struct request *request, const struct fetch_part *part);
-/* Returns a set of the request's partitions, with all but the idle ones queued. It is `kept`, or a
- * new set if that is NULL. A partition is idle only if it passes `is_still_served`. */
-struct fetch_set *fetch_sessionless_begin(struct request *request, struct fetch_set *kept,
-                                          fetch_part_test *is_still_served);
-/* Gives the set to the connection after a response was built from it, and charges it like a fetch
- * session. Returns false if the caller still owns it. */
-bool fetch_sessionless_keep(struct request *request, struct fetch_set *set);
-void fetch_sessionless_free(struct fetch_set *set); /* `set` may be NULL. */
-
-/* Finds, creates or closes the request's session. Returns 0 and stores the session's partitions in
- * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
- * earlier request of the same session is completed without partitions. In a pipelined session it is
- * not, and the caller must pass an incremental request to fetch_session_apply() later. */
-enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set **set);
-/* Applies an incremental request's partitions, between two passes. Returns false if the session
- * cannot keep them; the caller must then end it. */
-bool fetch_session_apply(struct fetch_session *session, const struct request *request);
-/* Removes the session from the cache. Its set must not be used afterwards. */
-void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session);
-void fetch_sessions_count_check(struct fetch_sessions *all);
-int32_t fetch_session_id(const struct fetch_session *session);

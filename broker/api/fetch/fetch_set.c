@@ -1,5 +1,5 @@
-/* The set of partitions of a Fetch request or fetch session. */
-#include "broker/api/fetch/fetch.h"
+#include "broker/api/fetch/fetch_set.h"
+
 #include "broker/api/long_poll.h"
 #include "broker/memory/account.h"
 #include "common/base/cpu_cache.h"
@@ -29,6 +29,7 @@ void fetch_set_init(struct fetch_set *set, bool by_id)
 {
     *set = (struct fetch_set){.by_id = by_id};
     list_init(&set->due);
+    list_init(&set->touched);
     list_init(&set->queued);
     list_init(&set->unapplied);
     list_init(&set->outside_isr);
@@ -341,6 +342,62 @@ int32_t fetch_part_index(const struct fetch_part *part)
     int32_t index = 0;
     memcpy(&index, part->key, sizeof index);
     return index;
+}
+
+void fetch_entry_init(struct fetch_response_partition *out, int32_t partition, bool reads_committed)
+{
+    *out = (struct fetch_response_partition){.partition_index = partition};
+    out->aborted_transactions.count = reads_committed ? 0 : -1;
+    out->preferred_read_replica = -1;
+    out->damage_end_offset = -1;
+    out->diverging_epoch.epoch = -1;
+    out->diverging_epoch.end_offset = -1;
+    out->current_leader.leader_id = -1;
+    out->current_leader.leader_epoch = -1;
+    out->snapshot_id.end_offset = -1;
+    out->snapshot_id.epoch = -1;
+}
+
+void fetch_part_reset_result(struct fetch_part *part, bool reads_committed)
+{
+    if (part->result == NULL) {
+        list_push(&part->set->touched, &part->touched);
+        part->result = mem_zalloc(sizeof *part->result);
+    }
+    struct fetch_result *result = part->result;
+    fetch_entry_init(&result->out, part->requested.partition, reads_committed);
+    result->is_urgent = false;
+    result->is_unknown = false;
+    result->max_delay_ms = 0;
+}
+
+void fetch_part_fail(struct fetch_part *part, enum kafka_error error)
+{
+    struct fetch_result *result = part->result;
+    result->out.error_code = error;
+    result->out.high_watermark = -1;
+    result->out.last_stable_offset = -1;
+    result->out.log_start_offset = -1;
+    result->is_urgent = true;
+    part->needs_recheck = true;
+}
+
+void fetch_part_drop_records(struct fetch_part *part)
+{
+    env_file_unref(part->result->range.file);
+    buf_unref(part->result->range.bytes);
+    part->result->range = (struct api_range){0};
+}
+
+void fetch_set_drop_results(struct fetch_set *set, bool were_sent)
+{
+    LIST_DRAIN(part, &set->touched, struct fetch_part, touched) {
+        if (!were_sent && fetch_part_changed(part)) {
+            fetch_part_queue(part);
+        }
+        fetch_part_drop_records(part);
+        MEM_FREE_AND_NULL(part->result);
+    }
 }
 
 bool fetch_part_changed(const struct fetch_part *part)
