@@ -32,9 +32,32 @@ static int32_t character_size(const uint8_t *s, int32_t left)
     return code == UTF8_MALFORMED ? 0 : (int32_t)size;
 }
 
+/* Returns the number of printable ASCII characters at the start of `data`. Most records consist of
+ * nothing else, so this tests eight bytes at a time. */
+static int32_t printable_prefix_size(const uint8_t *data, int32_t size)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    int32_t at = 0;
+    for (uint64_t word; size - at >= (int32_t)sizeof word; at += (int32_t)sizeof word) {
+        memcpy(&word, data + at, sizeof word);
+        /* A byte below ' ' or above '~' sets its top bit in one of the two results. */
+        if ((((word - ones * ' ') | (word + ones)) & ones * 0x80) != 0) {
+            break;
+        }
+    }
+    while (at < size && data[at] >= ' ' && data[at] <= '~') {
+        at++;
+    }
+    return at;
+}
+
 static bool is_text(struct prefix part)
 {
     for (int32_t i = 0, used = 0; i < part.size; i += used) {
+        used = printable_prefix_size(part.data + i, part.size - i);
+        if (used > 0) {
+            continue;
+        }
         uint8_t byte = part.data[i];
         used = character_size(part.data + i, part.size - i);
         /* If the key or value was truncated for display, tolerate an incomplete UTF-8 character at
@@ -201,9 +224,7 @@ void record_format_indent(struct wire_bytes json, struct bytes *out)
 static void add_escaped(const uint8_t *data, int32_t size, bool multiline, struct bytes *out)
 {
     for (int32_t at = 0, used = 0; at < size; at += used) {
-        for (used = 0; at + used < size && data[at + used] >= ' ' && data[at + used] < 0x7f;) {
-            used++;
-        }
+        used = printable_prefix_size(data + at, size - at);
         if (used > 0) {
             bytes_append(out, data + at, (size_t)used);
             continue;
@@ -251,9 +272,11 @@ void record_format_line(struct wire_bytes data, int32_t max_bytes, enum record_f
         add_escaped(part.data, part.size, false, out);
     } else {
         /* The prefix distinguishes binary data from text that consists of digits. */
-        bytes_printf(out, "%s", format == RECORD_FORMAT_HEX ? "" : "0x");
+        bytes_append(out, "0x", format == RECORD_FORMAT_HEX ? 0 : 2);
+        uint8_t *at = bytes_extend(out, 2 * (size_t)MAX(part.size, 0));
         for (int32_t i = 0; i < part.size; i++) {
-            bytes_append(out, (char[]){digits[part.data[i] >> 4], digits[part.data[i] & 15]}, 2);
+            *at++ = (uint8_t)digits[part.data[i] >> 4];
+            *at++ = (uint8_t)digits[part.data[i] & 15];
         }
     }
     terminate(out);
@@ -284,10 +307,31 @@ void record_format_headers(const struct message *m, int32_t max_bytes, enum reco
                            struct bytes *out)
 {
     for (int32_t i = 0; i < m->header_count && out->size < (size_t)max_bytes; i++) {
-        bytes_printf(out, "%s", i == 0 ? "" : ", ");
+        bytes_append(out, ", ", i == 0 ? 0 : 2);
         record_format_line(message_header_name(&m->headers[i]), max_bytes, RECORD_FORMAT_TEXT, out);
-        bytes_printf(out, "%s", m->headers[i].value.size < 0 ? "" : "=");
+        bytes_append(out, "=", m->headers[i].value.size < 0 ? 0 : 1);
         record_format_line(m->headers[i].value, max_bytes, format, out);
     }
     terminate(out);
+}
+
+/* An export prints several numbers for each record, and bytes_printf() formats each twice. */
+void record_format_integer(int64_t number, int min_cells, struct bytes *out)
+{
+    char text[sizeof "-9223372036854775808"];
+    char *end = text + sizeof text;
+    char *start = end;
+    ASSERT(min_cells <= (int)sizeof text);
+    uint64_t rest = number < 0 ? -(uint64_t)number : (uint64_t)number;
+    do {
+        *--start = (char)('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    if (number < 0) {
+        *--start = '-';
+    }
+    while (end - start < min_cells) {
+        *--start = ' ';
+    }
+    bytes_append(out, start, (size_t)(end - start));
 }

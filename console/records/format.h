@@ -32,3 +32,6 @@ void record_format_headers(const struct message *m, int32_t max_bytes, enum reco
 /* Appends valid JSON with indentation. Unlike the functions above, this neither escapes nor
  * terminates its output. */
 void record_format_indent(struct wire_bytes json, struct bytes *out);
+/* Appends a decimal number, after enough spaces to fill `min_cells`. It is not terminated either.
+ */
+void record_format_integer(int64_t number, int min_cells, struct bytes *out);

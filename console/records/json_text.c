@@ -27,6 +27,69 @@ bool json_text_add_string(struct bytes *out, struct wire_bytes text)
     return is_utf8;
 }
 
+static uint8_t *write_code_unit(uint8_t *at, uint32_t unit)
+{
+    *at++ = '\\';
+    *at++ = 'u';
+    for (int shift = 12; shift >= 0; shift -= 4) {
+        *at++ = (uint8_t) "0123456789ABCDEF"[unit >> shift & 15];
+    }
+    return at;
+}
+
+/* Writes at most 12 bytes, and returns their end. */
+static uint8_t *write_escape(uint8_t *at, uint32_t code)
+{
+    static const uint8_t letters[] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+                                      ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+    if (code < sizeof letters && letters[code] != 0) {
+        *at++ = '\\';
+        *at++ = letters[code];
+        return at;
+    }
+    if (code <= 0xffff) {
+        return write_code_unit(at, code);
+    }
+    return write_code_unit(write_code_unit(at, 0xd7c0 + (code >> 10)), 0xdc00 + (code & 0x3ff));
+}
+
+/* Escapes the characters above '~' and, if `is_string`, those that a JSON string must escape. Space
+ * is reserved for the worst case of one piece at a time, so a large text needs little extra. */
+static inline void add_as_ascii(struct bytes *out, struct wire_bytes text, bool is_string)
+{
+    enum { PIECE_BYTES = 1024, MAX_OUTPUT_PER_BYTE = 6, MAX_ESCAPE_BYTES = 12 };
+    size_t size = (size_t)MAX(text.size, 0);
+    for (size_t read = 0; read < size;) {
+        size_t piece_end = MIN(size, read + PIECE_BYTES);
+        uint8_t *at =
+            bytes_extend(out, (piece_end - read) * MAX_OUTPUT_PER_BYTE + MAX_ESCAPE_BYTES);
+        while (read < piece_end) {
+            uint8_t byte = text.data[read];
+            if (byte <= '~' && (!is_string || (byte >= ' ' && byte != '"' && byte != '\\'))) {
+                *at++ = byte;
+                read++;
+                continue;
+            }
+            uint32_t code;
+            read += utf8_next(UTF8_STANDARD, (const char *)text.data + read, size - read, &code);
+            at = write_escape(at, code == UTF8_MALFORMED ? 0xfffd : code);
+        }
+        out->size = (size_t)(at - out->data);
+    }
+}
+
+void json_text_add_ascii_string(struct bytes *out, struct wire_bytes text)
+{
+    bytes_append(out, "\"", 1);
+    add_as_ascii(out, text, true);
+    bytes_append(out, "\"", 1);
+}
+
+void json_text_escape_non_ascii(struct bytes *out, struct wire_bytes json)
+{
+    add_as_ascii(out, json, false);
+}
+
 void json_text_add_hex(struct bytes *out, struct wire_bytes data)
 {
     bytes_append(out, "\"0x", 3);

@@ -5,6 +5,11 @@
 
 /* Returns false if `text` is not UTF-8; the malformed bytes are then left out. */
 bool json_text_add_string(struct bytes *out, struct wire_bytes text);
+/* Writes a string with escapes for all but printable ASCII, as Jansson's JSON_ENSURE_ASCII does.
+ * Malformed UTF-8 becomes U+FFFD. */
+void json_text_add_ascii_string(struct bytes *out, struct wire_bytes text);
+/* Appends JSON text, with the same escapes for the characters above '~'. */
+void json_text_escape_non_ascii(struct bytes *out, struct wire_bytes json);
 /* Writes bytes as a string such as "0x1f00". */
 void json_text_add_hex(struct bytes *out, struct wire_bytes data);
 /* Writes no more digits than identify the number, so that a search for 0.1 finds it. `single` means

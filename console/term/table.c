@@ -450,13 +450,16 @@ void table_print_csv_field(FILE *to, const char *text)
 {
     /* Some locales separate cells by semicolons, after which a formula could begin. */
     if (strpbrk(text, ",;\"\t\r\n") == NULL) {
-        fprintf(to, "%s%s", is_formula(text) ? "'" : "", text);
+        fputs(is_formula(text) ? "'" : "", to);
+        fputs(text, to);
         return;
     }
     fputs(is_formula(text) ? "\"'" : "\"", to);
-    for (; *text != '\0'; text++) {
-        fputs(*text == '"' ? "\"\"" : (char[]){*text, '\0'}, to);
+    for (const char *quote; (quote = strchr(text, '"')) != NULL; text = quote + 1) {
+        fwrite(text, 1, (size_t)(quote + 1 - text), to);
+        fputc('"', to);
     }
+    fputs(text, to);
     fputc('"', to);
 }
 

@@ -178,6 +178,19 @@ class Records(RecordsTest):
         tail.terminate()
         self.assertRegex(tail.stderr.read(), 'stopped: 4 records .*all 3 partitions')
 
+    def test_write_errors(self):
+        """One record fails only when the buffer is flushed, and 3,000 fail while they are printed."""
+        self.create()
+        self.produce(data=(b'x' * 99 + b'\n') * 3000)
+        unread, closed = os.pipe()
+        os.close(unread)
+        with open('/dev/full', 'w') as full, open(closed, 'w') as pipe:
+            for output, message in (full, 'barnabas: cannot write to standard output: No space left on device\n'), (pipe, ''):
+                for options in ['--limit', '1'], [], ['--format', 'json', '--limit', '1'], ['--format', 'json'], ['--follow']:
+                    done = subprocess.run([*self.command, 'topic', 'consume', self.topic, *options], env=self.env, text=True,
+                                          stdout=output, stderr=subprocess.PIPE, timeout=120)
+                    self.assertEqual((done.returncode, done.stderr), (1, message), options)
+
     def test_group_opens_the_record_at_its_committed_offset(self):
         self.create()
         self.produce('first', 'poison', 'third')

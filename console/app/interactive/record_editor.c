@@ -8,8 +8,9 @@
 #include "common/secrets/read_file.h"
 #include "console/app/interactive/record_session.h"
 #include "console/app/records/record_input.h"
-#include "console/app/records/record_output.h"
+#include "console/base/json_strings.h"
 #include "console/records/record_decoder.h"
+#include "console/records/record_json.h"
 #include "console/ui/commands.h"
 
 #define SEPARATOR "\n---\n"
@@ -43,7 +44,10 @@ struct record_editor *record_editor_new(const struct record_session *s)
         "value_bytes", "key_decoded",  "value_decoded", "key_type",    "value_type"};
     struct record_editor *e = MEM_NEW(struct record_editor, .session = s);
     const struct message *m = s->ui->editing;
-    json_auto_t *object = record_output_to_json(m);
+    LOCAL_BYTES(json);
+    record_json_append(&json, m, NULL);
+    json_auto_t *object = json_loadb((const char *)json.data, json.size, 0, NULL);
+    ASSERT(object != NULL);
     LOCAL_BYTES(value);
     FOR_EACH(name, omitted, ARRAY_LENGTH(omitted)) {
         json_object_del(object, *name);

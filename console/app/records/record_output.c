@@ -1,11 +1,12 @@
 #include "console/app/records/record_output.h"
 
-#include "common/base/utf8.h"
 #include "console/base/time_format.h"
 #include "console/records/json_input.h"
 #include "console/records/json_text.h"
+#include "console/records/record_json.h"
 
 enum { MIN_KEY_CELLS = 8, MAX_KEY_CELLS = 40, MAX_PADDED_CELLS = 60, MAX_HELD_BYTES = 1 << 20 };
+enum { PARTITION_CELLS = 4, OFFSET_CELLS = 10, TIME_CELLS = 19, GAP_CELLS = 2 };
 
 /* The result is valid until the next call. */
 static const char *line_of(struct record_output *out, struct wire_bytes data,
@@ -35,91 +36,39 @@ static const char *headers_text(struct record_output *out, const struct message 
     return (char *)out->text.data;
 }
 
-static void set_field(struct record_output *out, json_t *object, const char *name,
-                      const struct message_field *field)
+static void add_text(struct record_output *out, const char *text)
 {
-    struct wire_bytes data = message_field_content(field);
-    bool is_text = data.size >= 0 && record_is_text(data);
-    json_object_set_new(object, name,
-                        is_text ? json_stringn((const char *)data.data, (size_t)data.size)
-                                : json_null());
-    if (!is_text && data.size >= 0) {
-        json_object_set_new(object, TEXT_FORMAT("%s_hex", name),
-                            json_string(line_of(out, data, RECORD_FORMAT_HEX)));
-    }
-    if (field->decoded.size > 0) {
-        json_object_set_new(object, TEXT_FORMAT("%s_decoded", name), json_true());
-        struct wire_bytes prefix = {field->raw.data, field->prefix_size};
-        json_object_set_new(object, TEXT_FORMAT("%s_prefix_hex", name),
-                            json_string(line_of(out, prefix, RECORD_FORMAT_HEX)));
-    }
-    if (field->is_approximate) {
-        json_object_set_new(object, TEXT_FORMAT("%s_approximate", name), json_true());
-        json_object_set_new(object, TEXT_FORMAT("%s_original_hex", name),
-                            json_string(line_of(out, field->raw, RECORD_FORMAT_HEX)));
-    }
-    if (field->type.size > 0 && record_is_text(field->type)) {
-        json_object_set_new(object, TEXT_FORMAT("%s_type", name),
-                            json_stringn((const char *)field->type.data, (size_t)field->type.size));
-    }
-    if (field->schema_id > 0) {
-        json_object_set_new(object, TEXT_FORMAT("%s_schema_id", name),
-                            json_integer(field->schema_id));
-    } else if (!uuid_is_zero(&field->schema_guid)) {
-        json_object_set_new(object, TEXT_FORMAT("%s_schema_guid", name),
-                            json_string(message_format_guid(&field->schema_guid, TEXT_BUFFER)));
-    }
+    bytes_append(&out->line, text, strlen(text));
 }
 
-static json_t *unless_negative(int64_t number)
+static void add_spaces(struct record_output *out, int count)
 {
-    return number < 0 ? json_null() : json_integer(number);
+    memset(bytes_extend(&out->line, (size_t)count), ' ', (size_t)count);
 }
 
-static void begin_json_item(const struct record_output *out, bool starts_record)
+/* The caller of record_output_print() checks the stream for errors. */
+static void write_line(struct record_output *out)
 {
-    fputs(!out->json_array ? "" : out->count == 0 && starts_record ? "[\n" : ",\n", out->to);
+    fwrite(out->line.data, 1, out->line.size, out->to);
+    out->line.size = 0;
 }
 
-static json_t *build_json(struct record_output *out, const struct message *m)
+static void begin_json_item(struct record_output *out, bool starts_record)
 {
-    json_t *headers = json_array();
-    json_t *object =
-        json_pack("{so sI so ss? ss? ss?}", "partition", unless_negative(m->partition), "offset",
-                  (json_int_t)m->offset, "timestamp_ms", unless_negative(m->timestamp_ms),
-                  "compression", message_codec_name(m), "transaction", message_status_name(m),
-                  "marker", message_marker_name(m));
-    set_field(out, object, "key", &m->key);
-    set_field(out, object, "value", &m->value);
-    json_object_set_new(object, "value_bytes", unless_negative(m->value.raw.size));
-    for (int32_t i = 0; i < m->header_count; i++) {
-        json_t *header = json_object();
-        set_field(out, header, "key",
-                  &(struct message_field){.raw = message_header_name(&m->headers[i])});
-        set_field(out, header, "value", &(struct message_field){.raw = m->headers[i].value});
-        json_array_append_new(headers, header);
-    }
-    json_object_set_new(object, "headers", headers);
-    if (out->topic != NULL) {
-        json_object_set_new(object, "topic", json_string(out->topic));
-    }
-    return object;
+    add_text(out, !out->json_array ? "" : out->count == 0 && starts_record ? "[\n" : ",\n");
 }
 
-json_t *record_output_to_json(const struct message *m)
+static void end_json_item(struct record_output *out)
 {
-    struct record_output out = {0};
-    json_t *object = build_json(&out, m);
-    bytes_free(&out.text);
-    return object;
+    add_text(out, out->json_array ? "" : "\n");
+    write_line(out);
 }
 
 static void print_json(struct record_output *out, const struct message *m)
 {
-    json_auto_t *object = build_json(out, m);
     begin_json_item(out, true);
-    json_dumpf(object, out->to, JSON_COMPACT | JSON_ENSURE_ASCII);
-    fputs(out->json_array ? "" : "\n", out->to);
+    record_json_append(&out->line, m, out->topic);
+    end_json_item(out);
 }
 
 static void print_csv_header(struct record_output *out)
@@ -153,15 +102,54 @@ static void print_csv(struct record_output *out, const struct message *m)
     fputs("\r\n", out->to);
 }
 
+/* Adds a cell of a table's row, with `padding` and the gap before the next column. */
+static void add_cell(struct record_output *out, const char *text, int padding)
+{
+    add_text(out, text);
+    add_spaces(out, MAX(padding, 0) + GAP_CELLS);
+}
+
+static void add_topic_cell(struct record_output *out, const char *text)
+{
+    int cells = MAX(out->topic_cells, (int)strlen("topic")) + GAP_CELLS;
+    add_text(out, text);
+    add_spaces(out, MAX(cells - (int)strlen(text), 0));
+}
+
+/* Neighbouring records mostly have the same second, and converting it to local time is slow. */
+static void add_time_cell(struct record_output *out, int64_t timestamp_ms)
+{
+    int64_t time_s = timestamp_ms < 0 ? -1 : timestamp_ms / 1000;
+    if (out->time_text[0] == '\0' || time_s != out->time_s) {
+        out->time_s = time_s;
+        time_format_local(timestamp_ms < 0 ? MODEL_NONE : timestamp_ms, out->time_text);
+    }
+    add_cell(out, out->time_text, TIME_CELLS - (int)strlen(out->time_text));
+}
+
 /* The column appears with the first record that has a type. */
-static void print_type(struct record_output *out, const struct message *m)
+static void add_type_cell(struct record_output *out, const struct message *m)
 {
     const char *type = line_of(out, m->value.type, RECORD_FORMAT_TEXT);
     int cells = MIN(text_cells(type), MAX_PADDED_CELLS);
     out->type_cells = MAX(out->type_cells, cells);
     if (out->type_cells > 0) {
-        fprintf(out->to, "%s%*s  ", type, out->type_cells - cells, "");
+        add_cell(out, type, out->type_cells - cells);
     }
+}
+
+static void add_row_headings(struct record_output *out, const struct message *first)
+{
+    if (out->topic != NULL) {
+        add_topic_cell(out, "topic");
+    }
+    bytes_printf(&out->line, "%*s  %*s  %-*s  %-*s  ", PARTITION_CELLS, "part", OFFSET_CELLS,
+                 "offset", TIME_CELLS, "time", out->key_cells, "key");
+    if (first->value.type.size > 0) {
+        out->type_cells = MIN(MAX(first->value.type.size, (int)strlen("type")), MAX_PADDED_CELLS);
+        add_cell(out, "type", out->type_cells - (int)strlen("type"));
+    }
+    add_text(out, "value\n");
 }
 
 static void print_row(struct record_output *out, const struct message *m)
@@ -170,30 +158,33 @@ static void print_row(struct record_output *out, const struct message *m)
     int cells = strlen(key) > MAX_KEY_CELLS ? MAX_KEY_CELLS : text_cells(key);
     out->key_cells = out->count == 0 ? MIN_KEY_CELLS : out->key_cells;
     out->key_cells = MAX(cells, out->key_cells);
-    int topic_cells = out->topic != NULL ? MAX(out->topic_cells, (int)strlen("topic")) + 2 : 0;
     if (out->count == 0) {
-        fprintf(out->to, "%-*s", topic_cells, out->topic != NULL ? "topic" : "");
-        fprintf(out->to, "part  %10s  %-19s  %-*s  ", "offset", "time", out->key_cells, "key");
-        if (m->value.type.size > 0) {
-            out->type_cells = MIN(MAX(m->value.type.size, (int)strlen("type")), MAX_PADDED_CELLS);
-            fprintf(out->to, "%-*s  ", out->type_cells, "type");
-        }
-        fputs("value\n", out->to);
+        add_row_headings(out, m);
     }
-    fprintf(out->to, "%-*s", topic_cells, text_or(out->topic, ""));
-    fprintf(out->to, "%4d  %10" PRId64 "  %-19s  %s%*s  ", (int)m->partition, m->offset,
-            time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, TEXT_BUFFER), key,
-            out->key_cells - cells, "");
-    print_type(out, m);
+    if (out->topic != NULL) {
+        add_topic_cell(out, out->topic);
+    }
+    record_format_integer(m->partition, PARTITION_CELLS, &out->line);
+    add_spaces(out, GAP_CELLS);
+    record_format_integer(m->offset, OFFSET_CELLS, &out->line);
+    add_spaces(out, GAP_CELLS);
+    add_time_cell(out, m->timestamp_ms);
+    add_cell(out, key, out->key_cells - cells);
+    add_type_cell(out, m);
     if (message_is_dirty(m)) {
-        fprintf(out->to, "[%s] ", message_status_name(m));
+        bytes_printf(&out->line, "[%s] ", message_status_name(m));
     }
     if (m->is_marker) {
-        fprintf(out->to, "(%s)", message_marker_name(m));
+        bytes_printf(&out->line, "(%s)", message_marker_name(m));
     } else {
-        fputs(format_value(out, m), out->to);
+        add_text(out, format_value(out, m));
     }
-    fprintf(out->to, "%s%s\n", m->header_count > 0 ? "  headers: " : "", headers_text(out, m));
+    if (m->header_count > 0) {
+        add_text(out, "  headers: ");
+        add_text(out, headers_text(out, m));
+    }
+    add_text(out, "\n");
+    write_line(out);
 }
 
 static void print_raw_line(struct record_output *out, struct wire_bytes data)
@@ -225,22 +216,12 @@ static void print_raw_result(struct record_output *out, struct wire_bytes text)
     print_raw_line(out, text);
 }
 
-/* Escapes all but ASCII, as JSON_ENSURE_ASCII does. Jansson would round or refuse wide numbers. */
-static void print_json_result(struct record_output *out, struct wire_bytes json)
+/* The text is not parsed, because Jansson would round or refuse wide numbers. */
+static void print_json_result(struct record_output *out, struct wire_bytes json, bool starts_record)
 {
-    for (size_t at = 0; at < (size_t)json.size;) {
-        uint32_t code;
-        at += utf8_next(UTF8_STANDARD, (const char *)json.data + at, (size_t)json.size - at, &code);
-        code = code == UTF8_MALFORMED ? 0xfffd : code;
-        if (code < 0x7f) {
-            fputc((int)code, out->to);
-        } else if (code <= 0xffff) {
-            fprintf(out->to, "\\u%04X", code);
-        } else {
-            fprintf(out->to, "\\u%04X\\u%04X", 0xd7c0 + (code >> 10), 0xdc00 + (code & 0x3ff));
-        }
-    }
-    fputs(out->json_array ? "" : "\n", out->to);
+    begin_json_item(out, starts_record);
+    json_text_escape_non_ascii(&out->line, json);
+    end_json_item(out);
 }
 
 /* Prints each result of a jq expression instead of the record. */
@@ -253,8 +234,7 @@ static void print_results(struct record_output *out, struct wire_bytes results)
         if (out->format == FORMAT_RAW) {
             print_raw_result(out, (struct wire_bytes){start, size});
         } else {
-            begin_json_item(out, at == 0);
-            print_json_result(out, (struct wire_bytes){start, size});
+            print_json_result(out, (struct wire_bytes){start, size}, at == 0);
         }
     }
 }
@@ -358,8 +338,7 @@ static void print_chosen_json(struct record_output *out, const struct message *m
         add_json_cell(read_cell(out, i, m, &buffer), &object);
     }
     bytes_printf(&object, "}");
-    begin_json_item(out, true);
-    print_json_result(out, (struct wire_bytes){object.data, (int32_t)object.size});
+    print_json_result(out, (struct wire_bytes){object.data, (int32_t)object.size}, true);
 }
 
 void record_output_print(struct record_output *out, const struct message *m)
@@ -394,4 +373,5 @@ void record_output_finish(struct record_output *out)
     record_output_flush(out);
     bytes_free(&out->held_cells);
     bytes_free(&out->text);
+    bytes_free(&out->line);
 }

@@ -1,8 +1,6 @@
 /* Prints records one at a time and in full. console/docs/json.md documents the JSON fields. */
 #pragma once
 
-#include <jansson.h>
-
 #include "console/app/options.h"
 #include "console/records/record_columns.h"
 
@@ -22,7 +20,10 @@ struct record_output {
     int64_t count;
     int key_cells;
     int type_cells;
-    struct bytes text;
+    struct bytes text; /* One key, value or cell. */
+    struct bytes line; /* A table's row or a JSON item, which the stream receives in one call. */
+    int64_t time_s;    /* The last timestamp of a table, and its text or "". */
+    char time_text[TEXT_MAX];
     /* A table of `columns` is printed in blocks, so that the widths suit more than one row. */
     struct bytes held_cells; /* Each ends in a NUL. A row ends with one more, for its status. */
     int column_cells[RECORD_MAX_COLUMNS];
@@ -34,5 +35,3 @@ void record_output_print(struct record_output *out, const struct message *m);
 void record_output_flush(struct record_output *out);
 /* Completes the output and releases the memory. */
 void record_output_finish(struct record_output *out);
-/* Returns the object that FORMAT_JSON prints. The caller owns it. */
-json_t *record_output_to_json(const struct message *m);

@@ -22,7 +22,7 @@ enum {
     FOLLOW_RECORDS = 10,
     MAX_GAP_LINES = 20
 };
-enum { TOPIC_MAX_BYTES = 249, MAX_DIFFERENCE_LINES = 5 };
+enum { TOPIC_MAX_BYTES = 249, MAX_DIFFERENCE_LINES = 5, OUTPUT_BUFFER_BYTES = 64 << 10 };
 
 /* The arguments, with each pattern replaced by its topics. */
 struct topic_names {
@@ -540,6 +540,12 @@ int topic_consume_run(const struct options *o)
                                    .json_array = o->records.tail,
                                    .is_terminal = isatty(STDOUT_FILENO),
                                    .columns = columns.count > 0 ? &columns : NULL};
+    if (!output.is_terminal) {
+        /* The default of 4 KiB costs a system call for every ten small records. on_progress()
+         * flushes the buffer before the scanner waits for more. */
+        static char buffer[OUTPUT_BUFFER_BYTES];
+        setvbuf(stdout, buffer, _IOFBF, sizeof buffer);
+    }
     int status = consume_all(o, &output);
     /* A mistyped field would otherwise look like one that is always empty. */
     for (int i = 0; i < columns.count && output.count > 0; i++) {

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 #include <cmocka.h>
+#include <jansson.h>
 
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
@@ -13,6 +14,7 @@
 #include "console/base/time_format.h"
 #include "console/records/batch_reader.h"
 #include "console/records/format.h"
+#include "console/records/record_json.h"
 #include "console/records/record_list.h"
 #include "console/records/tail_search.h"
 #include "tests/support/test_main.h"
@@ -335,6 +337,80 @@ static void test_parse_start_position(void **state)
     assert_false(position_parse_browsing("soon", NOW, &from));
 }
 
+static void assert_json(const struct message *m, const char *topic, const char *expected)
+{
+    LOCAL_BYTES(json);
+    record_json_append(&json, m, topic);
+    bytes_append(&json, "", 1);
+    assert_string_equal((char *)json.data, expected);
+}
+
+/* The members and their order are those of release 0.12.0, with the later "_type",
+ * "_approximate" and "_original_hex". */
+static void test_json_members(UNUSED void **state)
+{
+    struct message m = {-1, -1, -1, .key.raw = {NULL, -1}, .value.raw = message_text_bytes("")};
+    assert_json(&m, NULL,
+                "{\"partition\":null,\"offset\":-1,\"timestamp_ms\":null,\"compression\":null,"
+                "\"transaction\":null,\"marker\":null,\"key\":null,\"value\":\"\","
+                "\"value_bytes\":0,\"headers\":[]}");
+    struct record_header headers[] = {message_parse_header("a"), message_parse_header("\xff=b")};
+    m = (struct message){.partition = 3,
+                         .offset = INT64_MAX,
+                         .codec = BATCH_ZSTD,
+                         .status = MESSAGE_ABORTED,
+                         .key = {message_text_bytes("\1k"), message_text_bytes("7"),
+                                 .schema_guid.bytes = {0xab}, .prefix_size = 1},
+                         .value = {message_text_bytes("\2\3v"), message_text_bytes("\"NaN\""), true,
+                                   message_text_bytes("shop.Order"), .schema_id = 12,
+                                   .prefix_size = 2},
+                         .headers = headers,
+                         .header_count = 2};
+    assert_json(&m, "orders",
+                "{\"partition\":3,\"offset\":9223372036854775807,\"timestamp_ms\":0,"
+                "\"compression\":\"zstd\",\"transaction\":\"aborted\",\"marker\":null,"
+                "\"key\":\"7\",\"key_decoded\":true,\"key_prefix_hex\":\"01\","
+                "\"key_schema_guid\":\"ab000000-0000-0000-0000-000000000000\","
+                "\"value\":\"\\\"NaN\\\"\",\"value_decoded\":true,\"value_prefix_hex\":\"0203\","
+                "\"value_approximate\":true,\"value_original_hex\":\"020376\","
+                "\"value_type\":\"shop.Order\",\"value_schema_id\":12,\"value_bytes\":3,"
+                "\"headers\":[{\"key\":\"a\",\"value\":null},"
+                "{\"key\":null,\"key_hex\":\"ff\",\"value\":\"b\"}],\"topic\":\"orders\"}");
+}
+
+/* A value is a run of characters with one arbitrary byte, at any alignment and on both sides of the
+ * encoder's pieces of 1 KiB. Jansson decides whether it is UTF-8, and how it is escaped. */
+static void test_json_strings_are_those_of_jansson(UNUSED void **state)
+{
+    static const char *const characters[] = {
+        "x",  " ",  "~",  "/",        "\"",           "\\",
+        "\n", "\r", "\t", "\xc2\x80", "\xef\xbf\xbf", "\xf4\x8f\xbf\xbf"};
+    unsigned seed = 1;
+    for (int run = 0; run < 256 * 40; run++) {
+        LOCAL_BYTES(value);
+        LOCAL_BYTES(json);
+        size_t kinds = run % 3 == 0 ? ARRAY_LENGTH(characters) : 3;
+        for (int left = 1 + rand_r(&seed) % (run % 7 == 0 ? 2000 : 40); left > 0; left--) {
+            bytes_printf(&value, "%s", characters[(size_t)rand_r(&seed) % kinds]);
+        }
+        uint8_t byte = (uint8_t)run;
+        value.data[(size_t)rand_r(&seed) % value.size] = byte;
+        bool is_control = byte == 0x7f || (byte < ' ' && memchr("\t\n\r", byte, 3) == NULL);
+        json_auto_t *text = is_control ? NULL : json_stringn((char *)value.data, value.size);
+        record_json_append(&json, &(struct message){.value.raw = {value.data, (int32_t)value.size}},
+                           NULL);
+        bytes_append(&json, "", 1);
+        json_auto_t *object = json_loads((char *)json.data, JSON_REJECT_DUPLICATES, NULL);
+        assert_non_null(object);
+        assert_true(
+            json_equal(json_object_get(object, "value"), text != NULL ? text : json_null()));
+        assert_int_equal(json_string_length(json_object_get(object, "value_hex")),
+                         text != NULL ? 0 : 2 * value.size);
+        AUTO_FREE char *expected = json_dumps(object, JSON_COMPACT | JSON_ENSURE_ASCII);
+        assert_string_equal((char *)json.data, expected);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +422,8 @@ TEST_MAIN()
         cmocka_unit_test(test_search_syntax),
         cmocka_unit_test(test_format_detection),
         cmocka_unit_test(test_only_json_is_pretty_printed),
+        cmocka_unit_test(test_json_members),
+        cmocka_unit_test(test_json_strings_are_those_of_jansson),
         cmocka_unit_test(test_parse_time),
         cmocka_unit_test(test_parse_start_position),
     };
