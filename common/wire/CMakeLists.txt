@@ -3,7 +3,7 @@ set(generated ${PROJECT_BINARY_DIR}/generated/common/wire)
 list(TRANSFORM schemas REPLACE "^.*/(.*)\\.msg$" "${generated}/messages/\\1.h" OUTPUT_VARIABLE headers)
 add_custom_command(
   OUTPUT ${generated}/messages.c
-  BYPRODUCTS ${generated}/message_keys.h ${headers}
+  BYPRODUCTS ${generated}/message_keys.h ${generated}/unrolled_encoder.h ${generated}/unrolled_decoder.h ${headers}
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated}
           ${CMAKE_CURRENT_SOURCE_DIR}/api_versions.txt ${schemas}
   DEPENDS generate.py schema.py api_versions.txt ${schemas}

@@ -4,6 +4,14 @@
 
 #include "common/wire/wire.h"
 
+/* For the steps of the loops over fields, which gcc would not inline because they are recursive.
+ * Without optimization, each field of an unrolled loop would get the code for every kind. */
+#ifdef __OPTIMIZE__
+#define ALWAYS_INLINE inline __attribute__((always_inline))
+#else
+#define ALWAYS_INLINE inline
+#endif
+
 enum wire_kind {
     WIRE_KIND_BOOL,
     WIRE_KIND_I8,
@@ -49,10 +57,24 @@ struct wire_field {
     const struct wire_struct *type;
 };
 
+struct encoder;
+struct decoder;
+
+/* The loops over one struct's fields, unrolled by generate.py for the messages that carry records.
+ * They call the same function for each field as the loops do, but with a constant table row, so the
+ * compiler removes the tests of the field's kind and flags. */
+struct wire_unrolled {
+    void (*put)(struct encoder *e, const uint8_t *base);
+    bool (*is_default)(const uint8_t *base);
+    void (*get)(struct decoder *d, uint8_t *base);
+    void (*set_defaults)(uint8_t *base);
+};
+
 struct wire_struct {
     const struct wire_field *fields;
     int count;
     size_t size_bytes;
+    const struct wire_unrolled *unrolled; /* NULL for most structs */
 };
 
 struct wire_message {
@@ -77,7 +99,25 @@ extern const struct wire_api *const wire_apis_by_key[];
 extern const size_t wire_key_count;
 
 /* Returns the in-memory size of the field's value, or of one element if the field is an array. */
-size_t wire_element_size(const struct wire_field *field);
+static inline size_t wire_element_size(const struct wire_field *field)
+{
+    static const size_t sizes[] = {
+        [WIRE_KIND_BOOL] = sizeof(bool),
+        [WIRE_KIND_I8] = 1,
+        [WIRE_KIND_I16] = 2,
+        [WIRE_KIND_U16] = 2,
+        [WIRE_KIND_I32] = 4,
+        [WIRE_KIND_U32] = 4,
+        [WIRE_KIND_I64] = 8,
+        [WIRE_KIND_F64] = 8,
+        [WIRE_KIND_UUID] = sizeof(struct uuid),
+        [WIRE_KIND_STR] = sizeof(struct wire_str),
+        [WIRE_KIND_BYTES] = sizeof(struct wire_bytes),
+        [WIRE_KIND_RECORDS] = sizeof(struct wire_records),
+    };
+    return field->kind == WIRE_KIND_STRUCT ? field->type->size_bytes : sizes[field->kind];
+}
+
 /* Returns true if the field's value at `at` is its default, which a tagged field omits. */
 bool wire_field_is_default(const struct wire_field *f, const uint8_t *at);
 
@@ -106,7 +146,7 @@ static inline bool wire_field_is_tagged(const struct wire_field *f, int16_t vers
 
 /* These read and write a big-endian number of 1 to 8 bytes. Most fields are such numbers, so the
  * usual case makes no call. */
-static inline uint64_t wire_get_be(struct wire_in *in, size_t size)
+static ALWAYS_INLINE uint64_t wire_get_be(struct wire_in *in, size_t size)
 {
     if (in->error != ERR_NONE || in->end - in->at < (ptrdiff_t)size) {
         (void)wire_get_raw(in, size); /* Sets the error. */
@@ -116,7 +156,7 @@ static inline uint64_t wire_get_be(struct wire_in *in, size_t size)
     return wire_load_be(in->at - size, size);
 }
 
-static inline void wire_put_be(struct wire_out *out, uint64_t v, size_t size)
+static ALWAYS_INLINE void wire_put_be(struct wire_out *out, uint64_t v, size_t size)
 {
     struct bytes *bytes = &out->bytes;
     if (bytes->size + size <= bytes->capacity) {
@@ -127,5 +167,18 @@ static inline void wire_put_be(struct wire_out *out, uint64_t v, size_t size)
     wire_store_be(bytes->data + bytes->size - size, v, size);
 }
 
-/* For the steps of the loops over fields, which gcc would not inline because they are recursive. */
-#define ALWAYS_INLINE inline __attribute__((always_inline))
+/* Like wire_get_uvarint() and wire_put_uvarint(), without a call for a value of one byte. */
+static inline uint64_t wire_get_short_uvarint(struct wire_in *in)
+{
+    bool is_one_byte = in->error == ERR_NONE && in->at < in->end && *in->at < 0x80;
+    return is_one_byte ? *in->at++ : wire_get_uvarint(in);
+}
+
+static inline void wire_put_short_uvarint(struct wire_out *out, uint64_t v)
+{
+    if (v < 0x80) {
+        wire_put_be(out, v, 1);
+    } else {
+        wire_put_uvarint(out, v);
+    }
+}

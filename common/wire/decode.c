@@ -14,7 +14,17 @@ struct decoder {
     size_t budget_bytes; /* bytes that decoding this message may still allocate */
 };
 
-static void get_struct(struct decoder *d, const struct wire_struct *type, void *to);
+static void get_fields(struct decoder *d, const struct wire_struct *type, uint8_t *base);
+
+static ALWAYS_INLINE void get_struct(struct decoder *d, const struct wire_struct *type, void *to)
+{
+    ASSERT(to != NULL && d->in->at <= d->in->end);
+    if (type->unrolled != NULL) {
+        type->unrolled->get(d, to);
+    } else {
+        get_fields(d, type, to);
+    }
+}
 
 static void fail(struct decoder *d, enum err error)
 {
@@ -30,7 +40,7 @@ static int32_t get_length(struct decoder *d, bool null, bool compact, size_t wid
 {
     int64_t size;
     if (compact) {
-        uint64_t raw = wire_get_uvarint(d->in);
+        uint64_t raw = wire_get_short_uvarint(d->in);
         size = raw > (uint64_t)INT32_MAX ? INT64_MAX : (int64_t)raw - 1;
     } else {
         size = width == 2 ? wire_get_i16(d->in) : wire_get_i32(d->in);
@@ -101,7 +111,7 @@ static ALWAYS_INLINE void get_value(struct decoder *d, const struct wire_field *
     int32_t size = 0;
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_BOOL:
-        *(bool *)at = wire_get_i8(d->in) != 0;
+        *(bool *)at = wire_get_be(d->in, 1) != 0;
         break;
     case WIRE_KIND_I8: {
         uint8_t value = (uint8_t)wire_get_be(d->in, 1);
@@ -182,6 +192,17 @@ static ALWAYS_INLINE void get_field(struct decoder *d, const struct wire_field *
     }
 }
 
+static void set_defaults(const struct wire_struct *type, uint8_t *base);
+
+static ALWAYS_INLINE void set_struct_defaults(const struct wire_struct *type, void *at)
+{
+    if (type->unrolled != NULL) {
+        type->unrolled->set_defaults(at);
+    } else {
+        set_defaults(type, at);
+    }
+}
+
 static ALWAYS_INLINE void set_default(const struct wire_field *f, void *at)
 {
     bool null = f->flags & WIRE_DEFAULT_NULL;
@@ -227,68 +248,100 @@ static ALWAYS_INLINE void set_default(const struct wire_field *f, void *at)
         *(struct wire_records *)at = (struct wire_records){NULL, null ? -1 : 0, NULL};
         break;
     case WIRE_KIND_STRUCT:
-        wire_struct_defaults(f->type, at);
+        set_struct_defaults(f->type, at);
         break;
     }
 }
 
-static const struct wire_field *field_of_tag(const struct decoder *d,
-                                             const struct wire_struct *type, uint64_t tag)
+static void set_defaults(const struct wire_struct *type, uint8_t *base)
 {
-    return ARRAY_FIND(f, type->fields, type->count,
-                      wire_field_is_tagged(f, d->version) && (uint64_t)f->tag == tag &&
-                          wire_field_exists(f, d->version));
+    FOR_EACH(f, type->fields, type->count) {
+        set_default(f, base + f->offset);
+    }
 }
 
-/* Reads tagged fields. Tags must be in ascending order, and unknown tags are skipped. */
-static void get_tags(struct decoder *d, const struct wire_struct *type, uint8_t *to)
+/* Reads a field of the struct at `base`. It gets its default if the version lacks it or tags it. */
+static ALWAYS_INLINE void get_or_default(struct decoder *d, const struct wire_field *f,
+                                         uint8_t *base)
 {
-    uint64_t count = wire_get_uvarint(d->in);
-    int64_t last = -1;
-    if (count > wire_in_left(d->in) / 2) {
+    if (!wire_field_exists(f, d->version) || wire_field_is_tagged(f, d->version)) {
+        set_default(f, base + f->offset);
+    } else {
+        get_field(d, f, base + f->offset);
+    }
+}
+
+/* Iterates over the tagged fields at the end of a struct. Their tags must be in ascending order. */
+struct tag_reader {
+    uint64_t left;
+    int64_t tag; /* of the current field; -1 before the first */
+    struct wire_in value;
+};
+
+static ALWAYS_INLINE struct tag_reader begin_tags(struct decoder *d)
+{
+    uint64_t count = d->flexible ? wire_get_short_uvarint(d->in) : 0;
+    if (count > 0 && count > wire_in_left(d->in) / 2) {
         fail(d, ERR_CORRUPT);
     }
-    for (uint64_t i = 0; i < count && d->in->error == ERR_NONE; i++) {
-        uint64_t tag = wire_get_uvarint(d->in);
-        uint64_t size = wire_get_uvarint(d->in);
-        if (tag > INT32_MAX || (int64_t)tag <= last || size > wire_in_left(d->in)) {
-            fail(d, ERR_CORRUPT);
-            return;
-        }
-        last = (int64_t)tag;
-        const uint8_t *data = wire_get_raw(d->in, (size_t)size);
-        const struct wire_field *f = field_of_tag(d, type, tag);
-        if (f == NULL) {
-            continue;
-        }
-        struct wire_in inner = wire_in_of(data, (size_t)size);
-        struct decoder sub = *d;
-        sub.in = &inner;
-        get_field(&sub, f, to + f->offset);
-        d->budget_bytes = sub.budget_bytes;
-        if (inner.error != ERR_NONE) {
-            fail(d, inner.error);
-        } else if (wire_in_left(&inner) > 0) {
-            fail(d, ERR_CORRUPT);
+    return (struct tag_reader){.left = count, .tag = -1};
+}
+
+/* Consumes the next field. Returns false after the last one, and after an error. */
+static ALWAYS_INLINE bool next_tag(struct decoder *d, struct tag_reader *tags)
+{
+    struct wire_in *in = d->in;
+    if (tags->left == 0 || in->error != ERR_NONE) {
+        return false;
+    }
+    uint64_t tag = wire_get_short_uvarint(in);
+    uint64_t size = wire_get_short_uvarint(in);
+    if (in->error != ERR_NONE || tag > INT32_MAX || (int64_t)tag <= tags->tag ||
+        size > (uint64_t)(in->end - in->at)) {
+        fail(d, ERR_CORRUPT);
+        return false;
+    }
+    tags->left--;
+    tags->tag = (int64_t)tag;
+    tags->value = (struct wire_in){.at = in->at, .end = in->at + size};
+    in->at += size;
+    return true;
+}
+
+/* Decodes the current tagged field into `f`. A tag that this version does not have is skipped. */
+static ALWAYS_INLINE void get_tagged_field(struct decoder *d, struct tag_reader *tags,
+                                           const struct wire_field *f, uint8_t *base)
+{
+    if (!wire_field_is_tagged(f, d->version) || !wire_field_exists(f, d->version)) {
+        return;
+    }
+    struct wire_in *outer = d->in;
+    d->in = &tags->value;
+    get_field(d, f, base + f->offset);
+    d->in = outer;
+    if (tags->value.error != ERR_NONE) {
+        fail(d, tags->value.error);
+    } else if (tags->value.at < tags->value.end) {
+        fail(d, ERR_CORRUPT);
+    }
+}
+
+static void get_fields(struct decoder *d, const struct wire_struct *type, uint8_t *base)
+{
+    FOR_EACH(f, type->fields, type->count) {
+        get_or_default(d, f, base);
+    }
+    for (struct tag_reader tags = begin_tags(d); next_tag(d, &tags);) {
+        const struct wire_field *known =
+            ARRAY_FIND(f, type->fields, type->count, f->tag == tags.tag);
+        if (known != NULL) {
+            get_tagged_field(d, &tags, known, base);
         }
     }
 }
 
-static void get_struct(struct decoder *d, const struct wire_struct *type, void *to)
-{
-    uint8_t *base = to;
-    ASSERT(to != NULL && d->in->at <= d->in->end);
-    FOR_EACH(f, type->fields, type->count) {
-        if (!wire_field_exists(f, d->version) || wire_field_is_tagged(f, d->version)) {
-            set_default(f, base + f->offset);
-        } else {
-            get_field(d, f, base + f->offset);
-        }
-    }
-    if (d->flexible) {
-        get_tags(d, type, base);
-    }
-}
+/* get_fields() and set_defaults() for the structs that have a struct wire_unrolled. */
+#include "common/wire/unrolled_decoder.h"
 
 enum err wire_decode_within(const struct wire_message *m, int16_t version, struct wire_in *in,
                             void *msg, struct arena *arena, size_t max_bytes)
@@ -314,7 +367,5 @@ void wire_defaults(const struct wire_message *m, void *msg)
 
 void wire_struct_defaults(const struct wire_struct *type, void *at)
 {
-    for (int i = 0; i < type->count; i++) {
-        set_default(&type->fields[i], (uint8_t *)at + type->fields[i].offset);
-    }
+    set_struct_defaults(type, at);
 }

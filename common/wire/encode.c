@@ -12,12 +12,23 @@ struct encoder {
     const struct wire_field *failed; /* The first field that cannot be encoded, or NULL. */
 };
 
-static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from);
+static void put_fields(struct encoder *e, const struct wire_struct *type, const uint8_t *base);
+
+static ALWAYS_INLINE void put_struct(struct encoder *e, const struct wire_struct *type,
+                                     const void *from)
+{
+    ASSERT(from != NULL);
+    if (type->unrolled != NULL) {
+        type->unrolled->put(e, from);
+    } else {
+        put_fields(e, type, from);
+    }
+}
 
 static void put_length(struct encoder *e, int32_t size, bool compact, size_t width)
 {
     if (compact) {
-        wire_put_uvarint(e->out, (uint64_t)((int64_t)size + 1));
+        wire_put_short_uvarint(e->out, (uint64_t)((int64_t)size + 1));
     } else if (width == 2) {
         wire_put_i16(e->out, (int16_t)size);
     } else {
@@ -82,7 +93,7 @@ static ALWAYS_INLINE void put_value(struct encoder *e, const struct wire_field *
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_BOOL:
-        wire_put_i8(e->out, *(const bool *)at ? 1 : 0);
+        wire_put_be(e->out, *(const bool *)at ? 1 : 0, 1);
         break;
     case WIRE_KIND_I8:
         wire_put_be(e->out, *(const uint8_t *)at, 1);
@@ -169,7 +180,7 @@ static ALWAYS_INLINE void put_field(struct encoder *e, const struct wire_field *
 
 static bool struct_is_default(const struct wire_struct *type, const uint8_t *at);
 
-static bool number_is_default(const struct wire_field *f, const void *at)
+static ALWAYS_INLINE bool number_is_default(const struct wire_field *f, const void *at)
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_BOOL:
@@ -189,7 +200,7 @@ static bool number_is_default(const struct wire_field *f, const void *at)
     }
 }
 
-bool wire_field_is_default(const struct wire_field *f, const uint8_t *at)
+static ALWAYS_INLINE bool field_is_default(const struct wire_field *f, const uint8_t *at)
 {
     bool null = f->flags & WIRE_DEFAULT_NULL;
     if (f->flags & WIRE_ARRAY) {
@@ -209,10 +220,16 @@ bool wire_field_is_default(const struct wire_field *f, const uint8_t *at)
     case WIRE_KIND_RECORDS:
         return ((const struct wire_records *)(const void *)at)->size == (null ? -1 : 0);
     case WIRE_KIND_STRUCT:
-        return struct_is_default(f->type, at);
+        return f->type->unrolled != NULL ? f->type->unrolled->is_default(at)
+                                         : struct_is_default(f->type, at);
     default:
         return number_is_default(f, at);
     }
+}
+
+bool wire_field_is_default(const struct wire_field *f, const uint8_t *at)
+{
+    return field_is_default(f, at);
 }
 
 static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
@@ -221,25 +238,52 @@ static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
                      wire_field_is_default(field, at + field->offset));
 }
 
-/* Encodes the value in place, after one byte for its size. Few values need a longer size. */
-static void put_tagged_field(struct encoder *e, const struct wire_field *f, const void *at)
+/* Replaces the byte at `size_at` with the size of what follows it, which needs more bytes. */
+static void widen_size(struct wire_out *out, size_t size_at)
 {
-    struct wire_out *out = e->out;
-    size_t splice_count = out->splice_count;
-    wire_put_uvarint(out, (uint64_t)f->tag);
-    size_t size_at = out->bytes.size;
-    wire_put_be(out, 0, 1);
-    put_field(e, f, at);
-    ASSERT(out->splice_count == splice_count); /* tagged fields never hold zero-copy record data */
     size_t size = out->bytes.size - size_at - 1;
-    if (size < 0x80) {
-        out->bytes.data[size_at] = (uint8_t)size;
-        return;
-    }
     AUTO_FREE void *value = mem_dup(out->bytes.data + size_at + 1, size);
     out->bytes.size = size_at;
     wire_put_uvarint(out, size);
     wire_put_raw(out, value, size);
+}
+
+/* Encodes the value in place, after one byte for its size. Few values need a longer size. */
+static ALWAYS_INLINE void put_tagged_field(struct encoder *e, const struct wire_field *f,
+                                           const uint8_t *base)
+{
+    struct wire_out *out = e->out;
+    size_t splice_count = out->splice_count;
+    wire_put_short_uvarint(out, (uint64_t)f->tag);
+    size_t size_at = out->bytes.size;
+    wire_put_be(out, 0, 1);
+    put_field(e, f, base + f->offset);
+    ASSERT(out->splice_count == splice_count); /* tagged fields never hold zero-copy record data */
+    size_t size = out->bytes.size - size_at - 1;
+    if (size < 0x80) {
+        out->bytes.data[size_at] = (uint8_t)size;
+    } else {
+        widen_size(out, size_at);
+    }
+}
+
+/* Encodes a field of the struct at `base`, unless the version lacks it or tags it. Returns true for
+ * a tagged field that differs from its default, which the caller encodes after the others. */
+static ALWAYS_INLINE bool put_or_defer(struct encoder *e, const struct wire_field *f,
+                                       const uint8_t *base)
+{
+    const uint8_t *at = base + f->offset;
+    if (!wire_field_exists(f, e->version)) {
+        if (!(f->flags & WIRE_IGNORABLE) && !wire_field_is_default(f, at)) {
+            fail_unsupported(e, f);
+        }
+        return false;
+    }
+    if (wire_field_is_tagged(f, e->version)) {
+        return !field_is_default(f, at);
+    }
+    put_field(e, f, at);
+    return false;
 }
 
 /* The tagged fields of a struct that differ from their defaults, in the order of their tags. */
@@ -258,30 +302,25 @@ static void add_tagged_field(struct tagged_fields *tagged, const struct wire_fie
     tagged->items[at] = f;
 }
 
-static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from)
+static void put_fields(struct encoder *e, const struct wire_struct *type, const uint8_t *base)
 {
-    const uint8_t *base = from;
     UNINITIALIZED struct tagged_fields tagged;
     tagged.count = 0;
-    ASSERT(from != NULL);
     FOR_EACH(f, type->fields, type->count) {
-        if (!wire_field_exists(f, e->version)) {
-            if (!(f->flags & WIRE_IGNORABLE) && !wire_field_is_default(f, base + f->offset)) {
-                fail_unsupported(e, f);
-            }
-        } else if (!wire_field_is_tagged(f, e->version)) {
-            put_field(e, f, base + f->offset);
-        } else if (!wire_field_is_default(f, base + f->offset)) {
+        if (put_or_defer(e, f, base)) {
             add_tagged_field(&tagged, f);
         }
     }
     if (e->flexible) {
-        wire_put_uvarint(e->out, (uint64_t)tagged.count);
+        wire_put_short_uvarint(e->out, (uint64_t)tagged.count);
         for (int32_t i = 0; i < tagged.count; i++) {
-            put_tagged_field(e, tagged.items[i], base + tagged.items[i]->offset);
+            put_tagged_field(e, tagged.items[i], base);
         }
     }
 }
+
+/* put_fields() and struct_is_default() for the structs that have a struct wire_unrolled. */
+#include "common/wire/unrolled_encoder.h"
 
 const char *wire_encode_fields(const struct wire_message *m, int16_t version, const void *msg,
                                struct wire_out *out)

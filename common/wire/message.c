@@ -2,25 +2,6 @@
 #include "common/wire/codec_table.h"
 #include "common/wire/message_keys.h"
 
-size_t wire_element_size(const struct wire_field *field)
-{
-    static const size_t sizes[] = {
-        [WIRE_KIND_BOOL] = sizeof(bool),
-        [WIRE_KIND_I8] = 1,
-        [WIRE_KIND_I16] = 2,
-        [WIRE_KIND_U16] = 2,
-        [WIRE_KIND_I32] = 4,
-        [WIRE_KIND_U32] = 4,
-        [WIRE_KIND_I64] = 8,
-        [WIRE_KIND_F64] = 8,
-        [WIRE_KIND_UUID] = sizeof(struct uuid),
-        [WIRE_KIND_STR] = sizeof(struct wire_str),
-        [WIRE_KIND_BYTES] = sizeof(struct wire_bytes),
-        [WIRE_KIND_RECORDS] = sizeof(struct wire_records),
-    };
-    return field->kind == WIRE_KIND_STRUCT ? field->type->size_bytes : sizes[field->kind];
-}
-
 const char *wire_message_name(const struct wire_message *m)
 {
     return m->name;
