@@ -413,6 +413,7 @@ static void complete_next_part(struct produce *produce, const struct validation_
             append->error = check_transactional(part, replica, batch.sequence);
         }
         if (result->error == KAFKA_NONE && is_idempotent &&
+            !sequence_guard_is_empty(&api->sequence_guard, env_now_ms(api->env)) &&
             !log_has_producer(replica_log(replica), batch.key.producer_id)) {
             blocked = sequence_guard_admit(&api->sequence_guard, &batch,
                                            replica_initial_epoch(replica), env_now_ms(api->env));
@@ -529,6 +530,18 @@ static bool validate_part(const struct produce_part *part, const struct log_conf
     return validate_batch(data, size, config, now_ms, budget, result);
 }
 
+static void prefetch_next_parts(const struct produce *produce)
+{
+    struct replica_manager *replicas = produce->request->api->replicas;
+    struct replica_prefetch prefetch = {0};
+    FOR_EACH(part, produce->parts + produce->next_part,
+             MIN(produce->part_count - produce->next_part, REPLICA_PREFETCH_MAX)) {
+        replica_prefetch_add(&prefetch, replicas_find(replicas, &part->topic_id, part->in->index),
+                             part->in->records.data, part->in->records.size);
+    }
+    replica_prefetch_finish(&prefetch);
+}
+
 /* Validates and appends the batches of the remaining partitions. Once the validation cost would
  * exceed `budget`, validation moves from the event loop to a worker thread. */
 static void process_parts(struct produce *produce, size_t budget)
@@ -538,6 +551,9 @@ static void process_parts(struct produce *produce, size_t budget)
     struct env *env = request->api->env;
     while (produce->next_part < produce->part_count) {
         struct produce_part *part = &produce->parts[produce->next_part];
+        if (produce->next_part % REPLICA_PREFETCH_MAX == 0) {
+            prefetch_next_parts(produce);
+        }
         if (part->append.error == KAFKA_NONE && produce->expansion_bytes > EXPANSION_BYTES_MAX) {
             part->append.error = KAFKA_REQUEST_TIMED_OUT; /* The producer retries this error. */
             part->append.message = "recompressing the batches to match compression.type enlarged "

@@ -39,7 +39,8 @@ static struct sequence_guard_entry *bucket_of(struct sequence_guard *guard,
 static struct sequence_guard_entry *find(struct sequence_guard *guard,
                                          const struct sequence_guard_key *key, int64_t now_ms)
 {
-    struct sequence_guard_entry *bucket = now_ms < guard->until_ms ? bucket_of(guard, key) : NULL;
+    struct sequence_guard_entry *bucket =
+        sequence_guard_is_empty(guard, now_ms) ? NULL : bucket_of(guard, key);
     for (int i = 0; bucket != NULL && i < SEQUENCE_GUARD_BUCKET_SIZE; i++) {
         struct sequence_guard_entry *entry = &bucket[i];
         const struct sequence_guard_key *other = &entry->rejected.key;

@@ -42,6 +42,11 @@ struct sequence_guard {
 
 /* Hashes the name from the request, or else its id, because the metadata may lack the topic. */
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
+/* Returns true if no failure is remembered, so that sequence_guard_admit() accepts every batch. */
+static inline bool sequence_guard_is_empty(const struct sequence_guard *guard, int64_t now_ms)
+{
+    return now_ms >= guard->until_ms;
+}
 /* Call this before appending a batch whose producer the log does not know. `initial_epoch` is the
  * leader epoch in which the replica was created. Returns KAFKA_NONE, or the error for a batch that
  * may have been in flight behind a failed one. Such a batch is not to be recorded. */

@@ -323,6 +323,21 @@ void log_append_for_client(struct log *log, struct buf *buf, size_t offset, size
                            int32_t leader_epoch, struct memory_account *account,
                            struct log_append_result *result);
 
+enum { LOG_PREFETCH_MAX = 16 };
+
+/* The logs that the caller is about to use, and the records that it will append to them. */
+struct log_prefetch {
+    struct log_prefetch_entry {
+        const struct log *log;
+        const uint8_t *records; /* They need not be valid. */
+        int32_t size;           /* in bytes; 0 or less for no records */
+    } entries[LOG_PREFETCH_MAX];
+    int count;
+};
+
+/* Loads the state of these logs into the CPU's cache. It has no other effect. */
+void log_prefetch(const struct log_prefetch *prefetch);
+
 /* Like log_append_as_leader, for batches that a coordinator writes on behalf of a producer. They
  * have no sequence numbers of their own, so only the producer epoch is checked. */
 void log_append_as_coordinator(struct log *log, struct buf *buf, size_t offset, size_t size,

@@ -265,6 +265,25 @@ struct replication_link {
 void replicas_each_link(const struct replica_manager *manager,
                         void (*each)(void *ctx, const struct replication_link *link), void *ctx);
 
+enum { REPLICA_PREFETCH_MAX = LOG_PREFETCH_MAX };
+
+/* The replicas that the caller is about to use. A zeroed struct is empty. */
+struct replica_prefetch {
+    struct replica_prefetch_entry {
+        const struct replica *replica;
+        const uint8_t *records;
+        int32_t size;
+    } entries[REPLICA_PREFETCH_MAX];
+    int count;
+};
+
+/* Adds a replica, unless it is NULL, with the `size` bytes of records that the caller will append.
+ * They need not be valid, and a size of 0 or less means none. */
+void replica_prefetch_add(struct replica_prefetch *prefetch, const struct replica *replica,
+                          const uint8_t *records, int32_t size);
+/* Loads the state of the replicas and their logs into the CPU's cache, and has no other effect. */
+void replica_prefetch_finish(const struct replica_prefetch *prefetch);
+
 /* One append and its result. See replica_append for the fields and their ownership. */
 struct replica_append {
     void (*done)(struct replica_append *append);

@@ -53,6 +53,12 @@ enum err batch_parse_header(const void *data, size_t size, struct batch *out, st
     return ERR_NONE;
 }
 
+struct batch_peek batch_peek(const uint8_t *header)
+{
+    return (struct batch_peek){.size = wire_load_be(header + 8, 4) + BATCH_PREFIX_BYTES,
+                               .producer_id = (int64_t)wire_load_be(header + 43, 8)};
+}
+
 enum err batch_parse(const void *data, size_t size, struct batch *out, struct err_text *text)
 {
     enum err error = batch_parse_header(data, size, out, text);

@@ -58,6 +58,15 @@ enum err batch_parse_header(const void *data, size_t size, struct batch *out,
                             struct err_text *text);
 /* Like batch_parse_header, but also returns ERR_TRUNCATED if the batch is longer than `size`. */
 enum err batch_parse(const void *data, size_t size, struct batch *out, struct err_text *text);
+
+struct batch_peek {
+    uint64_t size; /* in bytes */
+    int64_t producer_id;
+};
+
+/* Reads two fields from BATCH_HEADER_BYTES bytes, without any validation. */
+struct batch_peek batch_peek(const uint8_t *header);
+
 /* Verifies the checksum. `data` must hold the whole batch. */
 bool batch_crc_ok(const void *data, const struct batch *b);
 

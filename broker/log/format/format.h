@@ -246,7 +246,7 @@ struct producers {
 };
 
 /* The charge for a producer, which allows for an open transaction. */
-enum { PRODUCER_BYTES = sizeof(struct producer) + sizeof(int64_t) };
+enum { PRODUCER_BYTES = PRODUCER_TABLE_ENTRY_BYTES + sizeof(int64_t) };
 
 /* The fields of a batch that affect producer state. */
 struct producer_append {

@@ -5,7 +5,21 @@
 
 static size_t page_bytes(int count)
 {
-    return sizeof(struct producer_page) + (size_t)count * sizeof(struct producer);
+    return sizeof(struct producer_page) + (size_t)count * PRODUCER_TABLE_ENTRY_BYTES;
+}
+
+static const int64_t *page_ids(const struct producer_page *page)
+{
+    return (const void *)&page->items[page->count];
+}
+
+/* Call this after producers were added to a page or removed from it. */
+static void copy_ids(struct producer_page *page)
+{
+    int64_t *ids = (void *)&page->items[page->count];
+    for (int i = 0; i < page->count; i++) {
+        ids[i] = page->items[i].id;
+    }
 }
 
 static struct producer_page *page_new(const struct producer *items, int count)
@@ -14,6 +28,7 @@ static struct producer_page *page_new(const struct producer *items, int count)
     page->references = 1;
     page->count = count;
     memcpy(page->items, items, (size_t)count * sizeof *items);
+    copy_ids(page);
     return page;
 }
 
@@ -33,6 +48,7 @@ static struct producer_page *unshare_page(struct producer_page_entry *entry)
     return entry->page;
 }
 
+/* The caller fills any new items, and then calls copy_ids(). */
 static struct producer_page *resize_page(struct producer_page_entry *entry, int count)
 {
     ASSERT(count > 0 && count <= PRODUCERS_PER_PAGE);
@@ -99,23 +115,35 @@ size_t producer_table_page_of(const struct producer_table *table, int64_t id)
     return after > 0 ? after - 1 : 0;
 }
 
-_Static_assert(PRODUCERS_PER_PAGE == 4 * 4 * 4, "search_page needs a power of 4");
-
 /* Sets *at to the position that `id` has or would get, and returns true if it is present. */
 static bool search_page(const struct producer_page *page, int64_t id, int *at)
 {
-    /* Nearly every probe misses the CPU's cache. Unlike the probes of a binary search, the three of
-     * one step do not wait for each other. */
+    /* Unlike BISECT, this binary search has no branch that depends on the ID. The CPU would
+     * mispredict half of those. */
+    const int64_t *ids = page_ids(page);
     int low = 0;
-    for (int step = PRODUCERS_PER_PAGE; step > 0; step /= 4) {
-        int end = MIN(low + 3 * step, page->count);
-        for (int i = low + step - 1; i < end; i += step) {
-            low += step * (page->items[i].id < id);
-        }
+    for (int left = page->count; left > 1; left -= left / 2) {
+        low += ids[low + left / 2] <= id ? left / 2 : 0;
     }
-    *at = low;
-    cpu_cache_load(&page->items[low], sizeof *page->items);
-    return low < page->count && page->items[low].id == id;
+    *at = low + (ids[low] < id);
+    return ids[low] == id;
+}
+
+void producer_table_prefetch(const struct producer_table *table, int64_t id,
+                             enum producer_prefetch_step step)
+{
+    if (table->page_count == 0) {
+        return;
+    }
+    const struct producer_page *page = table->pages[producer_table_page_of(table, id)].page;
+    int at = 0;
+    if (step == PRODUCER_PREFETCH_PAGE) {
+        cpu_cache_load(page, sizeof *page);
+    } else if (step == PRODUCER_PREFETCH_IDS) {
+        cpu_cache_load(page_ids(page), (size_t)page->count * sizeof(int64_t));
+    } else if (search_page(page, id, &at)) {
+        cpu_cache_load(&page->items[at], sizeof page->items[at]);
+    }
 }
 
 const struct producer *producer_table_find(const struct producer_table *table, int64_t id)
@@ -142,7 +170,7 @@ static void add_producer(struct producer_table *table, int64_t id)
     if (full->count == PRODUCERS_PER_PAGE) {
         insert_page(table, index + 1, page_new(full->items + HALF, HALF),
                     table->pages[index].max_offset);
-        (void)resize_page(&table->pages[index], HALF);
+        copy_ids(resize_page(&table->pages[index], HALF));
         index += id > table->pages[index + 1].first_id;
     }
     struct producer_page_entry *entry = &table->pages[index];
@@ -151,6 +179,7 @@ static void add_producer(struct producer_table *table, int64_t id)
     struct producer_page *page = resize_page(entry, entry->page->count + 1);
     memmove(page->items + at + 1, page->items + at, (size_t)(page->count - 1 - at) * sizeof added);
     page->items[at] = added;
+    copy_ids(page);
     entry->first_id = page->items[0].id;
 }
 
@@ -175,6 +204,7 @@ static void merge_into_previous(struct producer_table *table, size_t index)
     int at = previous->page->count;
     struct producer_page *page = resize_page(previous, at + entry->page->count);
     memcpy(page->items + at, entry->page->items, (size_t)entry->page->count * sizeof *page->items);
+    copy_ids(page);
     previous->max_offset = MAX(previous->max_offset, entry->max_offset);
     remove_page(table, index);
 }
@@ -198,7 +228,7 @@ size_t producer_table_filter_page(struct producer_table *table, size_t index,
     }
     entry->first_id = page->items[0].id;
     if (kept < page->count) {
-        (void)resize_page(entry, kept);
+        copy_ids(resize_page(entry, kept));
     }
     /* Without merging, the number of pages could approach the number of producers. */
     if (index > 0 && table->pages[index - 1].page->count + kept <= PRODUCERS_PER_PAGE / 2) {

@@ -42,11 +42,15 @@ struct producer {
     struct producer_batch batches[PRODUCER_BATCHES]; /* the latest batches, oldest first */
 };
 
+/* The items are followed by a copy of their IDs. A search reads at most 8 cache lines of those,
+ * where each ID in `items` has a line of its own. */
 struct producer_page {
     int references;
     int count; /* from 1 to PRODUCERS_PER_PAGE */
     struct producer items[];
 };
+
+enum { PRODUCER_TABLE_ENTRY_BYTES = sizeof(struct producer) + sizeof(int64_t) };
 
 struct producer_page_entry {
     int64_t first_id;
@@ -67,6 +71,13 @@ struct producer_iterator {
     int item;
 };
 
+/* Each step reads what the one before it has loaded, and the first reads table->pages. */
+enum producer_prefetch_step {
+    PRODUCER_PREFETCH_PAGE,
+    PRODUCER_PREFETCH_IDS,
+    PRODUCER_PREFETCH_ITEM
+};
+
 void producer_table_free(struct producer_table *table);
 /* Returns a copy that later changes to `table` do not affect. The caller frees it. */
 struct producer_table producer_table_share(const struct producer_table *table);
@@ -75,6 +86,9 @@ const struct producer *producer_table_next(const struct producer_table *table,
                                            struct producer_iterator *iterator);
 /* Returns NULL for an unknown ID. The result is valid until the table changes. */
 const struct producer *producer_table_find(const struct producer_table *table, int64_t id);
+/* Starts to load a part of what producer_table_find() reads into the CPU's cache. */
+void producer_table_prefetch(const struct producer_table *table, int64_t id,
+                             enum producer_prefetch_step step);
 /* Returns a producer for modification. An unknown one is added, without batches, markers or an open
  * transaction. A truncation to `max_offset` or below will visit the producer. */
 struct producer *producer_table_edit(struct producer_table *table, int64_t id, int64_t max_offset);

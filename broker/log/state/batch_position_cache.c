@@ -2,6 +2,7 @@
 #include "broker/log/state/batch_position_cache.h"
 
 #include "broker/log/state/batch_cache.h"
+#include "common/base/cpu_cache.h"
 
 static struct batch_position *ring_at(const struct position_ring *ring, size_t i)
 {
@@ -76,6 +77,16 @@ void position_cache_push(struct position_cache *cache, const struct batch_positi
         ring_drop_first(&cache->spans);
     }
     ring_push(&cache->batches, batch);
+}
+
+void position_cache_prefetch(const struct position_cache *cache)
+{
+    /* In a full ring, the entry after the last is the first, which moves into the last span. */
+    cpu_cache_load(ring_last(&cache->batches), 3 * sizeof(struct batch_position));
+    if (cache->spans.count > 0) {
+        cpu_cache_load(ring_at(&cache->spans, 0), sizeof(struct batch_position));
+        cpu_cache_load(ring_last(&cache->spans), sizeof(struct batch_position));
+    }
 }
 
 static const struct batch_position *entry_at(const struct position_cache *cache, size_t slot)

@@ -45,6 +45,8 @@ struct position_cache {
 };
 
 void position_cache_push(struct position_cache *cache, const struct batch_position *batch);
+/* Starts to load the entries that the next push will use into the CPU's cache. */
+void position_cache_prefetch(const struct position_cache *cache);
 /* Returns the first entry that ends at or above `offset`, and its index in *slot. Returns NULL if
  * `offset` is outside the cached range. */
 const struct batch_position *position_cache_find(const struct position_cache *cache, int64_t offset,

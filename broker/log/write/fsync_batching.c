@@ -3,6 +3,7 @@
 #include "broker/log/write/fsync_batching.h"
 
 #include "broker/log/log_internal.h"
+#include "common/base/cpu_cache.h"
 
 struct part_task {
     struct task task;
@@ -108,6 +109,26 @@ static void submit_round(struct sync_round *round)
     }
 }
 
+static void prefetch_items(const struct sync_item *items, size_t count)
+{
+    struct log_prefetch prefetch = {0};
+    FOR_EACH(item, items, MIN(count, (size_t)LOG_PREFETCH_MAX)) {
+        cpu_cache_load(item, sizeof *item);
+        prefetch.entries[prefetch.count++].log = item->member->log;
+    }
+    log_prefetch(&prefetch);
+}
+
+static void prefetch_waiting(const struct sync_group *group)
+{
+    struct log_prefetch prefetch = {0};
+    for (struct list *node = group->waiting.next;
+         node != &group->waiting && prefetch.count < LOG_PREFETCH_MAX; node = node->next) {
+        prefetch.entries[prefetch.count++].log = CONTAINER_OF(node, struct sync_member, node)->log;
+    }
+    log_prefetch(&prefetch);
+}
+
 static void round_finished(struct task *task)
 {
     struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
@@ -125,6 +146,9 @@ static void round_finished(struct task *task)
         group->ops->on_finish(round);
     }
     for (size_t i = 0; i < round->item_count; i++) {
+        if (i % LOG_PREFETCH_MAX == 0) {
+            prefetch_items(&round->items[i], round->item_count - i);
+        }
         struct sync_member *member = round->items[i].member;
         ASSERT(member->state == SYNC_RUNNING);
         member->state = SYNC_IDLE;
@@ -156,7 +180,10 @@ static void start_round(struct env_post *post)
     struct sync_round *round =
         task_new(sizeof *round + limit * sizeof round->items[0], dir, NULL, &task_ops);
     round->group = group;
-    while (!list_empty(&group->waiting) && round->item_count < limit) {
+    for (size_t i = 0; !list_empty(&group->waiting) && round->item_count < limit; i++) {
+        if (i % LOG_PREFETCH_MAX == 0) {
+            prefetch_waiting(group);
+        }
         struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
         if (round->item_count > 0 && ops->has_room != NULL && !ops->has_room(round, member->log)) {
             break;

@@ -12,6 +12,7 @@
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/fetcher_internal.h"
 #include "broker/replica/replica_internal.h"
+#include "common/base/cpu_cache.h"
 
 enum { READY_CHECK_MS = 500 }; /* For a partition that waits for an event and not for a time. */
 /* A self-healing move fetches as much as its rate allows in this time. Such a fetch also waits no
@@ -169,17 +170,41 @@ static void handle_partition(const struct fetch_call *call, const struct uuid *t
     }
 }
 
+/* Prefetches the partitions from `first` on, which may belong to several topics. */
+static void prefetch_partitions(struct replica_manager *manager,
+                                const struct fetch_response *response,
+                                const struct fetch_response_response *topic, int32_t first)
+{
+    const struct fetch_response_response *end =
+        response->responses.items + response->responses.count;
+    struct replica_prefetch prefetch = {0};
+    for (int left = REPLICA_PREFETCH_MAX; topic < end && left > 0; topic++, first = 0) {
+        for (int32_t i = first; i < topic->partitions.count && left > 0; i++, left--) {
+            const struct fetch_response_partition *part = &topic->partitions.items[i];
+            cpu_cache_load(part, sizeof *part);
+            replica_prefetch_add(&prefetch,
+                                 replicas_find(manager, &topic->topic_id, part->partition_index),
+                                 part->records.data, part->records.size);
+        }
+    }
+    replica_prefetch_finish(&prefetch);
+}
+
 int32_t fetcher_session_apply(const struct fetch_call *call, const struct client_result *result)
 {
     const struct fetch_response *response = result->response;
-    int32_t count = 0;
+    int32_t handled_count = 0;
+    int32_t written_count = 0;
     FOR_EACH_ITEM(topic, response->responses) {
-        FOR_EACH_ITEM(part, topic->partitions) {
-            count += part->records.size > 0;
-            handle_partition(call, &topic->topic_id, part, result->frame);
+        for (int32_t i = 0; i < topic->partitions.count; i++) {
+            if (handled_count++ % REPLICA_PREFETCH_MAX == 0) {
+                prefetch_partitions(call->fetcher->manager, response, topic, i);
+            }
+            written_count += topic->partitions.items[i].records.size > 0;
+            handle_partition(call, &topic->topic_id, &topic->partitions.items[i], result->frame);
         }
     }
-    return count;
+    return written_count;
 }
 
 static bool is_unchanged_in_session(const struct replica *replica)
