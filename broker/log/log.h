@@ -374,7 +374,9 @@ struct log_read {
      * The log copies from the batch cache, when it had to read the data from disk anyway, or when
      * too many files are open. In the last case it shortens the result to this size. */
     uint32_t copy_max_bytes;
-    bool skip_batch_cache; /* The caller will probably discard the result, so avoid copying it. */
+    /* The caller needs only `size` and `next_offset`. For batches in the position cache, the result
+     * then has neither `file` nor `bytes`. */
+    bool size_only;
     /* Omit what the log keeps only for replicas (cleaner/consumer_view.h). The read may then
      * advance `offset` past batches that it omits. */
     bool for_consumer;

@@ -3,9 +3,7 @@
  * Happy path: the handler makes a pass over the partitions that may have changed, and finds a range
  * of whole record batches for each fetch offset. It responds once min_bytes is available or a
  * partition needs an immediate response. Otherwise the request waits for up to max_wait_ms, and
- * each change to a partition triggers another pass. If the file position of an offset is not
- * cached, the pass pauses while a worker thread finds it. It never pauses for remote storage: such
- * a partition has no records until its download ends, which triggers another pass.
+ * each change to a partition triggers a pass over the changed partitions (fetch_pass.h).
  *
  * A follower's pipelined session has several requests at once. Only the oldest makes passes and can
  * respond, but each pass first applies the offsets of one more request, so that the follower's
@@ -36,6 +34,7 @@ struct fetch {
     struct list unapplied; /* Entry in set->unapplied. */
     int64_t sequence;      /* The value of set->last_sequence after this request's arrival. */
     bool is_session_full;  /* The session could not keep the partitions of a request. */
+    bool has_made_pass;
     bool remote_wait_expired;
     struct env_timer remote_timer;
     struct fetch_pass pass;
@@ -211,12 +210,23 @@ static void wait_for_more(struct fetch *fetch)
     long_poll_wait(&fetch->poll);
 }
 
+static bool is_wait_over(const struct fetch *fetch)
+{
+    return fetch->pass.is_urgent || fetch->poll.wait_expired || fetch_pass_has_enough(&fetch->pass);
+}
+
 static void end_pass(struct fetch *fetch)
 {
-    bool all_unknown =
-        !fetch->incremental && fetch->pass.unknown_count == fetch_set_count(fetch->set);
-    if (waits_for_remote(fetch) || (!fetch->pass.is_urgent && !fetch->poll.wait_expired &&
-                                    !all_unknown && !fetch_pass_has_enough(&fetch->pass))) {
+    const struct fetch_pass *pass = &fetch->pass;
+    bool all_unknown = !fetch->incremental && pass->kind == PASS_READ_ALL &&
+                       pass->unknown_count == fetch_set_count(fetch->set);
+    bool needs_remote = waits_for_remote(fetch);
+    if (pass->kind == PASS_COUNT_CHANGED) {
+        if (is_wait_over(fetch)) {
+            long_poll_wake(&fetch->poll); /* The next pass reads the records. */
+        }
+        wait_for_more(fetch);
+    } else if (needs_remote || !(is_wait_over(fetch) || all_unknown)) {
         wait_for_more(fetch);
     } else if (fetch->pass.reader.bytes > 0 && fetch->pass.quota_bytes != INT32_MAX &&
                throttling_fetch_allowance(fetch->poll.request) == 0) {
@@ -245,7 +255,6 @@ static void apply_next_request(struct fetch *fetch)
     struct fetch_set *set = fetch->set;
     const struct fetch *next = CONTAINER_OF(list_pop(&set->unapplied), struct fetch, unapplied);
     ASSERT(next->sequence == set->applied_sequence + 1);
-    fetch_set_drop_results(set, false);
     set->applied_sequence = next->sequence;
     fetch->is_session_full = !fetch_session_apply(set->session, next->poll.request);
     fetch->pass.is_urgent |= next->max_wait_ms <= 0;
@@ -254,18 +263,29 @@ static void apply_next_request(struct fetch *fetch)
     }
 }
 
+static enum fetch_pass_kind choose_pass(const struct fetch *fetch)
+{
+    const struct fetch_request *body = fetch->poll.request->body;
+    const struct fetch_reader *reader = &fetch->pass.reader;
+    if (!is_wait_over(fetch)) {
+        return body->min_bytes > 1 ? PASS_COUNT_CHANGED : PASS_READ_CHANGED;
+    }
+    /* A request without records may go on waiting for downloads, through many more passes. */
+    return reader->awaits_remote && reader->counted_bytes == 0 ? PASS_READ_CHANGED : PASS_READ_ALL;
+}
+
 static void begin_pass(struct long_poll *poll)
 {
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     cpu_cache_load(fetch, offsetof(struct fetch, pass.reader.read.log.text));
-    fetch->pass.is_urgent = has_too_many_waiting(fetch);
+    /* A new request's acknowledgements may have made room in the window for held partitions. */
+    bool has_new_request = !fetch->has_made_pass || !list_empty(&fetch->set->unapplied);
+    fetch->has_made_pass = true;
+    fetch->pass.is_urgent |= has_too_many_waiting(fetch);
     if (!list_empty(&fetch->set->unapplied)) {
         apply_next_request(fetch);
     }
-    /* A follower applies a response in one turn. */
-    fetch_pass_begin(&fetch->pass, fetch->incremental && fetch->set->pulse != NULL
-                                       ? replicas_fetch_slice(poll->request->api->replicas)
-                                       : INT64_MAX);
+    fetch_pass_begin(&fetch->pass, has_new_request ? PASS_READ_ALL : choose_pass(fetch));
 }
 
 /* The state of a request is many times its size. Followers are exempt, because they cannot send
@@ -359,7 +379,11 @@ void api_fetch(struct request *request)
         set != NULL ? set : fetch_sessionless_begin(request, kept, fetch_consumer_is_still_served);
     list_init(&fetch->queued);
     list_init(&fetch->unapplied);
-    fetch_pass_init(&fetch->pass, &fetch->poll, fetch->set, quota_bytes);
+    /* A follower applies a response in one turn. */
+    int64_t max_entries = fetch->incremental && fetch->set->pulse != NULL
+                              ? replicas_fetch_slice(request->api->replicas)
+                              : INT64_MAX;
+    fetch_pass_init(&fetch->pass, &fetch->poll, fetch->set, quota_bytes, max_entries);
     request->state = fetch;
     start(fetch);
 }

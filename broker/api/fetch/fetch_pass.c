@@ -33,22 +33,28 @@ static int64_t remaining_bytes(const struct fetch_pass *pass)
     return byte_limit(pass) - pass->reader.bytes;
 }
 
-/* Decides what happens next to the partition that was just read. With records or an error, it is
- * queued for the response. Otherwise it is queued to be read again, unless it is idle. */
-static void requeue_current(struct fetch_pass *pass, bool more)
+/* Decides what happens next to the partition that was just visited. It is held unless it is idle.
+ * With records or an error, it is also queued for the response. */
+static void requeue_current(struct fetch_pass *pass, bool is_readable)
 {
     struct fetch_part *part = pass->current;
-    const struct fetch_result *result = part->result;
+    struct fetch_result *result = part->result;
     pass->current = NULL;
-    pass->is_urgent |= result->is_urgent;
     pass->unknown_count += result->is_unknown;
-    pass->entries_left -= fetch_part_changed(part);
-    list_remove(&part->due);
+    if (pass->kind != PASS_COUNT_CHANGED && !result->has_entry && fetch_part_changed(part)) {
+        result->has_entry = true;
+        pass->entries_left--;
+    }
+    pass->is_urgent |= result->is_urgent || pass->entries_left == 0;
+    if (is_readable || part->needs_recheck) {
+        fetch_part_hold(part);
+    } else {
+        fetch_part_release(part);
+    }
     /* An error recurs, so it could otherwise use up the entries of every response. */
     if (result->range.size > 0 || result->out.error_code != KAFKA_NONE) {
+        list_remove(&part->due);
         list_push(&pass->served, &part->due);
-    } else if (more || part->needs_recheck || part->changed) {
-        list_push(&part->set->due, &part->due);
     }
 }
 
@@ -59,6 +65,18 @@ static void on_read(struct fetch_reader *reader)
     long_poll_resume(pass->poll);
 }
 
+/* Returns false if on_read() will continue the pass. */
+static bool read_or_count(struct fetch_pass *pass, struct fetch_part *part, int64_t room_bytes)
+{
+    int64_t left = remaining_bytes(pass);
+    if (pass->quota_bytes == 0 || room_bytes <= 0 || (left <= 0 && pass->reader.bytes > 0)) {
+        return true;
+    }
+    return pass->kind == PASS_COUNT_CHANGED
+               ? fetch_reader_count(&pass->reader, part, MIN(left, room_bytes))
+               : fetch_reader_read(&pass->reader, part, MIN(left, room_bytes));
+}
+
 /* Checks and reads one partition. Returns false if on_read() will continue the pass. */
 static bool visit_partition(struct fetch_pass *pass, struct fetch_part *part)
 {
@@ -67,9 +85,9 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_part *part)
         return true;
     }
     int64_t room = fetch_progress_room_bytes(&part->progress, &set->window) - pass->reader.bytes;
-    /* Every append starts a pass, which must not check all the backlog of a slow follower. */
+    /* Every acknowledgement starts a pass, which must not check all the backlog of a follower. */
     if (part->awaits_window && room <= 0) {
-        list_push(&set->due, &part->due);
+        fetch_part_hold(part);
         return true;
     }
     pass->current = part;
@@ -79,9 +97,7 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_part *part)
         long_poll_shorten(pass->poll, part->result->max_delay_ms);
     }
     part->awaits_window = set->is_pipelined && is_readable && room <= 0 && !part->changed;
-    int64_t left = remaining_bytes(pass);
-    if (is_readable && pass->quota_bytes > 0 && room > 0 && (left > 0 || pass->reader.bytes == 0) &&
-        !fetch_reader_read(&pass->reader, part, MIN(left, room), !pass->poll->wait_expired)) {
+    if (is_readable && !read_or_count(pass, part, room)) {
         return false;
     }
     requeue_current(pass, is_readable);
@@ -89,11 +105,13 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_part *part)
 }
 
 void fetch_pass_init(struct fetch_pass *pass, struct long_poll *poll, struct fetch_set *set,
-                     int32_t quota_bytes)
+                     int32_t quota_bytes, int64_t max_entries)
 {
+    ASSERT(quota_bytes >= 0 && max_entries > 0);
     pass->poll = poll;
     pass->set = set;
     pass->quota_bytes = quota_bytes;
+    pass->entries_left = max_entries;
     list_init(&pass->todo);
     list_init(&pass->served);
     fetch_reader_init(&pass->reader, poll->request, on_read);
@@ -113,14 +131,21 @@ static void load_checked_partitions(struct fetch_pass *pass)
     }
 }
 
-void fetch_pass_begin(struct fetch_pass *pass, int64_t max_entries)
+void fetch_pass_begin(struct fetch_pass *pass, enum fetch_pass_kind kind)
 {
     ASSERT(list_empty(&pass->todo) && list_empty(&pass->served));
-    load_checked_partitions(pass);
-    fetch_set_prefetch(pass->set, offsetof(struct fetch_part, result));
+    ASSERT(kind != PASS_READ_CHANGED || pass->reader.counted_bytes == 0);
+    pass->kind = kind;
+    if (kind != PASS_COUNT_CHANGED) {
+        load_checked_partitions(pass);
+        fetch_set_prefetch(pass->set, offsetof(struct fetch_part, result));
+    }
+    if (kind == PASS_READ_ALL) {
+        fetch_set_queue_held(pass->set);
+        fetch_reader_reset(&pass->reader);
+        pass->unknown_count = 0;
+    }
     list_splice(&pass->todo, &pass->set->due);
-    pass->entries_left = max_entries;
-    pass->unknown_count = 0;
 }
 
 bool fetch_pass_continue(struct fetch_pass *pass)
@@ -134,7 +159,6 @@ bool fetch_pass_continue(struct fetch_pass *pass)
     while (!list_empty(&pass->todo)) {
         if (pass->entries_left == 0) { /* The next request checks the remaining partitions. */
             list_splice(&pass->set->due, &pass->todo);
-            pass->is_urgent = true;
             break;
         }
         if (++checks > min_checks && long_poll_yields(poll, checks)) {
@@ -149,11 +173,13 @@ bool fetch_pass_continue(struct fetch_pass *pass)
 
 void fetch_pass_drop_records(struct fetch_pass *pass)
 {
-    LIST_FOREACH_ENTRY(part, &pass->served, struct fetch_part, due) {
+    LIST_DRAIN(part, &pass->served, struct fetch_part, due) {
         fetch_part_drop_records(part);
+        if (part->changed) {
+            fetch_part_queue(part);
+        }
     }
-    list_splice(&pass->set->due, &pass->served);
-    fetch_reader_reset(&pass->reader);
+    fetch_reader_forget_records(&pass->reader);
 }
 
 void fetch_pass_stop(struct fetch_pass *pass, bool has_responded)
@@ -162,6 +188,10 @@ void fetch_pass_stop(struct fetch_pass *pass, bool has_responded)
     if (pass->current != NULL && list_empty(&pass->current->due)) {
         list_push(&pass->todo, &pass->current->due);
     }
+    LIST_FOREACH_ENTRY(part, &pass->served, struct fetch_part, due) {
+        fetch_part_release(part);
+    }
+    fetch_set_queue_held(set);
     list_splice(&pass->todo, &set->due);
     list_splice(&set->due, &pass->todo);
     list_splice(&set->due, &pass->served);

@@ -111,29 +111,39 @@ static void count_copy(struct fetch_reader *reader)
     }
 }
 
-static void apply_read_result(struct fetch_reader *reader)
+static void count_toward_min_bytes(struct fetch_reader *reader, struct fetch_result *result)
 {
-    struct fetch_part *part = reader->part;
-    reader->part = NULL;
-    struct log_read *read = &reader->read.log;
-    if (read->error == ERR_NONE) {
-        ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
-        part->result->range = (struct api_range){read->file, read->bytes, read->at, read->size,
-                                                 log_read_validation(read, reader->started_ms)};
-        part->result->record_count = read->next_offset - part->progress.next_offset;
-        reader->bytes += read->size;
-        count_copy(reader);
-        bool hit_limit = reader->bytes > 0 && read->next_offset < read->limit_offset &&
-                         read->size < read->max_bytes;
-        reader->counted_bytes += hit_limit ? read->max_bytes : read->size;
-        reader->is_behind |= reader->bytes > 0 && read->more_segments;
-        list_aborted_transactions(part, reader);
-        part->result->out.remaining_bytes = uncopied_bytes(reader);
-        if (part->result->out.clean_offset > 0) { /* A compaction may have run during the read. */
-            part->result->out.removed_offset = log_removed_offset(reader->log);
-        }
-        return;
+    const struct log_read *read = &reader->read.log;
+    bool has_records = reader->counted_bytes > 0 || read->size > 0;
+    bool hit_limit =
+        has_records && read->next_offset < read->limit_offset && read->size < read->max_bytes;
+    int64_t bytes = hit_limit ? read->max_bytes : read->size;
+    result->counted_offset = read->next_offset;
+    result->counted_bytes += bytes;
+    reader->counted_bytes += bytes;
+    reader->is_behind |= has_records && read->more_segments;
+}
+
+static void take_records(struct fetch_reader *reader, struct fetch_part *part)
+{
+    const struct log_read *read = &reader->read.log;
+    struct fetch_result *result = part->result;
+    ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
+    result->range = (struct api_range){read->file, read->bytes, read->at, read->size,
+                                       log_read_validation(read, reader->started_ms)};
+    result->record_count = read->next_offset - part->progress.next_offset;
+    reader->bytes += read->size;
+    count_copy(reader);
+    list_aborted_transactions(part, reader);
+    result->out.remaining_bytes = uncopied_bytes(reader);
+    if (result->out.clean_offset > 0) { /* A compaction may have run during the read. */
+        result->out.removed_offset = log_removed_offset(reader->log);
     }
+}
+
+static void apply_read_error(struct fetch_reader *reader, struct fetch_part *part)
+{
+    const struct log_read *read = &reader->read.log;
     if (read->error == ERR_OUT_OF_RANGE) {
         fetch_part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
     } else if (reader->read.is_remote && read->error == ERR_BUSY) {
@@ -149,6 +159,24 @@ static void apply_read_result(struct fetch_reader *reader)
         env_warn(reader->request->api->env, "cannot read records for a Fetch request: %s (%s)",
                  read->text.text, err_name(read->error));
         fetch_part_fail(part, KAFKA_KAFKA_STORAGE_ERROR);
+    }
+}
+
+static void apply_read_result(struct fetch_reader *reader)
+{
+    const struct log_read *read = &reader->read.log;
+    struct fetch_part *part = reader->part;
+    reader->part = NULL;
+    if (read->error != ERR_NONE) {
+        apply_read_error(reader, part);
+        return;
+    }
+    count_toward_min_bytes(reader, part->result);
+    if (read->size_only) {
+        env_file_unref(read->file);
+        buf_unref(read->bytes);
+    } else {
+        take_records(reader, part);
     }
 }
 
@@ -173,44 +201,71 @@ void fetch_reader_init(struct fetch_reader *reader, struct request *request,
     reader->read.done = on_read;
 }
 
-bool fetch_reader_read(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes,
-                       bool may_be_dropped)
+/* Returns the reader's log_read, with the inputs that a read and a count have in common. */
+static struct log_read *prepare_read(struct fetch_reader *reader, const struct fetch_part *part,
+                                     int64_t offset, int64_t max_bytes)
 {
     ASSERT(reader->part == NULL && part->result->range.size == 0);
-    struct request *request = reader->request;
     struct log_read *read = &reader->read.log;
     memset(read, 0, offsetof(struct log_read, text) + 1); /* Most of the struct is this text. */
-    read->offset = part->progress.next_offset;
+    read->offset = offset;
     read->limit_offset = part->result->limit_offset;
-    int64_t wanted = MIN(part->requested.partition_max_bytes, max_bytes);
-    read->max_bytes = wanted > 0 ? (uint32_t)wanted : 0;
+    read->max_bytes = (uint32_t)MAX(max_bytes, 0);
     /* The first batch may exceed the size limits (KIP-74). */
-    read->min_one_batch = reader->bytes == 0;
-    int64_t copies = COPIED_MAX_BYTES - reader->copied_bytes;
-    read->copy_max_bytes = copies > COPY_MAX_BYTES ? COPY_MAX_BYTES
-                           : copies > 0            ? (uint32_t)copies
-                                                   : 1;
-    if (request->local != NULL) {
-        read->want_bytes = true; /* There is no connection to send a file range to. */
-        read->copy_max_bytes = 0;
-    }
-    const struct fetch_request *body = request->body;
-    read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && may_be_dropped;
-    int32_t replica_id = fetch_replica_id(request);
+    read->min_one_batch = reader->counted_bytes == 0;
+    int32_t replica_id = fetch_replica_id(reader->request);
     read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
-    read->recheck = part->result->follower.repeated;
-    read->keep_checked = may_keep_checked(request, read->max_bytes);
+    return read;
+}
+
+static bool start_read(struct fetch_reader *reader, struct fetch_part *part)
+{
     reader->part = part;
     reader->log = replica_log(part->replica);
-    reader->started_ms = env_now_ms(request->api->env);
+    reader->started_ms = env_now_ms(reader->request->api->env);
     if (replica_read(part->replica, &reader->read)) {
         apply_read_result(reader);
         return true;
     }
-    if (read->keep_checked) {
-        charge_checked(reader, read->max_bytes);
+    if (reader->read.log.keep_checked) {
+        charge_checked(reader, reader->read.log.max_bytes);
     }
     return false;
+}
+
+bool fetch_reader_read(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes)
+{
+    ASSERT(part->result->counted_bytes == 0);
+    struct log_read *read = prepare_read(reader, part, part->progress.next_offset,
+                                         MIN(part->requested.partition_max_bytes, max_bytes));
+    int64_t copies = COPIED_MAX_BYTES - reader->copied_bytes;
+    read->copy_max_bytes = (uint32_t)MAX(MIN(copies, COPY_MAX_BYTES), 1);
+    if (reader->request->local != NULL) {
+        read->want_bytes = true; /* There is no connection to send a file range to. */
+        read->copy_max_bytes = 0;
+    }
+    read->recheck = part->result->follower.repeated;
+    read->keep_checked = may_keep_checked(reader->request, read->max_bytes);
+    return start_read(reader, part);
+}
+
+bool fetch_reader_count(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes)
+{
+    const struct fetch_result *result = part->result;
+    int64_t offset = MAX(result->counted_offset, part->progress.next_offset);
+    int64_t wanted = MIN(part->requested.partition_max_bytes - result->counted_bytes, max_bytes);
+    if (offset >= result->limit_offset || (wanted <= 0 && reader->counted_bytes > 0)) {
+        return true;
+    }
+    prepare_read(reader, part, offset, wanted)->size_only = true;
+    return start_read(reader, part);
+}
+
+void fetch_reader_forget_records(struct fetch_reader *reader)
+{
+    memory_charge_release(&reader->checked);
+    reader->bytes = 0;
+    reader->copied_bytes = 0;
 }
 
 void fetch_reader_reset(struct fetch_reader *reader)
@@ -219,10 +274,8 @@ void fetch_reader_reset(struct fetch_reader *reader)
         log_read_cancel(&reader->read.log);
         reader->part = NULL;
     }
-    memory_charge_release(&reader->checked);
-    reader->bytes = 0;
+    fetch_reader_forget_records(reader);
     reader->counted_bytes = 0;
-    reader->copied_bytes = 0;
     reader->is_behind = false;
     reader->awaits_remote = false;
 }

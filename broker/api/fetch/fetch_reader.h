@@ -13,8 +13,8 @@
 struct fetch_reader {
     struct request *request;
     void (*done)(struct fetch_reader *reader);
-    /* Totals of the reads since fetch_reader_reset(). */
-    int64_t bytes;
+    int64_t bytes; /* The size of the records that the partitions' results hold. */
+    /* The next three fields cover all reads and counts since fetch_reader_reset(). */
     /* The bytes that count toward the request's min_bytes. A partition with more data than its size
      * limit allows counts as the full limit. */
     int64_t counted_bytes;
@@ -34,10 +34,12 @@ void fetch_reader_init(struct fetch_reader *reader, struct request *request,
                        void (*done)(struct fetch_reader *reader));
 /* Reads up to `max_bytes` from a partition for which fetch_check_partition() has just returned
  * true. The records, or the error, go to part->result. Returns true if the read is complete;
- * otherwise `done` runs later. `may_be_dropped` avoids a copy that the caller would probably
- * discard. */
-bool fetch_reader_read(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes,
-                       bool may_be_dropped);
-/* Cancels the read in progress, if any, and clears the totals. Call this when the records of the
- * earlier reads are dropped or sent. */
+ * otherwise `done` runs later. */
+bool fetch_reader_read(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes);
+/* Like fetch_reader_read(), but only counts the records, and only those after the ones that an
+ * earlier read or count has found. Recent batches need no system call. */
+bool fetch_reader_count(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes);
+/* Tells the reader that the caller has dropped all records. They still count toward min_bytes. */
+void fetch_reader_forget_records(struct fetch_reader *reader);
+/* Cancels the read in progress, if any, and clears all totals. */
 void fetch_reader_reset(struct fetch_reader *reader);

@@ -15,10 +15,51 @@ void fetch_part_queue(struct fetch_part *part)
     }
 }
 
+void fetch_part_hold(struct fetch_part *part)
+{
+    if (list_empty(&part->held)) {
+        list_push(&part->set->held, &part->held);
+    }
+}
+
+void fetch_part_release(struct fetch_part *part)
+{
+    list_remove(&part->held);
+    if (part->result != NULL) {
+        part->result->counted_offset = 0;
+        part->result->counted_bytes = 0;
+    }
+}
+
+void fetch_set_queue_held(struct fetch_set *set)
+{
+    struct list first;
+    list_init(&first);
+    LIST_FOREACH_ENTRY(part, &set->held, struct fetch_part, held) {
+        fetch_part_release(part);
+        list_remove(&part->due);
+        list_push(&first, &part->due);
+    }
+    list_splice(&first, &set->due);
+    list_splice(&set->due, &first);
+}
+
+static void drop_result(struct fetch_part *part)
+{
+    if (part->result != NULL) {
+        list_remove(&part->touched);
+        fetch_part_drop_records(part);
+        MEM_FREE_AND_NULL(part->result);
+    }
+}
+
 static void on_watch(struct replica_watch *watch)
 {
     struct fetch_part *part = CONTAINER_OF(watch, struct fetch_part, watch);
     part->changed = true;
+    if (fetch_progress_is_paused(&part->progress)) {
+        return; /* The request that ends the pause queues the partition. */
+    }
     fetch_part_queue(part);
     if (part->set->poll != NULL) {
         long_poll_wake(part->set->poll);
@@ -29,6 +70,7 @@ void fetch_set_init(struct fetch_set *set, bool by_id)
 {
     *set = (struct fetch_set){.by_id = by_id};
     list_init(&set->due);
+    list_init(&set->held);
     list_init(&set->touched);
     list_init(&set->queued);
     list_init(&set->unapplied);
@@ -86,6 +128,7 @@ static struct fetch_part *find_or_add_part(struct fetch_set *set, const uint8_t 
     set->bytes += part_bytes(size);
     list_init(&part->due);
     list_init(&part->outside_isr);
+    list_init(&part->held);
     list_init(&part->touched);
     list_init(&part->watch.node);
     part->watch.fire = on_watch;
@@ -99,10 +142,11 @@ static struct fetch_part *find_or_add_part(struct fetch_set *set, const uint8_t 
 
 static void part_free(struct fetch_part *part)
 {
-    ASSERT(list_empty(&part->touched) && part->result == NULL);
+    drop_result(part);
     replica_watch_cancel(&part->watch);
     fetch_progress_reset(&part->progress, &part->set->window, 0);
     list_remove(&part->due);
+    list_remove(&part->held);
     list_remove(&part->outside_isr);
     part->set->bytes -= part_bytes(part->key_size);
     HASH_DEL(part->set->parts, part);
@@ -179,7 +223,7 @@ static void reposition(struct fetch_part *part, const struct fetch_request_parti
 
 static void update_part(struct fetch_part *part, const struct fetch_request_partition *requested)
 {
-    ASSERT(part->result == NULL);
+    drop_result(part); /* In a pipelined session, an earlier request may have checked it. */
     if (part->set->is_pipelined && requested->is_replicating) {
         fetch_progress_acknowledge(&part->progress, &part->set->window, requested->fetch_offset);
     } else {
@@ -391,12 +435,11 @@ void fetch_part_drop_records(struct fetch_part *part)
 
 void fetch_set_drop_results(struct fetch_set *set, bool were_sent)
 {
-    LIST_DRAIN(part, &set->touched, struct fetch_part, touched) {
+    LIST_FOREACH_ENTRY(part, &set->touched, struct fetch_part, touched) {
         if (!were_sent && fetch_part_changed(part)) {
             fetch_part_queue(part);
         }
-        fetch_part_drop_records(part);
-        MEM_FREE_AND_NULL(part->result);
+        drop_result(part);
     }
 }
 
@@ -424,6 +467,7 @@ static void advance_progress(struct fetch_part *part)
                             progress->next_offset + result->record_count, result->range.size);
         if (progress->next_offset >= result->limit_offset && !part->changed) {
             list_remove(&part->due); /* The next append or acknowledgement queues it again. */
+            fetch_part_release(part);
         }
     }
 }

@@ -3,7 +3,10 @@
  * A fetch_set belongs either to one sessionless request or to a fetch session (KIP-227). A request
  * checks only the partitions on the set's `due` list: those that it lists, that changed since their
  * last check, that have unsent records, or that must be checked on every request. Idle partitions
- * in a session therefore cost nothing. */
+ * in a session therefore cost nothing.
+ *
+ * A partition that has been checked, but still has something to send or to retry, is also on the
+ * `held` list. While the request waits, a change of another partition does not make it due. */
 #pragma once
 
 #include "broker/api/fetch/fetch_progress.h"
@@ -28,6 +31,10 @@ struct fetch_result {
     struct replica_fetch follower;
     /* The buffer for out.append_ages in the request's arena, or NULL. Each check reuses it. */
     struct fetch_response_append_age *append_ages;
+    /* The records below counted_offset have added counted_bytes toward the request's min_bytes. */
+    int64_t counted_offset;
+    int64_t counted_bytes;
+    bool has_entry; /* The partition counts toward the limit on the response's entries. */
     /* How the latest check affects the request's wait for min_bytes. */
     bool is_urgent;       /* The wait must end. */
     bool is_unknown;      /* A consumer's partition does not exist, which does not end the wait. */
@@ -38,6 +45,7 @@ struct fetch_part {
     struct fetch_set *set;
     UT_hash_handle hh;              /* Entry in set->parts, which keeps the order of insertion. */
     struct list touched;            /* Entry in set->touched. */
+    struct list held;               /* Entry in set->held. */
     struct list outside_isr;        /* Entry in set->outside_isr. */
     int64_t recheck_ms;             /* When that entry is due. */
     struct fetch_progress progress; /* Stays at the fetch offset unless the set is pipelined. */
@@ -46,7 +54,7 @@ struct fetch_part {
     bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
     bool topic_was_known;
     bool is_probe_recorded; /* The replica has noted the offset of the follower's latest probe. */
-    bool awaits_window;     /* Only a full window keeps the partition in set->due. */
+    bool awaits_window;     /* Only a full window keeps the partition in set->held. */
     /* The lowest clean offsets that were last sent to a follower
      * (broker/replica/follower/compaction_copy.c). */
     int64_t sent_lowest_clean;
@@ -80,6 +88,7 @@ struct fetch_part {
 struct fetch_set {
     struct fetch_part *parts; /* A hash table of all partitions in the set. */
     struct list due;
+    struct list held;        /* In the order of their first checks. Empty between requests. */
     struct list touched;     /* The partitions that have a result for the request in progress. */
     struct list outside_isr; /* The partitions whose ISR the follower has yet to join. */
     int64_t bytes;           /* The memory of the partitions. */
@@ -128,6 +137,12 @@ void fetch_set_prefetch(const struct fetch_set *set, size_t field_offset);
 int32_t fetch_count_partitions(const struct fetch_request *body);
 /* Queues the partition to be checked, unless it is queued already. */
 void fetch_part_queue(struct fetch_part *part);
+/* Adds the partition to set->held, unless it is there already. */
+void fetch_part_hold(struct fetch_part *part);
+/* Removes the partition from set->held, and forgets how many of its bytes were counted. */
+void fetch_part_release(struct fetch_part *part);
+/* Releases all held partitions, and queues them ahead of the others. */
+void fetch_set_queue_held(struct fetch_set *set);
 /* Queues all partitions to be checked, including idle ones. */
 void fetch_set_recheck_all(struct fetch_set *set);
 /* Removes the partitions in the request's forgotten topics list. */

@@ -52,7 +52,7 @@ static bool choose_source(struct log *log, struct log_read *read, const struct e
         env_file_stayed_cached(log->env, file, start->position, size, start->appended_ms)) {
         return true;
     }
-    if (size <= read->copy_max_bytes && !read->skip_batch_cache && log->dir->batch_cache != NULL) {
+    if (size <= read->copy_max_bytes && log->dir->batch_cache != NULL) {
         read->bytes = copy_from_batch_cache(log, first, end, size);
     }
     return read->bytes != NULL ||
@@ -86,7 +86,7 @@ bool log_read_cached(struct log *log, struct log_read *read, const struct segmen
         *limit_offset = size > 0 ? next_offset : *limit_offset;
         return false;
     }
-    if (size > 0 &&
+    if (size > 0 && !read->size_only &&
         !choose_source(log, read, may_send_file ? segment->file : NULL, first, end, size)) {
         return false;
     }

@@ -428,7 +428,7 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
     }
     bool completed = !read->recheck &&
                      log_read_cached(log, read, segment, segment->file != NULL && !copies, &limit);
-    if (completed && read->size > 0 && read->bytes == NULL) {
+    if (completed && read->size > 0 && read->bytes == NULL && !read->size_only) {
         bool pinned = read->copy_max_bytes == 0 || sendfile_tracker_add(log, segment);
         ASSERT(pinned);
         read->file = env_file_ref(segment->file);
