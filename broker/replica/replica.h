@@ -141,6 +141,8 @@ void replica_prioritize(struct replica *replica);
  * until replicas_continue_update removes the partition. */
 struct replica *replicas_find(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
+/* Returns a number that changes whenever a result of replicas_find() may have. */
+uint64_t replicas_table_version(const struct replica_manager *manager);
 
 /* The log directory of one replica (KIP-858). `directory` is DIRECTORY_LOST if the replica is
  * unreadable. */
@@ -437,8 +439,7 @@ struct replica_fetch {
  * Source: KIP-320, KIP-595; Kafka's Partition.fetchRecords. */
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch);
 /* Records that the response to a follower's fetch includes `bytes` of the partition. */
-void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
-                          int32_t partition, const struct replica_fetch *fetch, int64_t bytes);
+void replica_note_served(struct replica *replica, const struct replica_fetch *fetch, int64_t bytes);
 
 /* Charges bytes sent for throttled partitions to the leader replication quota (KIP-73). */
 void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes);

@@ -201,6 +201,7 @@ struct replica_manager {
     unsigned count;
     struct topic_replicas *topics;     /* A hash table keyed by topic ID. */
     struct topic_replicas *last_topic; /* The result of the last lookup. */
+    uint64_t table_version;            /* Counts the replicas that were added and removed. */
     struct list removed;               /* Dropped replicas whose logs are still being deleted. */
     /* The latest metadata image; NULL if replication is disabled (config.rpc is NULL). */
     struct image *image;

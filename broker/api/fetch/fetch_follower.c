@@ -52,30 +52,32 @@ static void schedule_recheck(const struct request *request, struct fetch_part *p
     }
 }
 
-/* Checks the follower's id and broker epoch. Returns 0 or a retriable error, because either
- * broker's metadata may simply be out of date. */
-static enum kafka_error validate_follower(const struct request *request,
-                                          const struct replica_fetch *fetch)
+static int64_t broker_epoch_of(const struct request *request)
 {
-    const struct image_broker *broker = image_broker(request->api->image, fetch->replica_id);
+    const struct fetch_request *body = request->body;
+    return request->header.api_version >= 15 ? body->replica_state.replica_epoch : -1;
+}
+
+enum kafka_error fetch_follower_validate(const struct request *request)
+{
+    const struct image_broker *broker =
+        image_broker(request->api->image, fetch_replica_id(request));
+    int64_t epoch = broker_epoch_of(request);
     if (broker == NULL) {
         return KAFKA_UNKNOWN_LEADER_EPOCH;
     }
-    if (fetch->broker_epoch < 0 || fetch->broker_epoch == broker->epoch) {
+    if (epoch < 0 || epoch == broker->epoch) {
         return KAFKA_NONE; /* Fenced brokers may fetch, so that they can catch up. */
     }
-    return fetch->broker_epoch > broker->epoch ? KAFKA_UNKNOWN_LEADER_EPOCH
-                                               : KAFKA_NOT_LEADER_OR_FOLLOWER;
+    return epoch > broker->epoch ? KAFKA_UNKNOWN_LEADER_EPOCH : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
 static void fill_replica_fetch(const struct request *request, struct fetch_part *part)
 {
-    const struct fetch_request *body = request->body;
     const struct fetch_request_partition *requested = &part->requested;
-    int16_t version = request->header.api_version;
     struct replica_fetch *fetch = &part->result->follower;
     fetch->replica_id = fetch_replica_id(request);
-    fetch->broker_epoch = version >= 15 ? body->replica_state.replica_epoch : -1;
+    fetch->broker_epoch = broker_epoch_of(request);
     fetch->current_leader_epoch = requested->current_leader_epoch;
     fetch->fetch_offset = requested->fetch_offset;
     fetch->sent_offset = part->progress.next_offset;
@@ -132,11 +134,6 @@ bool fetch_follower_check(struct request *request, struct fetch_part *part)
     struct replica_fetch *fetch = &part->result->follower;
     struct fetch_response_partition *out = &part->result->out;
     fill_replica_fetch(request, part);
-    enum kafka_error error = validate_follower(request, fetch);
-    if (error != KAFKA_NONE) {
-        fetch_part_fail(part, error);
-        return false;
-    }
     bool more = replica_follower_fetch(replica, fetch);
     part->is_probe_recorded |= fetch->recorded;
     if (fetch->error != KAFKA_NONE) {

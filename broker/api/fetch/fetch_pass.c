@@ -78,7 +78,8 @@ static bool read_or_count(struct fetch_pass *pass, struct fetch_part *part, int6
 }
 
 /* Checks and reads one partition. Returns false if on_read() will continue the pass. */
-static bool visit_partition(struct fetch_pass *pass, struct fetch_part *part)
+static bool visit_partition(struct fetch_pass *pass, struct fetch_checker *checker,
+                            struct fetch_part *part)
 {
     struct fetch_set *set = pass->set;
     if (fetch_progress_is_paused(&part->progress)) {
@@ -92,7 +93,7 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_part *part)
     }
     pass->current = part;
     fetch_sessions_count_check(pass->poll->request->api->fetch_sessions);
-    bool is_readable = fetch_check_partition(pass->poll->request, part);
+    bool is_readable = fetch_check_partition(checker, part);
     if (part->result->max_delay_ms > 0) {
         long_poll_shorten(pass->poll, part->result->max_delay_ms);
     }
@@ -152,6 +153,7 @@ bool fetch_pass_continue(struct fetch_pass *pass)
 {
     ASSERT(pass->current == NULL);
     struct long_poll *poll = pass->poll;
+    struct fetch_checker checker = fetch_checker_new(poll->request, pass->set);
     int checks = 0;
     /* Each slice of a metadata change queues partitions, and a follower's pass must outpace it. */
     int64_t min_checks =
@@ -164,7 +166,8 @@ bool fetch_pass_continue(struct fetch_pass *pass)
         if (++checks > min_checks && long_poll_yields(poll, checks)) {
             return false;
         }
-        if (!visit_partition(pass, CONTAINER_OF(list_pop(&pass->todo), struct fetch_part, due))) {
+        if (!visit_partition(pass, &checker,
+                             CONTAINER_OF(list_pop(&pass->todo), struct fetch_part, due))) {
             return false;
         }
     }

@@ -57,14 +57,23 @@ static bool is_from_console(const struct request *request)
            api_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
-static void count_consumed(const struct request *request, const struct fetch_part *part)
+static void count_records(const struct request *request, const struct fetch_part *part)
 {
+    const struct fetch_result *result = part->result;
     struct replica *replica =
         list_empty(&part->watch.node)
             ? replicas_find(request->api->replicas, &part->topic_id, part->requested.partition)
             : part->replica;
-    if (replica != NULL) {
-        replica_count_consumed(replica, part->result->range.size, part->result->record_count);
+    if (result->follower.throttled) {
+        replicas_charge_leader_quota(request->api->replicas, result->range.size);
+    }
+    bool is_follower = fetch_replica_id(request) >= 0;
+    if (!is_follower && is_from_console(request)) {
+        counters_add(request->api->counters, METRIC_CONSOLE_BYTES_OUT, result->range.size);
+    } else if (replica != NULL && is_follower) {
+        replica_note_served(replica, &result->follower, result->range.size);
+    } else if (replica != NULL) {
+        replica_count_consumed(replica, result->range.size, result->record_count);
     }
 }
 
@@ -82,33 +91,24 @@ static void count_for_client(struct request *request, const struct fetch_part *p
     }
 }
 
-/* Returns the response entry for one partition. Ownership of the records moves to the response,
+/* Writes the response entry for one partition. Ownership of the records moves to the response,
  * because `part` may belong to a fetch session and outlive the request. */
-static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
+static void put_part(struct request *request, struct fetch_part *part,
+                     struct fetch_response_partition *out)
 {
-    request_metrics_fetched(request, &part->topic_id, part->result->out.error_code,
-                            part->result->range.size);
+    struct fetch_result *result = part->result;
+    request_metrics_fetched(request, &part->topic_id, result->out.error_code, result->range.size);
     count_for_client(request, part);
     fetch_part_mark_sent(part);
-    if (part->result->range.size > 0 && part->result->follower.throttled) {
-        replicas_charge_leader_quota(request->api->replicas, part->result->range.size);
-    }
-    if (part->result->range.size > 0 && fetch_replica_id(request) >= 0) {
-        replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
-                             &part->result->follower, part->result->range.size);
-    } else if (part->result->range.size > 0 && is_from_console(request)) {
-        counters_add(request->api->counters, METRIC_CONSOLE_BYTES_OUT, part->result->range.size);
-    } else if (part->result->range.size > 0) {
-        count_consumed(request, part);
-    }
-    if (part->result->range.size > 0) {
+    *out = result->out;
+    if (result->range.size > 0) {
+        count_records(request, part);
         struct api_range *range = arena_alloc(&request->arena, sizeof *range);
-        *range = part->result->range;
-        part->result->range = (struct api_range){0};
-        part->result->out.records.size = (int32_t)range->size;
-        part->result->out.records.splice = range;
+        *range = result->range;
+        result->range = (struct api_range){0};
+        out->records.size = (int32_t)range->size;
+        out->records.splice = range;
     }
-    return part->result->out;
 }
 
 static void put_idle_part(const struct request *request, const struct fetch_part *part,
@@ -177,7 +177,7 @@ static void put_parts(struct request *request, struct fetch_response *response,
         API_ARRAY(request, out->partitions, end - i);
         for (int32_t k = 0; i < end; i++, k++) {
             if (parts[i]->result != NULL) {
-                out->partitions.items[k] = put_part(request, parts[i]);
+                put_part(request, parts[i], &out->partitions.items[k]);
             } else {
                 put_idle_part(request, parts[i], &out->partitions.items[k]);
             }

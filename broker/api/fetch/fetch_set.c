@@ -68,7 +68,7 @@ static void on_watch(struct replica_watch *watch)
 
 void fetch_set_init(struct fetch_set *set, bool by_id)
 {
-    *set = (struct fetch_set){.by_id = by_id};
+    *set = (struct fetch_set){.by_id = by_id, .lookup_generation = 1};
     list_init(&set->due);
     list_init(&set->held);
     list_init(&set->touched);

@@ -50,6 +50,8 @@ struct fetch_part {
     int64_t recheck_ms;             /* When that entry is due. */
     struct fetch_progress progress; /* Stays at the fetch offset unless the set is pipelined. */
     struct replica_watch watch;
+    /* The value of set->lookup_generation when `replica` was looked up, or 0. */
+    uint64_t lookup_generation;
     bool changed;       /* The replica has changed since the last check. */
     bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
     bool topic_was_known;
@@ -70,7 +72,7 @@ struct fetch_part {
      * pass->todo or pass->served. */
     struct list due;
     struct fetch_request_partition requested;
-    struct replica *replica;     /* Valid until `watch` fires or is cancelled. */
+    struct replica *replica;     /* Valid while `watch` waits, and for the short path. */
     struct fetch_result *result; /* NULL unless the partition is in set->touched. */
     struct uuid topic_id;        /* Zero if the topic is unknown. */
     /* The high watermark and log start offset that were last sent in this fetch session. Both are
@@ -93,6 +95,10 @@ struct fetch_set {
     struct list outside_isr; /* The partitions whose ISR the follower has yet to join. */
     int64_t bytes;           /* The memory of the partitions. */
     bool by_id;
+    /* Counts from 1, and grows whenever one of the next two values has changed (fetch_check.h). */
+    uint64_t lookup_generation;
+    int64_t image_offset;
+    uint64_t replicas_version;
     struct fetch *fetch;    /* The request in progress, or NULL. */
     struct long_poll *poll; /* That request's wait, which a changed partition wakes. */
     /* Completes the requests in progress, if any, with a top-level error and no partitions. The

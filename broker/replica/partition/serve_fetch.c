@@ -173,11 +173,10 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     return fetch->move_delay_ms == 0 && fetch->sent_offset < fetch->limit_offset;
 }
 
-void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
-                          int32_t partition, const struct replica_fetch *fetch, int64_t bytes)
+void replica_note_served(struct replica *replica, const struct replica_fetch *fetch, int64_t bytes)
 {
-    const struct replica *replica = replicas_find(manager, topic_id, partition);
-    struct follower *follower = replica != NULL ? followers_find(replica, fetch->replica_id) : NULL;
+    struct replica_manager *manager = replica->manager;
+    struct follower *follower = followers_find(replica, fetch->replica_id);
     if (follower != NULL) {
         follower->served_offset = fetch->sent_offset;
         move_throttle_charge(&manager->moves_out, move_throttle_rate(replica, follower->id),

@@ -28,6 +28,11 @@ struct replica *replicas_find(struct replica_manager *manager, const struct uuid
     return topic != NULL && (size_t)partition < topic->slot_count ? topic->slots[partition] : NULL;
 }
 
+uint64_t replicas_table_version(const struct replica_manager *manager)
+{
+    return manager->table_version;
+}
+
 void replica_table_add(struct replica_manager *manager, struct replica *replica)
 {
     struct topic_replicas *topic = find_topic(manager, &replica->key.topic_id);
@@ -45,6 +50,7 @@ void replica_table_add(struct replica_manager *manager, struct replica *replica)
     topic->replica_count++;
     DL_APPEND(manager->first, replica);
     manager->count++;
+    manager->table_version++;
 }
 
 void replica_table_remove(struct replica_manager *manager, struct replica *replica)
@@ -54,6 +60,7 @@ void replica_table_remove(struct replica_manager *manager, struct replica *repli
     topic->slots[replica->key.partition] = NULL;
     DL_DELETE(manager->first, replica);
     manager->count--;
+    manager->table_version++;
     if (--topic->replica_count == 0) {
         HASH_DEL(manager->topics, topic);
         manager->last_topic = NULL;
