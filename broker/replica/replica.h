@@ -388,7 +388,8 @@ struct replica_fetch {
     /* The end of the records that are on their way to the follower, in a pipelined session. The
      * call raises it to fetch_offset. */
     int64_t sent_offset;
-    /* The offset continues an earlier probe of a pipelined session, so it cannot have fallen. */
+    /* The offset continues an earlier probe of a pipelined session, so it cannot have fallen. The
+     * caller must then have checked broker_epoch against the metadata. */
     bool continues_probe;
     int32_t last_fetched_epoch;
     int64_t log_start_offset;
@@ -423,6 +424,7 @@ struct replica_fetch {
     /* True if the follower was already sent the batch at its fetch offset. It may have rejected it
      * as corrupt, which no follower reports, so the batch must be checked again. */
     bool repeated;
+    bool is_steady; /* The fetch took the short path of a follower in the ISR. */
     /* Private to the replica module. */
     bool recorded;
 };

@@ -68,10 +68,17 @@ static bool is_authorized(const struct request *request, const struct fetch_part
     return api_authorize(request, ACL_READ, ACL_TOPIC, name) == KAFKA_NONE;
 }
 
-/* The full path. Sets part->replica, or else fails the partition and returns false. `existed` says
- * whether the sender has already seen the partition without an error. */
-static bool look_up_replica(struct request *request, struct fetch_part *part, bool existed)
+static void reject(const struct request *request, struct fetch_part *part, enum kafka_error error)
 {
+    fetch_part_reset_result(part, fetch_reads_committed(request));
+    fetch_part_fail(part, error);
+}
+
+/* The full path. Sets part->replica, or else fails the partition and returns false. */
+static bool look_up_replica(struct request *request, struct fetch_part *part)
+{
+    bool existed = part->result == NULL ? part->sent_high_watermark >= 0
+                                        : part->result->out.error_code == KAFKA_NONE;
     const struct image_topic *topic = topic_of(request, part);
     enum kafka_error error = KAFKA_NONE;
     part->topic_id = topic != NULL ? topic->id : uuid_zero();
@@ -84,11 +91,11 @@ static bool look_up_replica(struct request *request, struct fetch_part *part, bo
     part->lookup_generation = 0;
     replica_watch_cancel(&part->watch);
     if (!is_authorized(request, part, topic)) {
-        fetch_part_fail(part, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+        reject(request, part, KAFKA_TOPIC_AUTHORIZATION_FAILED);
         return false;
     }
     if (topic == NULL || replica == NULL) {
-        fetch_part_fail(part, error);
+        reject(request, part, error);
         if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && !existed && fetch_replica_id(request) < 0) {
             /* A partition error normally ends the long poll. Keep waiting for an unknown partition,
              * because some consumers would otherwise fetch a deleted topic in a tight loop. */
@@ -109,14 +116,11 @@ static bool look_up_replica(struct request *request, struct fetch_part *part, bo
 bool fetch_check_partition(struct fetch_checker *checker, struct fetch_part *part)
 {
     struct request *request = checker->request;
-    bool existed = part->result == NULL ? part->sent_high_watermark >= 0
-                                        : part->result->out.error_code == KAFKA_NONE;
     part->needs_recheck = false;
     part->changed = false;
-    fetch_part_reset_result(part, fetch_reads_committed(request));
     if (may_take_short_path(checker, part)) {
         part->topic_was_known = true;
-    } else if (!look_up_replica(request, part, existed)) {
+    } else if (!look_up_replica(request, part)) {
         return false;
     }
     /* Subscribe to changes of the replica now, because it can change while other partitions are
@@ -125,7 +129,7 @@ bool fetch_check_partition(struct fetch_checker *checker, struct fetch_part *par
         replica_watch(part->replica, &part->watch);
     }
     if (checker->follower_error != KAFKA_NONE) {
-        fetch_part_fail(part, checker->follower_error);
+        reject(request, part, checker->follower_error);
         return false;
     }
     return fetch_replica_id(request) >= 0 ? fetch_follower_check(request, part)

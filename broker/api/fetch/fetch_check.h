@@ -27,6 +27,7 @@ struct fetch_checker {
 
 /* Returns a checker for the partitions of `set`. It is valid until the callback returns. */
 struct fetch_checker fetch_checker_new(struct request *request, struct fetch_set *set);
-/* Fills in part->result, except for the records, and watches the partition's replica. Returns true
- * if the caller should read [progress.next_offset, result->limit_offset) from part->replica. */
+/* Fills in part->result, except for the records, and watches the partition's replica. The result
+ * stays NULL if an incremental response has nothing to tell a follower. Returns true if the caller
+ * should read [progress.next_offset, result->limit_offset) from part->replica. */
 bool fetch_check_partition(struct fetch_checker *checker, struct fetch_part *part);

@@ -96,6 +96,7 @@ bool fetch_consumer_check(struct request *request, struct fetch_part *part)
     struct replica *replica = part->replica;
     bool any_replica = request->header.api_version >= ANY_REPLICA_VERSION;
     bool is_leader = replica_leader_id(replica) == request->api->broker_id;
+    fetch_part_reset_result(part, fetch_reads_committed(request));
     replica_prioritize(replica);
     enum kafka_error error = check_replica(request, part, replica);
     if (error != KAFKA_NONE) {

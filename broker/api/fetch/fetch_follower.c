@@ -5,6 +5,7 @@
  * ClusterAction (fetch_check.c), the id must belong to a registered broker, the broker epoch must
  * be current (KIP-903) and, in the replica module, the broker must host the partition. */
 #include "broker/api/fetch/fetch_roles.h"
+#include "broker/log/cleaner/removal.h"
 #include "broker/replica/leader/compaction_progress.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
@@ -72,26 +73,26 @@ enum kafka_error fetch_follower_validate(const struct request *request)
     return epoch > broker->epoch ? KAFKA_UNKNOWN_LEADER_EPOCH : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-static void fill_replica_fetch(const struct request *request, struct fetch_part *part)
+static struct replica_fetch replica_fetch_of(const struct request *request,
+                                             const struct fetch_part *part)
 {
     const struct fetch_request_partition *requested = &part->requested;
-    struct replica_fetch *fetch = &part->result->follower;
-    fetch->replica_id = fetch_replica_id(request);
-    fetch->broker_epoch = broker_epoch_of(request);
-    fetch->current_leader_epoch = requested->current_leader_epoch;
-    fetch->fetch_offset = requested->fetch_offset;
-    fetch->sent_offset = part->progress.next_offset;
-    fetch->continues_probe = part->set->is_pipelined && part->is_probe_recorded;
-    fetch->last_fetched_epoch = requested->last_fetched_epoch;
-    fetch->log_start_offset = requested->log_start_offset;
-    fetch->clean_offset = requested->clean_offset;
-    fetch->needs_copy = requested->needs_copy;
-    fetch->is_damaged = requested->is_damaged;
-    /* The known high watermark is INT64_MAX if the follower has neither reported one (KIP-1166) nor
-     * received one in this fetch session. */
-    fetch->known_high_watermark = part->known_high_watermark;
-    fetch->known_log_start = part->sent_log_start >= 0 ? part->sent_log_start : INT64_MAX;
-    fetch->clock = part->set->pulse;
+    return (struct replica_fetch){
+        .replica_id = fetch_replica_id(request),
+        .broker_epoch = broker_epoch_of(request),
+        .current_leader_epoch = requested->current_leader_epoch,
+        .fetch_offset = requested->fetch_offset,
+        .sent_offset = part->progress.next_offset,
+        .continues_probe = part->set->is_pipelined && part->is_probe_recorded,
+        .last_fetched_epoch = requested->last_fetched_epoch,
+        .log_start_offset = requested->log_start_offset,
+        .clean_offset = requested->clean_offset,
+        .needs_copy = requested->needs_copy,
+        .is_damaged = requested->is_damaged,
+        .known_high_watermark = part->known_high_watermark,
+        .known_log_start = part->sent_log_start >= 0 ? part->sent_log_start : INT64_MAX,
+        .clock = part->set->pulse,
+        .recorded = part->result != NULL && part->result->follower.recorded};
 }
 
 /* Tells a follower which producers have expired, and how old the other records are. A follower that
@@ -128,33 +129,40 @@ static void describe_producer_expiry(struct request *request, struct fetch_part 
     result->out.append_ages.count = (int32_t)count;
 }
 
-bool fetch_follower_check(struct request *request, struct fetch_part *part)
+/* Returns true if the follower has already received the offsets that a response would carry. */
+static bool knows_offsets(const struct fetch_part *part, const struct replica_fetch *fetch)
 {
-    struct replica *replica = part->replica;
-    struct replica_fetch *fetch = &part->result->follower;
+    struct replica_clean_offsets lowest = compaction_lowest_offsets(replica_log(part->replica));
+    return fetch->high_watermark == part->sent_high_watermark &&
+           fetch->leader_log_start_offset == part->sent_log_start &&
+           lowest.all == part->sent_lowest_clean &&
+           lowest.in_sync == part->sent_lowest_in_sync_clean;
+}
+
+static void fill_result(struct request *request, struct fetch_part *part, bool more)
+{
+    const struct replica_fetch *fetch = &part->result->follower;
     struct fetch_response_partition *out = &part->result->out;
-    fill_replica_fetch(request, part);
-    bool more = replica_follower_fetch(replica, fetch);
-    part->is_probe_recorded |= fetch->recorded;
     if (fetch->error != KAFKA_NONE) {
         fetch_part_fail(part, fetch->error);
         if (fetch->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
             out->high_watermark = fetch->high_watermark; /* As in Kafka. */
             out->log_start_offset = fetch->leader_log_start_offset;
         }
-        return false;
+        return;
     }
+    const struct log *log = replica_log(part->replica);
     out->high_watermark = fetch->high_watermark;
     out->last_stable_offset = fetch->high_watermark;
     out->log_start_offset = fetch->leader_log_start_offset;
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
-    compaction_describe(replica_log(replica), out);
-    describe_producer_expiry(request, part, replica_log(replica));
+    compaction_describe(log, out);
+    describe_producer_expiry(request, part, log);
     part->result->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
     if (more && part->set->is_pipelined) {
-        part->result->previous_epoch = log_epoch_at(replica_log(replica), fetch->sent_offset - 1);
+        part->result->previous_epoch = log_epoch_at(log, fetch->sent_offset - 1);
     }
     schedule_recheck(request, part);
     bool followers_serve_consumers = request->api->rack_aware;
@@ -167,5 +175,19 @@ bool fetch_follower_check(struct request *request, struct fetch_part *part)
         (!fetch->offsets_changed || fetch->move_delay_ms < OFFSETS_LINGER_MS)) {
         part->result->max_delay_ms = fetch->move_delay_ms;
     }
+}
+
+bool fetch_follower_check(struct request *request, struct fetch_part *part)
+{
+    struct replica_fetch fetch = replica_fetch_of(request, part);
+    bool more = replica_follower_fetch(part->replica, &fetch);
+    part->is_probe_recorded |= fetch.recorded;
+    if (fetch.is_steady && !more && part->result == NULL && knows_offsets(part, &fetch)) {
+        list_remove(&part->outside_isr);
+        return false; /* This is the usual outcome of an acknowledgement. */
+    }
+    fetch_part_reset_result(part, false);
+    part->result->follower = fetch;
+    fill_result(request, part, more);
     return more;
 }

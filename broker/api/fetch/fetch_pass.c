@@ -91,13 +91,18 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_checker *check
         fetch_part_hold(part);
         return true;
     }
-    pass->current = part;
     fetch_sessions_count_check(pass->poll->request->api->fetch_sessions);
     bool is_readable = fetch_check_partition(checker, part);
+    part->awaits_window = set->is_pipelined && is_readable && room <= 0 && !part->changed;
+    if (part->result == NULL) {
+        ASSERT(!is_readable && !part->needs_recheck);
+        fetch_part_release(part);
+        return true;
+    }
+    pass->current = part;
     if (part->result->max_delay_ms > 0) {
         long_poll_shorten(pass->poll, part->result->max_delay_ms);
     }
-    part->awaits_window = set->is_pipelined && is_readable && room <= 0 && !part->changed;
     if (is_readable && !read_or_count(pass, part, room)) {
         return false;
     }

@@ -11,6 +11,7 @@
 bool fetch_repair_check(struct fetch_part *part)
 {
     struct replica *replica = part->replica;
+    fetch_part_reset_result(part, false);
     enum kafka_error error = replica_check(replica, -1, false);
     if (error != KAFKA_NONE) {
         fetch_part_fail(part, error);

@@ -8,10 +8,8 @@
  * because either broker's metadata may simply be out of date. */
 enum kafka_error fetch_follower_validate(const struct request *request);
 
-/* Each of these functions validates the fetch of one partition from part->replica, and fills in
- * part->result, which must hold its default values. The request must be authorized, and a follower
- * valid. They return true if the caller should read the records in [progress.next_offset,
- * limit_offset). */
+/* Each of these functions validates the fetch of one partition from part->replica. The request must
+ * be authorized, and a follower valid. The results are those of fetch_check_partition(). */
 bool fetch_consumer_check(struct request *request, struct fetch_part *part);
 bool fetch_follower_check(struct request *request, struct fetch_part *part);
 bool fetch_repair_check(struct fetch_part *part);

@@ -77,18 +77,52 @@ void fetch_set_init(struct fetch_set *set, bool by_id)
     list_init(&set->outside_isr);
 }
 
-/* Builds a partition's hash key in `buffer`. The key is valid until the buffer is reused. */
-static const uint8_t *key_of(const struct fetch_set *set, struct bytes *buffer,
-                             struct wire_str topic, const struct uuid *topic_id, int32_t partition)
+/* The hash key of a partition. The partitions of a topic share most of the work of building it. */
+struct part_key {
+    struct bytes *bytes; /* As in fetch_part.key. */
+    uint64_t topic_hash; /* 0 until a lookup needs it. */
+};
+
+/* Begins a key in `buffer`. It is complete after set_key_index(). */
+static struct part_key key_of_topic(const struct fetch_set *set, struct bytes *buffer,
+                                    struct wire_str topic, const struct uuid *topic_id)
 {
     buffer->size = 0;
-    bytes_append(buffer, &partition, sizeof partition);
+    bytes_append(buffer, &(int32_t){0}, sizeof(int32_t));
     if (set->by_id) {
         bytes_append(buffer, topic_id, sizeof *topic_id);
     } else if (topic.size > 0) {
         bytes_append(buffer, topic.data, (size_t)topic.size);
     }
-    return buffer->data;
+    return (struct part_key){.bytes = buffer};
+}
+
+static void set_key_index(struct part_key *key, int32_t partition)
+{
+    memcpy(key->bytes->data, &partition, sizeof partition);
+}
+
+/* Mixes the index into the topic's keyed hash, with the finalizer of SplitMix64. */
+static unsigned hash_key(struct part_key *key)
+{
+    uint32_t index = 0;
+    memcpy(&index, key->bytes->data, sizeof index);
+    if (key->topic_hash == 0) {
+        key->topic_hash =
+            hash_bytes(key->bytes->data + sizeof index, key->bytes->size - sizeof index);
+    }
+    uint64_t hash = key->topic_hash + index;
+    hash = (hash ^ hash >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
+    hash = (hash ^ hash >> 27) * UINT64_C(0x94d049bb133111eb);
+    return (unsigned)(hash ^ hash >> 31);
+}
+
+static struct fetch_part *find_part(const struct fetch_set *set, struct part_key *key)
+{
+    unsigned hash = hash_key(key);
+    struct fetch_part *part;
+    HASH_FIND_BYHASHVALUE(hh, set->parts, key->bytes->data, key->bytes->size, hash, part);
+    return part;
 }
 
 static int64_t part_bytes(size_t key_size)
@@ -115,14 +149,14 @@ int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
     return bytes;
 }
 
-static struct fetch_part *find_or_add_part(struct fetch_set *set, const uint8_t *key, size_t size)
+static struct fetch_part *find_or_add_part(struct fetch_set *set, struct part_key *key)
 {
-    unsigned hash = (unsigned)hash_bytes(key, size);
-    struct fetch_part *part;
-    HASH_FIND_BYHASHVALUE(hh, set->parts, key, size, hash, part);
+    struct fetch_part *part = find_part(set, key);
     if (part != NULL) {
         return part;
     }
+    size_t size = key->bytes->size;
+    unsigned hash = hash_key(key);
     part = mem_zalloc(sizeof *part + size);
     part->set = set;
     set->bytes += part_bytes(size);
@@ -135,7 +169,7 @@ static struct fetch_part *find_or_add_part(struct fetch_set *set, const uint8_t 
     part->sent_high_watermark = -1;
     part->sent_log_start = -1;
     part->key_size = (uint32_t)size;
-    memcpy(part->key, key, size);
+    memcpy(part->key, key->bytes->data, size);
     HASH_ADD_KEYPTR_BYHASHVALUE(hh, set->parts, part->key, size, hash, part);
     return part;
 }
@@ -240,10 +274,10 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
     LOCAL_BYTES(buffer);
     ASSERT(set->fetch == NULL || set->is_pipelined);
     FOR_EACH_ITEM(topic, body->topics) {
+        struct part_key key = key_of_topic(set, &buffer, topic->topic, &topic->topic_id);
         FOR_EACH_ITEM(requested, topic->partitions) {
-            const uint8_t *key =
-                key_of(set, &buffer, topic->topic, &topic->topic_id, requested->partition);
-            update_part(find_or_add_part(set, key, buffer.size), requested);
+            set_key_index(&key, requested->partition);
+            update_part(find_or_add_part(set, &key), requested);
         }
     }
 }
@@ -260,14 +294,14 @@ static bool is_same_request(const struct fetch_request_partition *old,
 
 /* Clients repeat or rotate the order of their partitions, so trying the successor of the previous
  * partition in the last request saves most hash lookups. `next` is that successor's index. */
-static struct fetch_part *find_or_add_listed(struct fetch_set *set, const struct bytes *key,
+static struct fetch_part *find_or_add_listed(struct fetch_set *set, struct part_key *key,
                                              int32_t *next)
 {
     struct fetch_part *part =
         set->listed_count > 0 ? set->listed[*next < set->listed_count ? *next : 0] : NULL;
-    if (part == NULL || part->key_size != key->size ||
-        memcmp(part->key, key->data, key->size) != 0) {
-        part = find_or_add_part(set, key->data, key->size);
+    if (part == NULL || part->key_size != key->bytes->size ||
+        memcmp(part->key, key->bytes->data, key->bytes->size) != 0) {
+        part = find_or_add_part(set, key);
     }
     *next = part->position + 1;
     return part;
@@ -281,15 +315,15 @@ static bool is_listed(const struct fetch_part *part, struct fetch_part **listed,
 void fetch_set_replace(struct fetch_set *set, const struct fetch_request *body)
 {
     ASSERT(set->session == NULL && set->fetch == NULL);
-    LOCAL_BYTES(key);
+    LOCAL_BYTES(buffer);
     int32_t capacity = fetch_count_partitions(body);
     struct fetch_part **listed = mem_array((size_t)capacity, sizeof(struct fetch_part *));
     int32_t count = 0;
     int32_t next = 0;
     FOR_EACH_ITEM(topic, body->topics) {
-        (void)key_of(set, &key, topic->topic, &topic->topic_id, 0);
+        struct part_key key = key_of_topic(set, &buffer, topic->topic, &topic->topic_id);
         FOR_EACH_ITEM(requested, topic->partitions) {
-            memcpy(key.data, &requested->partition, sizeof requested->partition);
+            set_key_index(&key, requested->partition);
             struct fetch_part *part = find_or_add_listed(set, &key, &next);
             if (!is_listed(part, listed, count)) {
                 part->position = count;
@@ -342,10 +376,10 @@ void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
     LOCAL_BYTES(buffer);
     ASSERT(set->fetch == NULL || set->is_pipelined);
     FOR_EACH_ITEM(topic, body->forgotten_topics_data) {
+        struct part_key key = key_of_topic(set, &buffer, topic->topic, &topic->topic_id);
         for (int32_t k = 0; k < topic->partitions.count; k++) {
-            const uint8_t *key =
-                key_of(set, &buffer, topic->topic, &topic->topic_id, topic->partitions.items[k]);
-            struct fetch_part *part = HASH_GET(set->parts, key, buffer.size);
+            set_key_index(&key, topic->partitions.items[k]);
+            struct fetch_part *part = find_part(set, &key);
             if (part != NULL) {
                 forget(part, replicas);
             }

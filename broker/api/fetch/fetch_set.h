@@ -19,7 +19,7 @@ struct fetch;
 struct fetch_session;
 struct fetch_set;
 
-/* A partition's state for the current request. Idle partitions have none. */
+/* A partition's state for the current response. Idle partitions have none. */
 struct fetch_result {
     struct fetch_response_partition out;
     /* The records to send, owned here until the response is built. Size 0 means no records. */

@@ -121,11 +121,21 @@ void compaction_on_fetch(struct replica *replica, struct follower *follower,
     }
 }
 
+static bool is_described(const struct log *log)
+{
+    return log_configuration(log)->compacted || log_removed_offset(log) > 0;
+}
+
+struct replica_clean_offsets compaction_lowest_offsets(const struct log *log)
+{
+    return is_described(log) ? log_replica_clean_offsets(log) : (struct replica_clean_offsets){0};
+}
+
 void compaction_describe(const struct log *log, struct fetch_response_partition *part)
 {
     size_t ranges = log_damage_count(log);
     part->damage_end_offset = ranges > 0 ? log_damage_at(log, ranges - 1)->next_offset : -1;
-    if (log_configuration(log)->compacted || log_removed_offset(log) > 0) {
+    if (is_described(log)) {
         struct replica_clean_offsets lowest = log_replica_clean_offsets(log);
         part->clean_offset = log_clean_offset(log);
         part->removed_offset = log_removed_offset(log);

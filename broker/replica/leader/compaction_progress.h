@@ -26,3 +26,6 @@ bool compaction_can_spare(const struct replica *replica, const struct follower *
 bool compaction_allows_copy(const struct replica *replica, const struct follower *follower);
 /* Returns the follower that the pending ISR change removes for such a copy, or -1. */
 int32_t compaction_discarding_follower(const struct replica *replica);
+/* Returns the lowest clean offsets that compaction_describe() reports, which are 0 if it reports
+ * none. */
+struct replica_clean_offsets compaction_lowest_offsets(const struct log *log);

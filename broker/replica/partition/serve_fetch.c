@@ -3,6 +3,9 @@
  * Happy path: the fetch offset shows what the follower has stored, which may advance the high
  * watermark and add the follower to the ISR. The follower may read up to the log end offset.
  *
+ * Nearly all fetches come from an in-sync follower that continues its pipelined session. They take
+ * a short path, which skips the checks that cannot fail for such a follower (is_steady).
+ *
  * Failure modes: a wrong leader epoch (FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH), a stale broker
  * epoch (NOT_LEADER_OR_FOLLOWER), a diverging log (KIP-595), or an offset that is out of range or
  * only in remote storage (KIP-405). None of them updates the follower's state. */
@@ -93,11 +96,12 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
     return valid && fetch->sent_offset < fetch->limit_offset;
 }
 
-/* A follower that has caught up is not delayed, because the high watermark waits for it. */
+/* A follower that is in sync or has caught up is not delayed, because the high watermark waits for
+ * it. */
 static int32_t throttle_move(const struct replica *replica, struct follower *follower)
 {
     int64_t rate = move_throttle_rate(replica, follower->id);
-    if (rate == 0 || follower_caught_up(replica, follower)) {
+    if (rate == 0 || isr_has(replica, follower->id) || follower_caught_up(replica, follower)) {
         return 0;
     }
     /* The follower throttles itself until it reaches the high watermark of a response. It must not
@@ -107,18 +111,49 @@ static int32_t throttle_move(const struct replica *replica, struct follower *fol
                                   env_now_ms(replica->manager->env));
 }
 
-bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch)
+/* Returns true if the follower has not received all records yet. */
+static bool offer_records(const struct replica *replica, const struct follower *follower,
+                          struct replica_fetch *fetch)
 {
-    ASSERT(fetch->replica_id >= 0);
-    fetch->sent_offset = MAX(fetch->sent_offset, fetch->fetch_offset);
-    fetch->diverging_epoch = -1;
-    fetch->diverging_end_offset = -1;
-    fetch->high_watermark = -1;
-    fetch->leader_log_start_offset = -1;
-    fetch->offsets_changed = false;
-    fetch->needs_recheck = false;
-    fetch->is_outside_isr = false;
-    fetch->move_delay_ms = 0;
+    fill_offsets(replica, fetch);
+    fetch->needs_recheck = follower->needs_copy || fetch->sent_offset < fetch->limit_offset;
+    fetch->repeated = fetch->sent_offset <= follower->served_offset;
+    fetch->throttled = replica->throttled_leader;
+    return fetch->sent_offset < fetch->limit_offset;
+}
+
+/* Returns true if the fetch can change nothing but the follower's offset and the high watermark. A
+ * log whose last batch is from the current leader epoch cannot have diverged, and a member of the
+ * ISR is neither added to it nor throttled. */
+static bool is_steady(const struct replica *replica, const struct follower *follower,
+                      const struct replica_fetch *fetch)
+{
+    bool is_current = replica->state == REPLICA_ONLINE &&
+                      fetch->current_leader_epoch == replica->leader_epoch &&
+                      fetch->last_fetched_epoch == replica->leader_epoch &&
+                      fetch->broker_epoch == follower->broker_epoch;
+    bool has_other_news = fetch->log_start_offset != follower->log_start ||
+                          fetch->clean_offset != follower->clean_offset || fetch->needs_copy ||
+                          follower->needs_copy;
+    return fetch->continues_probe && is_current && !has_other_news &&
+           isr_has(replica, follower->id) && fetch->fetch_offset >= follower->end &&
+           fetch->fetch_offset >= log_local_start(replica->log) &&
+           fetch->fetch_offset <= log_assigned_end(replica->log);
+}
+
+static bool serve_steady(struct replica *replica, struct follower *follower,
+                         struct replica_fetch *fetch)
+{
+    bool has_stored_more = fetch->fetch_offset > follower->end;
+    follower_record_fetch(replica, follower, fetch);
+    if (has_stored_more && replica_advance_high_watermark(replica)) {
+        env_post(replica->manager->env, &replica->advance_post);
+    }
+    return offer_records(replica, follower, fetch);
+}
+
+static bool serve_with_all_checks(struct replica *replica, struct replica_fetch *fetch)
+{
     /* Check leadership separately from replica_check(), which would reject the fetch if this leader
      * has lost contact with the cluster. A follower's fetch must still be accepted then, since it
      * shows that this broker is still the leader. */
@@ -160,17 +195,34 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     if (compaction_allows_copy(replica, follower)) {
         return reject_fetch(fetch, KAFKA_INELIGIBLE_REPLICA);
     }
-    fill_offsets(replica, fetch);
+    bool has_records = offer_records(replica, follower, fetch);
     fetch->is_outside_isr = !isr_maximal_has(replica, follower->id);
-    fetch->needs_recheck = follower->needs_copy || fetch->sent_offset < fetch->limit_offset;
-    fetch->repeated = fetch->sent_offset <= follower->served_offset;
-    fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&
         throttle_exceeded(&replica->manager->leader_throttle, env_now_ms(replica->manager->env))) {
         return false;
     }
     fetch->move_delay_ms = throttle_move(replica, follower);
-    return fetch->move_delay_ms == 0 && fetch->sent_offset < fetch->limit_offset;
+    return fetch->move_delay_ms == 0 && has_records;
+}
+
+bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch)
+{
+    ASSERT(fetch->replica_id >= 0);
+    fetch->sent_offset = MAX(fetch->sent_offset, fetch->fetch_offset);
+    fetch->error = KAFKA_NONE;
+    fetch->diverging_epoch = -1;
+    fetch->diverging_end_offset = -1;
+    fetch->high_watermark = -1;
+    fetch->leader_log_start_offset = -1;
+    fetch->offsets_changed = false;
+    fetch->needs_recheck = false;
+    fetch->is_outside_isr = false;
+    fetch->move_delay_ms = 0;
+    /* Only a leader has followers. */
+    struct follower *follower = followers_find(replica, fetch->replica_id);
+    fetch->is_steady = follower != NULL && is_steady(replica, follower, fetch);
+    return fetch->is_steady ? serve_steady(replica, follower, fetch)
+                            : serve_with_all_checks(replica, fetch);
 }
 
 void replica_note_served(struct replica *replica, const struct replica_fetch *fetch, int64_t bytes)
