@@ -294,7 +294,7 @@ static struct slice records_of(const struct read_ahead *ahead,
 int64_t acquire_next_offset(struct share_partition *p, const struct replica *replica)
 {
     int32_t max_locks = share_group_settings(p->group)->partition_max_record_locks;
-    int64_t offset = in_flight_summarize(&p->records, max_locks).next_offset;
+    int64_t offset = in_flight_next_offset(&p->records, max_locks);
     if (offset < 0 || offset >= limit_offset_of(p, replica) ||
         (offset == p->records.end_offset && p->records.ranges.count > FREE_RANGES_TO_ACQUIRE &&
          !memory_has_room(p->charge.account, MEMORY_SHARE_PARTITIONS, 1))) {

@@ -1,5 +1,6 @@
 /* An operation on parts of ranges first collects its changes, as new ranges, and then lays them
- * over the old ones in a single pass. It can therefore fail without having changed anything. */
+ * over the old ones in a single pass. It can therefore fail without having changed anything. An
+ * operation on whole ranges changes them in place. Both keep the tallies up to date. */
 #include "broker/share/in_flight.h"
 
 #include "common/wire/kafka_error.h"
@@ -7,6 +8,8 @@
 /* A batch is acquired whole even beyond the limit on record locks, but only by this many offsets.
  * One compressed batch could otherwise turn into millions of ranges. */
 enum { EXCESS_LOCKS_MAX = 1 << 16 };
+/* An array of ranges with at most this capacity is not worth shrinking. */
+enum { SMALL_CAPACITY = 4 };
 
 static int64_t size_of(const struct in_flight_range *range)
 {
@@ -49,51 +52,169 @@ static void append(struct in_flight_ranges *list, struct in_flight_range range)
     }
 }
 
-/* Returns the part of [offset, end_offset) that lies in the same range as `offset`. Offsets beyond
- * the last range are available. *cursor is an index that starts at 0, and offsets must ascend. */
-static struct in_flight_range piece_at(const struct in_flight *records, size_t *cursor,
-                                       int64_t offset, int64_t end_offset)
+/* Returns a set with the bit 1 << kind for each enum in_flight_kind of the range's offsets. */
+static unsigned kinds_of(const struct in_flight_range *range)
 {
-    const struct in_flight_ranges *ranges = &records->ranges;
-    ASSERT(offset >= records->start_offset && offset < end_offset);
-    while (*cursor < ranges->count && ranges->items[*cursor].end_offset <= offset) {
-        ++*cursor;
+    bool is_open = range->state == SHARE_ACQUIRED || range->state == SHARE_AVAILABLE;
+    return (unsigned)(is_stored_as(range, SHARE_AVAILABLE) << IN_FLIGHT_KIND_AVAILABLE |
+                      (range->state == SHARE_ACQUIRED) << IN_FLIGHT_KIND_ACQUIRED |
+                      (is_open && range->delivery_count > 0) << IN_FLIGHT_KIND_DELIVERED |
+                      is_complete(range) << IN_FLIGHT_KIND_COMPLETE |
+                      is_stored_as(range, SHARE_ARCHIVING) << IN_FLIGHT_KIND_ARCHIVING |
+                      (range->write == IN_FLIGHT_QUEUED) << IN_FLIGHT_KIND_QUEUED |
+                      (range->write == IN_FLIGHT_SENT) << IN_FLIGHT_KIND_SENT);
+}
+
+static bool has_any(const struct in_flight *records, enum in_flight_kind kind)
+{
+    return records->tallies[kind].count > 0;
+}
+
+static void add_to_tallies(struct in_flight *records, const struct in_flight_range *range)
+{
+    if (range->state == SHARE_ACQUIRED && (!has_any(records, IN_FLIGHT_KIND_ACQUIRED) ||
+                                           range->lock_until_ms < records->lock_check_ms)) {
+        records->lock_check_ms = range->lock_until_ms;
     }
-    if (*cursor == ranges->count) {
+    for (unsigned kinds = kinds_of(range); kinds != 0; kinds &= kinds - 1) {
+        struct in_flight_tally *tally = &records->tallies[__builtin_ctz(kinds)];
+        if (tally->count == 0 || range->first_offset < tally->search_offset) {
+            tally->search_offset = range->first_offset;
+        }
+        tally->count += size_of(range);
+    }
+}
+
+static void remove_from_tallies(struct in_flight *records, const struct in_flight_range *range)
+{
+    for (unsigned kinds = kinds_of(range); kinds != 0; kinds &= kinds - 1) {
+        struct in_flight_tally *tally = &records->tallies[__builtin_ctz(kinds)];
+        tally->count -= size_of(range);
+        ASSERT(tally->count >= 0);
+    }
+}
+
+/* Returns the index of the range that holds `offset`, or the number of ranges if it lies beyond. */
+static size_t index_of(const struct in_flight *records, int64_t offset)
+{
+    return BISECT(i, records->ranges.count, records->ranges.items[i].end_offset <= offset);
+}
+
+/* Returns the first range of a kind that has offsets. The next search begins there. */
+static struct in_flight_range *find_first(struct in_flight *records, enum in_flight_kind kind)
+{
+    struct in_flight_tally *tally = &records->tallies[kind];
+    ASSERT(tally->count > 0);
+    for (size_t i = index_of(records, tally->search_offset);; i++) {
+        ASSERT(i < records->ranges.count);
+        struct in_flight_range *range = &records->ranges.items[i];
+        if (kinds_of(range) & 1U << kind) {
+            tally->search_offset = range->first_offset;
+            return range;
+        }
+    }
+}
+
+/* Returns the part of [offset, end_offset) that lies in the same range as `offset`. Offsets beyond
+ * the last range are available. */
+static struct in_flight_range piece_at(const struct in_flight *records, int64_t offset,
+                                       int64_t end_offset)
+{
+    ASSERT(offset >= records->start_offset && offset < end_offset);
+    if (offset >= records->end_offset) {
         return (struct in_flight_range){offset, end_offset, .unit_offset = -1};
     }
-    struct in_flight_range piece = ranges->items[*cursor];
+    struct in_flight_range piece = records->ranges.items[index_of(records, offset)];
     piece.first_offset = offset;
     piece.end_offset = MIN(piece.end_offset, end_offset);
     return piece;
 }
 
-/* Replaces the offsets in `changes`, which may extend the ranges, and frees that list. Also merges
- * ranges and advances the start offset. */
-static void apply(struct in_flight *records, struct in_flight_ranges *changes)
+/* Turns the items [begin, end) into `count` items, whose first ones keep their values, and moves
+ * the later items accordingly. The client is charged for the capacity, so that shrinks too. */
+static void resize_span(struct in_flight_ranges *list, size_t begin, size_t end, size_t count)
 {
-    struct in_flight_ranges result = {0};
-    int64_t offset = records->start_offset;
-    int64_t start_offset = offset;
-    size_t cursor = 0;
-    size_t next = 0;
-    while (next < changes->count || offset < records->end_offset) {
-        int64_t until = next < changes->count ? changes->items[next].first_offset : INT64_MAX;
-        ASSERT(offset == until || (offset < until && offset < records->end_offset));
-        struct in_flight_range piece =
-            offset == until ? changes->items[next++] : piece_at(records, &cursor, offset, until);
-        offset = piece.end_offset;
-        if (!is_complete(&piece) || piece.write != IN_FLIGHT_STORED) {
-            append(&result, piece);
-        } else if (result.count > 0) {
-            append(&result, finished_range(piece.first_offset, offset));
+    ASSERT(begin <= end && end <= list->count);
+    size_t later = list->count - end;
+    list->count = begin + count + later;
+    while (list->capacity < list->count) {
+        list->items = mem_grow(list->items, list->capacity, &list->capacity, sizeof *list->items);
+    }
+    if (later > 0 && begin + count != end) {
+        memmove(list->items + begin + count, list->items + end, later * sizeof *list->items);
+    }
+    if (list->capacity > SMALL_CAPACITY && list->count < list->capacity / 4) {
+        list->capacity = MAX(2 * list->count, (size_t)SMALL_CAPACITY);
+        list->items = mem_realloc(list->items, list->capacity * sizeof *list->items);
+    }
+}
+
+/* Call this after a change of the ranges [begin, end). Merges them with each other and with their
+ * neighbours, and advances the start offset past those whose completion is stored. */
+static void merge(struct in_flight *records, size_t begin, size_t end)
+{
+    struct in_flight_range *items = records->ranges.items;
+    size_t kept = begin;
+    end = MIN(end + 1, records->ranges.count);
+    for (size_t i = begin; i < end; i++) {
+        struct in_flight_range *range = &items[i];
+        bool is_finished = is_complete(range) && range->write == IN_FLIGHT_STORED;
+        if (is_finished) {
+            *range = finished_range(range->first_offset, range->end_offset);
+        }
+        if (is_finished && kept == 0) {
+            remove_from_tallies(records, range);
+            records->start_offset = range->end_offset;
+        } else if (kept > 0 && continues(&items[kept - 1], range)) {
+            items[kept - 1].end_offset = range->end_offset;
         } else {
-            start_offset = offset;
+            items[kept++] = *range;
         }
     }
+    resize_span(&records->ranges, begin, end, kept - begin);
+}
+
+static void append_unchanged(struct in_flight_ranges *list, const struct in_flight *records,
+                             int64_t offset, int64_t end_offset)
+{
+    for (; offset < end_offset; offset = list->items[list->count - 1].end_offset) {
+        ASSERT(offset < records->end_offset);
+        append(list, piece_at(records, offset, end_offset));
+    }
+}
+
+/* Replaces the offsets in `changes`, which may extend the ranges, and frees that list. */
+static void apply(struct in_flight *records, struct in_flight_ranges *changes)
+{
+    if (changes->count == 0) {
+        return;
+    }
+    struct in_flight_ranges *ranges = &records->ranges;
+    int64_t last_offset = changes->items[changes->count - 1].end_offset - 1;
+    size_t begin = index_of(records, changes->items[0].first_offset);
+    size_t end = MIN(index_of(records, last_offset) + 1, ranges->count);
+    int64_t offset = begin < end ? ranges->items[begin].first_offset : records->end_offset;
+    struct in_flight_ranges span = {0};
+    FOR_EACH_ITEM(change, *changes) {
+        append_unchanged(&span, records, offset, change->first_offset);
+        append(&span, *change);
+        offset = change->end_offset;
+    }
+    if (begin < end) {
+        append_unchanged(&span, records, offset, ranges->items[end - 1].end_offset);
+    }
+    for (size_t i = begin; i < end; i++) {
+        remove_from_tallies(records, &ranges->items[i]);
+    }
+    resize_span(ranges, begin, end, span.count);
+    for (size_t i = 0; i < span.count; i++) {
+        ranges->items[begin + i] = span.items[i];
+        add_to_tallies(records, &span.items[i]);
+    }
+    records->end_offset = MAX(records->end_offset, offset);
+    merge(records, begin, begin + span.count);
+    mem_free(span.items);
     mem_free(changes->items);
-    in_flight_free(records);
-    *records = (struct in_flight){start_offset, offset, result};
 }
 
 static struct in_flight_range new_unit(int64_t first_offset, int64_t end_offset)
@@ -110,7 +231,7 @@ void in_flight_load(struct in_flight *records, int64_t start_offset,
     struct in_flight_ranges changes = {0};
     int64_t offset = start_offset;
     ASSERT(start_offset >= 0 && records->ranges.items == NULL);
-    *records = (struct in_flight){start_offset, start_offset, {0}};
+    *records = (struct in_flight){.start_offset = start_offset, .end_offset = start_offset};
     FOR_EACH(batch, batches, batch_count) {
         if (batch->first_offset < offset || batch->last_offset < batch->first_offset ||
             batch->last_offset == INT64_MAX || batch->delivery_count < 0) {
@@ -140,30 +261,28 @@ void in_flight_free(struct in_flight *records)
     *records = (struct in_flight){0};
 }
 
-struct in_flight_summary in_flight_summarize(const struct in_flight *records,
-                                             int32_t max_record_locks)
+int64_t in_flight_next_offset(struct in_flight *records, int32_t max_record_locks)
 {
-    bool has_room = records->end_offset - records->start_offset < max_record_locks;
-    struct in_flight_summary summary = {.next_offset = has_room ? records->end_offset : -1,
-                                        .lock_expiry_ms = INT64_MAX};
-    int64_t complete = 0;
-    for (size_t i = records->ranges.count; i-- > 0;) {
-        const struct in_flight_range *range = &records->ranges.items[i];
-        if (is_stored_as(range, SHARE_AVAILABLE)) {
-            summary.next_offset = range->first_offset;
-        } else if (range->state == SHARE_ACQUIRED) {
-            summary.lock_expiry_ms = MIN(summary.lock_expiry_ms, range->lock_until_ms);
-            summary.acquired_count += size_of(range);
-        }
-        if (range->delivery_count > 0 &&
-            (range->state == SHARE_ACQUIRED || range->state == SHARE_AVAILABLE)) {
-            summary.oldest = *range;
-        }
-        complete += is_complete(range) ? size_of(range) : 0;
-        summary.has_queued |= range->write == IN_FLIGHT_QUEUED;
-        summary.has_archiving |= is_stored_as(range, SHARE_ARCHIVING);
+    if (has_any(records, IN_FLIGHT_KIND_AVAILABLE)) {
+        return find_first(records, IN_FLIGHT_KIND_AVAILABLE)->first_offset;
     }
-    summary.complete_count = (int32_t)MIN(complete, INT32_MAX);
+    bool has_room = records->end_offset - records->start_offset < max_record_locks;
+    return has_room ? records->end_offset : -1;
+}
+
+struct in_flight_summary in_flight_summarize(struct in_flight *records)
+{
+    const struct in_flight_tally *tallies = records->tallies;
+    struct in_flight_summary summary = {
+        .lock_check_ms =
+            has_any(records, IN_FLIGHT_KIND_ACQUIRED) ? records->lock_check_ms : INT64_MAX,
+        .complete_count = (int32_t)MIN(tallies[IN_FLIGHT_KIND_COMPLETE].count, INT32_MAX),
+        .acquired_count = tallies[IN_FLIGHT_KIND_ACQUIRED].count,
+        .has_queued = has_any(records, IN_FLIGHT_KIND_QUEUED),
+        .has_archiving = has_any(records, IN_FLIGHT_KIND_ARCHIVING)};
+    if (has_any(records, IN_FLIGHT_KIND_DELIVERED)) {
+        summary.oldest = *find_first(records, IN_FLIGHT_KIND_DELIVERED);
+    }
     return summary;
 }
 
@@ -173,7 +292,6 @@ struct acquisition {
     const struct in_flight_actor *actor;
     const struct in_flight_limits *limits;
     struct in_flight_ranges changes;
-    size_t cursor;
     int64_t offset;
     int64_t count;
     int64_t bytes;
@@ -186,7 +304,7 @@ struct acquisition {
 static void skip_to(struct acquisition *a, int64_t end_offset)
 {
     while (a->offset < end_offset) {
-        struct in_flight_range piece = piece_at(a->records, &a->cursor, a->offset, end_offset);
+        struct in_flight_range piece = piece_at(a->records, a->offset, end_offset);
         if (is_stored_as(&piece, SHARE_AVAILABLE)) {
             /* This need not be stored, because the next leader would find the same. */
             append(&a->changes, finished_range(piece.first_offset, piece.end_offset));
@@ -247,8 +365,7 @@ static bool acquire_batch(struct acquisition *a, const struct in_flight_batch *b
 {
     bool has_begun = false;
     while (a->offset < batch->end_offset) {
-        struct in_flight_range piece =
-            piece_at(a->records, &a->cursor, a->offset, batch->end_offset);
+        struct in_flight_range piece = piece_at(a->records, a->offset, batch->end_offset);
         if (!is_stored_as(&piece, SHARE_AVAILABLE)) {
             a->offset = piece.end_offset;
             continue;
@@ -417,7 +534,6 @@ in_flight_acknowledge(struct in_flight *records, const struct in_flight_actor *a
     enum kafka_error error = KAFKA_INVALID_RECORD_STATE;
     const char *message = NULL;
     int64_t offset = records->start_offset;
-    size_t cursor = 0;
     ASSERT(actor->owner != 0);
     for (int32_t i = 0; message == NULL && i < batch_count; i++) {
         const struct share_fetch_request_acknowledgement_batch *batch = &batches[i];
@@ -429,8 +545,7 @@ in_flight_acknowledge(struct in_flight *records, const struct in_flight_actor *a
         }
         offset = offset > batch->first_offset ? offset : batch->first_offset;
         while (message == NULL && offset <= batch->last_offset) {
-            struct in_flight_range piece =
-                piece_at(records, &cursor, offset, batch->last_offset + 1);
+            struct in_flight_range piece = piece_at(records, offset, batch->last_offset + 1);
             message = acknowledge_piece(&piece, actor, type_of(batch, &piece), &outcome);
             append(&changes, piece);
             offset = piece.end_offset;
@@ -448,16 +563,33 @@ struct in_flight_outcome in_flight_release(struct in_flight *records,
                                            const struct in_flight_actor *actor, int64_t now_ms)
 {
     struct in_flight_outcome outcome = {0};
+    records->lock_check_ms = INT64_MAX;
     FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
         if (range->state == SHARE_ACQUIRED &&
             (range->owner == actor->owner || range->lock_until_ms <= now_ms)) {
+            remove_from_tallies(records, range);
             end_delivery(range, actor, SHARE_ACK_RELEASE, &outcome);
             range->owner = 0;
+            add_to_tallies(records, range);
             outcome.counts[SHARE_ACK_RELEASE] += size_of(range);
             outcome.needs_write = true;
+        } else if (range->state == SHARE_ACQUIRED) {
+            records->lock_check_ms = MIN(records->lock_check_ms, range->lock_until_ms);
         }
     }
     return outcome;
+}
+
+static void set_write(struct in_flight *records, struct in_flight_range *range,
+                      enum in_flight_write write)
+{
+    remove_from_tallies(records, range);
+    range->write = (uint8_t)write;
+    if (write == IN_FLIGHT_STORED) {
+        range->owner = 0;
+        range->ended_by = range->state == SHARE_ARCHIVING ? range->ended_by : 0;
+    }
+    add_to_tallies(records, range);
 }
 
 struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32_t *count)
@@ -465,10 +597,15 @@ struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32
     struct share_state_batch *batches = NULL;
     size_t used = 0;
     size_t capacity = 0;
-    FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
-        ASSERT(range->write != IN_FLIGHT_SENT);
+    ASSERT(!has_any(records, IN_FLIGHT_KIND_SENT));
+    *count = 0;
+    if (!has_any(records, IN_FLIGHT_KIND_QUEUED)) {
+        return NULL;
+    }
+    struct in_flight_range *range = find_first(records, IN_FLIGHT_KIND_QUEUED);
+    for (; has_any(records, IN_FLIGHT_KIND_QUEUED); range++) {
         if (range->write == IN_FLIGHT_QUEUED) {
-            range->write = IN_FLIGHT_SENT;
+            set_write(records, range, IN_FLIGHT_SENT);
             *MEM_PUSH(batches, used, capacity) =
                 (struct share_state_batch){range->first_offset, range->end_offset - 1,
                                            (int8_t)range->state, range->delivery_count};
@@ -480,24 +617,30 @@ struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32
 
 void in_flight_end_write(struct in_flight *records, bool is_stored)
 {
-    FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
-        if (range->write == IN_FLIGHT_SENT && !is_stored) {
-            range->write = IN_FLIGHT_QUEUED;
-        } else if (range->write == IN_FLIGHT_SENT) {
-            range->write = IN_FLIGHT_STORED;
-            range->owner = 0;
-            range->ended_by = range->state == SHARE_ARCHIVING ? range->ended_by : 0;
+    if (!has_any(records, IN_FLIGHT_KIND_SENT)) {
+        return;
+    }
+    struct in_flight_range *items = records->ranges.items;
+    size_t begin = (size_t)(find_first(records, IN_FLIGHT_KIND_SENT) - items);
+    size_t end = begin;
+    for (; has_any(records, IN_FLIGHT_KIND_SENT); end++) {
+        if (items[end].write == IN_FLIGHT_SENT) {
+            set_write(records, &items[end], is_stored ? IN_FLIGHT_STORED : IN_FLIGHT_QUEUED);
         }
     }
-    apply(records, &(struct in_flight_ranges){0});
+    merge(records, begin, end);
 }
 
-void in_flight_list_archiving(const struct in_flight *records, size_t max,
-                              struct in_flight_ranges *out)
+void in_flight_list_archiving(struct in_flight *records, size_t max, struct in_flight_ranges *out)
 {
-    for (size_t i = 0; i < records->ranges.count && out->count < max; i++) {
-        if (is_stored_as(&records->ranges.items[i], SHARE_ARCHIVING)) {
-            append(out, records->ranges.items[i]);
+    if (!has_any(records, IN_FLIGHT_KIND_ARCHIVING)) {
+        return;
+    }
+    const struct in_flight_range *end = records->ranges.items + records->ranges.count;
+    const struct in_flight_range *range = find_first(records, IN_FLIGHT_KIND_ARCHIVING);
+    for (; range < end && out->count < max; range++) {
+        if (is_stored_as(range, SHARE_ARCHIVING)) {
+            append(out, *range);
         }
     }
 }

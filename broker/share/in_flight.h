@@ -1,8 +1,9 @@
 /* The in-flight records of a share partition: the delivery state of the offsets from the share
  * partition's start offset up to the last one that has been acquired. It does no I/O.
  *
- * Consecutive offsets in the same state form one range, so the cost of an operation depends on the
- * number of ranges and not on the number of records.
+ * Consecutive offsets in the same state form one range. An operation visits only the ranges from
+ * the first to the last one that it changes, so its cost does not depend on how many members hold
+ * other records. Only in_flight_release() visits all ranges.
  *
  * A change other than an acquisition has no effect on delivery until the share coordinator has
  * stored it: a released record cannot be acquired, and the start offset does not pass an accepted
@@ -51,10 +52,30 @@ struct in_flight_ranges {
     size_t capacity;
 };
 
+/* The kinds of offsets that are counted. An offset can be of several kinds. */
+enum in_flight_kind {
+    IN_FLIGHT_KIND_AVAILABLE, /* Available, and stored as such. */
+    IN_FLIGHT_KIND_ACQUIRED,
+    IN_FLIGHT_KIND_DELIVERED, /* Acquired or available, and delivered at least once. */
+    IN_FLIGHT_KIND_COMPLETE,  /* Acknowledged or archived. */
+    IN_FLIGHT_KIND_ARCHIVING, /* Archiving, and stored as such. */
+    IN_FLIGHT_KIND_QUEUED,
+    IN_FLIGHT_KIND_SENT,
+    IN_FLIGHT_KINDS
+};
+
+struct in_flight_tally {
+    int64_t count;
+    int64_t search_offset; /* If count is positive, no offset of this kind is lower. */
+};
+
+/* Only in_flight.c changes the fields. */
 struct in_flight {
     int64_t start_offset;
     int64_t end_offset;
     struct in_flight_ranges ranges; /* They cover [start_offset, end_offset) without gaps. */
+    struct in_flight_tally tallies[IN_FLIGHT_KINDS];
+    int64_t lock_check_ms; /* While records are acquired, no lock ends earlier. */
 };
 
 /* The member that acts, and the settings of its group. */
@@ -75,10 +96,14 @@ void in_flight_load(struct in_flight *records, int64_t start_offset,
                     int32_t delivery_count_limit);
 void in_flight_free(struct in_flight *records);
 
+/* Returns the first offset that may be acquired, or -1 if the limit on record locks prevents any.
+ */
+int64_t in_flight_next_offset(struct in_flight *records, int32_t max_record_locks);
+
 struct in_flight_summary {
-    /* The first offset that may be acquired, or -1 if the limit on record locks prevents any. */
-    int64_t next_offset;
-    int64_t lock_expiry_ms; /* The end of the earliest lock, or INT64_MAX. */
+    /* When to call in_flight_release(), or INT64_MAX without locks. No lock ends earlier, but the
+     * one that was to end then may have been acknowledged or renewed. */
+    int64_t lock_check_ms;
     int32_t complete_count; /* The acknowledged and archived offsets. */
     int64_t acquired_count;
     /* The first range that has been delivered and is acquired or available, or else zero. */
@@ -87,8 +112,7 @@ struct in_flight_summary {
     bool has_archiving; /* Some records are ready for their dead letters. */
 };
 
-struct in_flight_summary in_flight_summarize(const struct in_flight *records,
-                                             int32_t max_record_locks);
+struct in_flight_summary in_flight_summarize(struct in_flight *records);
 
 /* One batch of the log. */
 struct in_flight_batch {
@@ -109,7 +133,7 @@ struct in_flight_limits {
 };
 
 /* Acquires records of `batches`, which are all that the log holds in [offset, end_offset). `offset`
- * is the summary's next_offset. Archives the available offsets that it passes and that have no
+ * is in_flight_next_offset(). Archives the available offsets that it passes and that have no
  * batch or an aborted one. Adds the acquired ranges to `acquired`. */
 void in_flight_acquire(struct in_flight *records, const struct in_flight_actor *actor,
                        const struct in_flight_limits *limits, const struct in_flight_batch *batches,
@@ -145,8 +169,7 @@ struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32
 void in_flight_end_write(struct in_flight *records, bool is_stored);
 
 /* Adds up to `max` ranges that are ready for their dead letters to `out`. */
-void in_flight_list_archiving(const struct in_flight *records, size_t max,
-                              struct in_flight_ranges *out);
+void in_flight_list_archiving(struct in_flight *records, size_t max, struct in_flight_ranges *out);
 /* Archives the offsets of such a list that lie below `end_offset`, and returns their number. */
 int64_t in_flight_archive(struct in_flight *records, const struct in_flight_ranges *listed,
                           int64_t end_offset);

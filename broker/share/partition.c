@@ -398,16 +398,15 @@ static void on_continue_offer(struct env_post *post)
 /* Returns true if the partition has locks or changes that keep it in memory. */
 static bool advance_active(struct share_partition *p, struct replica *replica)
 {
-    struct in_flight_summary summary = in_flight_summarize(
-        &p->records, share_group_settings(p->group)->partition_max_record_locks);
-    bool has_locks = summary.lock_expiry_ms != INT64_MAX;
+    struct in_flight_summary summary = in_flight_summarize(&p->records);
+    bool has_locks = summary.lock_check_ms != INT64_MAX;
     bool delays_start = p->is_start_volatile && !list_empty(&p->users) &&
                         env_now_ms(env_of(p)) < p->store_start_at_ms;
     ASSERT(!has_locks || !p->is_start_volatile);
     report_backlog(p, &summary);
     if (has_locks || delays_start) {
         env_timer_set(env_of(p), &p->lock_timer,
-                      has_locks ? summary.lock_expiry_ms : p->store_start_at_ms);
+                      has_locks ? summary.lock_check_ms : p->store_start_at_ms);
     } else {
         env_timer_cancel(env_of(p), &p->lock_timer);
     }

@@ -28,7 +28,7 @@ static struct in_flight_ranges acquire(struct in_flight *records,
                                        const struct in_flight_batch *batches, size_t count)
 {
     struct in_flight_ranges acquired = {0};
-    int64_t offset = in_flight_summarize(records, actor->max_record_locks).next_offset;
+    int64_t offset = in_flight_next_offset(records, actor->max_record_locks);
     if (offset >= 0) {
         in_flight_acquire(records, actor, &limits, batches, count, offset,
                           batches[count - 1].end_offset, &acquired);
@@ -97,7 +97,7 @@ static void test_stored_state_with_gaps_and_nonsense(void **state)
     struct in_flight_actor actor = actor_of(1, 5);
     in_flight_load(&records, 10, stored, sizeof stored / sizeof *stored, 5);
     assert_int_equal(records.start_offset, 12);
-    assert_true(in_flight_summarize(&records, 2000).has_archiving);
+    assert_true(in_flight_summarize(&records).has_archiving);
     struct in_flight_ranges got =
         acquire(&records, &actor, ALL, &(struct in_flight_batch){.end_offset = 20}, 1);
     const int64_t expected[][3] = {{12, 14, 1}, {14, 15, 3}, {16, 17, 2}, {17, 20, 1}};
@@ -142,6 +142,24 @@ static void test_repeating_an_unstored_acknowledgement(void **state)
     assert_int_equal(acknowledge(&records, &actor, 0, 9, SHARE_ACK_ACCEPT), KAFKA_NONE);
     store(&records);
     assert_int_equal(records.start_offset, 10);
+    in_flight_free(&records);
+}
+
+static void test_lock_check_moves_to_the_next_lock(void **state)
+{
+    (void)state;
+    struct in_flight records = {0};
+    struct in_flight_actor first = actor_of(1, 5);
+    struct in_flight_actor second = actor_of(2, 5);
+    struct in_flight_actor nobody = actor_of(0, 5);
+    second.lock_until_ms = 2000;
+    mem_free(acquire(&records, &first, ALL, &(struct in_flight_batch){.end_offset = 1}, 1).items);
+    mem_free(acquire(&records, &second, ALL, &(struct in_flight_batch){.end_offset = 2}, 1).items);
+    assert_int_equal(acknowledge(&records, &first, 0, 0, SHARE_ACK_ACCEPT), KAFKA_NONE);
+    assert_false(in_flight_release(&records, &nobody, 1000).needs_write);
+    assert_int_equal(in_flight_summarize(&records).lock_check_ms, 2000);
+    assert_int_equal(in_flight_release(&records, &nobody, 2000).counts[SHARE_ACK_RELEASE], 1);
+    assert_int_equal(in_flight_summarize(&records).lock_check_ms, INT64_MAX);
     in_flight_free(&records);
 }
 
@@ -210,10 +228,48 @@ static void model_acknowledge(struct model *m, const struct in_flight_actor *act
     }
 }
 
+/* Compares what the tallies give with a pass over all ranges. */
+static void check_summary(struct in_flight *records)
+{
+    struct in_flight_summary summary = in_flight_summarize(records);
+    struct in_flight_summary expected = {0};
+    int64_t next_offset = records->end_offset;
+    int64_t offset = records->end_offset;
+    bool was_finished = false;
+    for (size_t i = records->ranges.count; i-- > 0;) {
+        const struct in_flight_range *range = &records->ranges.items[i];
+        int64_t size = range->end_offset - range->first_offset;
+        bool is_complete = range->state == SHARE_ACKNOWLEDGED || range->state == SHARE_ARCHIVED;
+        bool is_finished = is_complete && range->write == IN_FLIGHT_STORED;
+        assert_true(size > 0 && range->end_offset == offset);
+        assert_false(is_finished && (was_finished || i == 0));
+        offset = range->first_offset;
+        was_finished = is_finished;
+        if (range->state == SHARE_AVAILABLE && range->write == IN_FLIGHT_STORED) {
+            next_offset = offset;
+        } else if (range->state == SHARE_ACQUIRED) {
+            expected.acquired_count += size;
+            assert_true(summary.lock_check_ms <= range->lock_until_ms);
+        }
+        expected.oldest = !is_complete && range->delivery_count > 0 ? *range : expected.oldest;
+        expected.complete_count += is_complete ? (int32_t)size : 0;
+        expected.has_queued |= range->write == IN_FLIGHT_QUEUED;
+    }
+    assert_int_equal(offset, records->start_offset);
+    assert_int_equal(in_flight_next_offset(records, INT32_MAX), next_offset);
+    assert_int_equal(summary.acquired_count, expected.acquired_count);
+    assert_int_equal(summary.lock_check_ms == INT64_MAX, expected.acquired_count == 0);
+    assert_int_equal(summary.complete_count, expected.complete_count);
+    assert_int_equal(summary.has_queued, expected.has_queued);
+    assert_int_equal(summary.oldest.first_offset, expected.oldest.first_offset);
+    assert_true(records->ranges.capacity <= 4 * records->ranges.count + 4);
+}
+
 static void model_step(struct model *m)
 {
     struct in_flight_actor actor = actor_of(1 + (uint64_t)below(m, 3), MODEL_LIMIT);
     actor.max_record_locks = 40;
+    actor.lock_until_ms = 1000 + below(m, 3);
     int64_t choice = below(m, 20);
     if (choice < 4) {
         model_acquire(m, &actor);
@@ -249,6 +305,7 @@ static void test_against_a_model(void **state)
         for (int step = 0; m->records.start_offset < end; step++) {
             assert_true(step < 100000);
             model_step(m);
+            check_summary(&m->records);
             assert_null(memchr(m->is_due, true, (size_t)m->records.start_offset));
             assert_null(memchr(m->is_unstored, true, (size_t)m->records.start_offset));
         }
@@ -264,6 +321,7 @@ TEST_MAIN()
         cmocka_unit_test(test_stored_state_with_gaps_and_nonsense),
         cmocka_unit_test(test_huge_batch_is_bounded),
         cmocka_unit_test(test_repeating_an_unstored_acknowledgement),
+        cmocka_unit_test(test_lock_check_moves_to_the_next_lock),
         cmocka_unit_test(test_against_a_model),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
