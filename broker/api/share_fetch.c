@@ -4,8 +4,8 @@
  * Happy path: the handler updates the share session, applies the acknowledgements and waits until
  * they are committed. It then polls the session's partitions, and responds once it has acquired
  * records. With a min_bytes above 1 it acquires nothing until that much is available, so no lock
- * runs down while the request waits. Partitions that returned records move to the back of the
- * session's order.
+ * runs down while the request waits, and it measures only the partitions that have grown.
+ * Partitions that returned records move to the back of the session's order.
  *
  * Failure modes: a new partition error ends the wait, but a repeated one does not, so that a client
  * with outdated metadata does not spin. If the client disconnects, its acknowledgements are still
@@ -53,10 +53,11 @@ struct share_call {
     bool only_measures;
     bool has_enough; /* The last pass has measured min_bytes. */
     bool is_urgent;
-    struct list served;   /* The partitions that have a result. */
-    struct list measured; /* The partitions with records that this pass has not acquired. */
+    bool measures_all;   /* No measurement is older than this pass. */
+    struct list served;  /* The partitions that have a result. */
+    struct list skipped; /* The partitions whose records did not fit into the response. */
     int64_t byte_limit;
-    int64_t measured_bytes;
+    int64_t slack_bytes; /* The most that a measured partition grows by without becoming due. */
     int64_t bytes;
     int64_t records;
 };
@@ -68,7 +69,7 @@ static void detach(struct share_call *call)
     }
     if (call->session != NULL) {
         struct list *due = share_session_due(call->session);
-        list_splice(due, &call->measured);
+        list_splice(due, &call->skipped);
         list_splice(due, &call->served);
         share_session_detach(call->session);
         call->session = NULL;
@@ -287,7 +288,8 @@ static bool fetch_partition(struct share_call *call, struct share_session_part *
                    .batch_size = body->batch_size,
                    .is_record_limit = body->share_acquire_mode == ACQUIRE_RECORD_LIMIT,
                    .min_one_batch = call->bytes == 0},
-        .only_measures = call->only_measures};
+        .only_measures = call->only_measures,
+        .slack_bytes = call->slack_bytes};
     if (call->only_measures) {
         fetch.limits.max_records = INT32_MAX;
         fetch.limits.max_bytes = wanted_bytes(call);
@@ -300,9 +302,10 @@ static bool fetch_partition(struct share_call *call, struct share_session_part *
     if (fetch.error != KAFKA_NONE || fetch.records.owner != NULL) {
         add_fetched(call, part, &fetch);
         list_push(&call->served, &part->due);
+    } else if (fetch.available_bytes > 0 && call->only_measures) {
+        share_session_add_measured(part, fetch.available_bytes);
     } else if (fetch.available_bytes > 0) {
-        call->measured_bytes += fetch.available_bytes;
-        list_push(&call->measured, &part->due);
+        list_push(&call->skipped, &part->due);
     }
     return true;
 }
@@ -316,14 +319,38 @@ static void begin_pass(struct long_poll *poll)
     call->byte_limit = allowance < limit ? allowance : limit;
     call->only_measures = wanted_bytes(call) > 1 && !poll->wait_expired && !call->has_enough;
     call->has_enough = false;
-    call->measured_bytes = 0;
+    if (call->fetches && !call->only_measures) {
+        share_session_clear_measured(call->session);
+    }
+    call->measures_all = call->only_measures && share_session_measured(call->session).count == 0;
 }
 
 static bool is_full(const struct share_call *call)
 {
     return call->only_measures
-               ? call->measured_bytes >= wanted_bytes(call)
+               ? share_session_measured(call->session).bytes >= wanted_bytes(call)
                : call->records >= call->body->max_records || call->bytes >= call->byte_limit;
+}
+
+/* Returns true if the partitions must be measured again, because they may have min_bytes.
+ *
+ * Half of the missing bytes are divided among the measured partitions as slack. For example, with
+ * 8,000 bytes missing in 4 partitions, an append wakes this request only if its partition has grown
+ * by over 1,000 bytes. The slack is divided again once the unseen growth could make up the rest.
+ * Each division at least halves it, so all partitions are measured only a few times. */
+static bool divide_slack(struct share_call *call)
+{
+    struct share_measured measured = share_session_measured(call->session);
+    int64_t missing_bytes = wanted_bytes(call) - measured.bytes;
+    if (missing_bytes <= 0 || measured.count == 0) {
+        return missing_bytes <= 0;
+    }
+    int64_t slack_bytes = missing_bytes / (2 * measured.count);
+    bool may_have_enough = call->slack_bytes * measured.count >= missing_bytes;
+    if (may_have_enough || (call->measures_all && slack_bytes > call->slack_bytes)) {
+        call->slack_bytes = slack_bytes;
+    }
+    return may_have_enough;
 }
 
 static void end_pass(struct share_call *call)
@@ -331,11 +358,10 @@ static void end_pass(struct share_call *call)
     struct long_poll *poll = &call->poll;
     bool must_end = poll->wait_expired || call->is_urgent;
     if (call->only_measures) {
-        struct list *due = share_session_due(call->session);
-        list_splice(&call->measured, due);
-        list_splice(due, &call->measured);
-        call->has_enough = must_end || is_full(call);
-        if (call->has_enough) {
+        /* Other members may have acquired the records of an earlier pass. */
+        call->has_enough = must_end || (call->measures_all && is_full(call));
+        if (call->has_enough || divide_slack(call)) {
+            share_session_clear_measured(call->session);
             long_poll_wake(poll);
         }
         long_poll_wait(poll);
@@ -550,7 +576,7 @@ static void handle(struct request *request, const struct share_fetch_request *bo
     *call =
         (struct share_call){.request = request, .body = body, .attachment = {on_wake, on_abort}};
     list_init(&call->served);
-    list_init(&call->measured);
+    list_init(&call->skipped);
     struct share_session_key key = {body->group_id, body->member_id, body->share_session_epoch,
                                     request->share_sessions, request->context.account};
     call->error =

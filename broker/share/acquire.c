@@ -177,10 +177,8 @@ static void on_read(struct replica_read *read)
 {
     struct share_partition *p = read->log.ctx;
     end_read(p);
-    LIST_FOREACH_ENTRY(part, &p->users, struct share_session_part, user_node) {
-        if (!list_empty(&part->due)) { /* Its request may have paused for this read. */
-            (void)share_session_wake(part);
-        }
+    for (struct share_waiter *waiter; (waiter = share_waiters_pop_reader(&p->waiters)) != NULL;) {
+        (void)share_session_wake(share_part_of(waiter));
     }
     share_partition_schedule(p);
 }
@@ -308,6 +306,12 @@ int64_t acquire_next_offset(struct share_partition *p, const struct replica *rep
     return p->is_start_volatile ? -1 : offset;
 }
 
+int64_t acquire_available_bytes(struct share_partition *p, const struct replica *replica,
+                                int64_t offset)
+{
+    return log_estimate_bytes(replica_log(replica), offset, limit_offset_of(p, replica));
+}
+
 /* Passed offsets are stored only through the start offset, on which the group's lag depends. */
 static void note_change(struct share_partition *p, int64_t old_start_offset)
 {
@@ -363,8 +367,6 @@ static bool acquire_from(struct share_session_part *part, struct replica *replic
     }
     if (fetch->acquired.count > 0) {
         fetch->records = records_of(ahead, &fetch->acquired);
-        list_remove(&part->user_node);
-        list_push(&p->users, &part->user_node);
     } else if (acquire_next_offset(p, replica) == offset) {
         /* The batch does not fit into this response, or nothing is readable yet. */
         fetch->available_bytes = bytes_from(ahead, offset);
@@ -376,15 +378,10 @@ static bool acquire_from(struct share_session_part *part, struct replica *replic
     return fetch->acquired.count > 0;
 }
 
-bool share_acquire(struct share_session_part *part, struct replica *replica,
-                   struct share_fetch *fetch)
+/* Returns what share_acquire() does. */
+static bool try_acquire(struct share_session_part *part, struct replica *replica,
+                        struct share_fetch *fetch)
 {
-    if (part->partition == NULL && !share_partition_join(part, true)) {
-        fetch->error = KAFKA_UNKNOWN_SERVER_ERROR;
-        fetch->message = "the client has no memory left for another share partition; raise the "
-                         "broker's client.memory.max.bytes";
-        return true;
-    }
     struct share_partition *p = part->partition;
     if (!share_partition_load(p, replica, &fetch->error)) {
         fetch->message = fetch->error != KAFKA_NONE ? "the share partition cannot be loaded; the "
@@ -400,6 +397,11 @@ bool share_acquire(struct share_session_part *part, struct replica *replica,
         offset = acquire_next_offset(p, replica);
     }
     if (offset < 0) {
+        return true;
+    }
+    int64_t known_bytes = fetch->only_measures ? acquire_available_bytes(p, replica, offset) : -1;
+    if (known_bytes >= 0) {
+        fetch->available_bytes = known_bytes;
         return true;
     }
     struct read_ahead *ahead = &p->ahead;
@@ -419,4 +421,28 @@ bool share_acquire(struct share_session_part *part, struct replica *replica,
         return true;
     }
     return acquire_from(part, replica, offset, fetch);
+}
+
+bool share_acquire(struct share_session_part *part, struct replica *replica,
+                   struct share_fetch *fetch)
+{
+    if (part->partition == NULL && !share_partition_join(part, true)) {
+        fetch->error = KAFKA_UNKNOWN_SERVER_ERROR;
+        fetch->message = "the client has no memory left for another share partition; raise the "
+                         "broker's client.memory.max.bytes";
+        return true;
+    }
+    struct share_partition *p = part->partition;
+    bool is_final = try_acquire(part, replica, fetch);
+    if (!is_final && p->ahead.read != NULL) {
+        share_waiters_add_reader(&p->waiters, &part->waiter);
+    } else if (!is_final || fetch->acquired.count > 0) {
+        share_waiters_remove(&p->waiters, &part->waiter); /* The partition stays due. */
+    } else if (fetch->only_measures && fetch->available_bytes > 0) {
+        share_waiters_add(&p->waiters, &part->waiter,
+                          fetch->available_bytes + fetch->slack_bytes + 1);
+    } else {
+        share_waiters_add(&p->waiters, &part->waiter, 1);
+    }
+    return is_final;
 }

@@ -118,6 +118,7 @@ void share_partition_free(struct share_partition *p)
     unload(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     env_post_cancel(env_of(p), &p->advance);
     delivery_table_close(&group->shares->deliveries, p->deliveries, env_now_ms(env_of(p)));
+    share_waiters_free(&p->waiters);
     memory_charge_release(&p->charge);
     HASH_DEL(group->partitions, p);
     mem_free(p);
@@ -367,21 +368,23 @@ static void on_lock_expiry(struct env_timer *timer)
     advance(p);
 }
 
-/* Wakes the waiting member that was served least recently. The next one follows if records are
- * still available after that member's turn, so a few records do not wake a whole group. */
-static void offer_records(struct share_partition *p)
+/* Wakes the first of the waiting members for which enough is available. The next one follows if
+ * records are still available after that member's turn, so a few records do not wake a whole group.
+ * `offset` is acquire_next_offset(). */
+static void offer_records(struct share_partition *p, const struct replica *replica, int64_t offset)
 {
     env_post_cancel(env_of(p), &p->continue_offer);
     if (p->ahead.read != NULL) {
         return;
     }
-    LIST_FOREACH_ENTRY(part, &p->users, struct share_session_part, user_node) {
-        if (part->offer != p->offer) {
-            part->offer = p->offer;
-            if (share_session_wake(part)) {
-                env_post(env_of(p), &p->continue_offer);
-                return;
-            }
+    for (int64_t needed_bytes; (needed_bytes = share_waiters_next_bytes(&p->waiters)) > 0;) {
+        int64_t available_bytes = acquire_available_bytes(p, replica, offset);
+        if (available_bytes >= 0 && available_bytes < needed_bytes) {
+            return;
+        }
+        if (share_session_wake(share_part_of(share_waiters_pop(&p->waiters)))) {
+            env_post(env_of(p), &p->continue_offer);
+            return;
         }
     }
 }
@@ -390,8 +393,9 @@ static void on_continue_offer(struct env_post *post)
 {
     struct share_partition *p = CONTAINER_OF(post, struct share_partition, continue_offer);
     struct replica *replica = share_partition_replica(p);
-    if (replica != NULL && acquire_next_offset(p, replica) >= 0) {
-        offer_records(p);
+    int64_t offset = replica != NULL ? acquire_next_offset(p, replica) : -1;
+    if (offset >= 0) {
+        offer_records(p, replica, offset);
     }
 }
 
@@ -421,9 +425,10 @@ static bool advance_active(struct share_partition *p, struct replica *replica)
     if (summary.has_archiving) {
         dead_letter_start(p);
     }
-    if (acquire_next_offset(p, replica) >= 0) {
-        p->offer++;
-        offer_records(p);
+    int64_t offset = acquire_next_offset(p, replica);
+    if (offset >= 0) {
+        share_waiters_begin_offer(&p->waiters);
+        offer_records(p, replica, offset);
     }
     return has_locks || summary.has_archiving || p->call.pending != NULL;
 }
@@ -481,6 +486,7 @@ static struct share_partition *partition_new(const struct share_session_part *pa
         MEM_NEW(struct share_partition, .key = part->key, .group = group,
                 .watch.fire = on_replica_changed, .lock_timer.fire = on_lock_expiry);
     list_init(&p->users);
+    share_waiters_init(&p->waiters);
     list_init(&p->sent);
     list_init(&p->queued);
     list_init(&p->watch.node);
@@ -519,6 +525,7 @@ void share_partition_leave(struct share_session_part *part)
 {
     if (part->partition != NULL) {
         list_remove(&part->user_node);
+        share_waiters_remove(&part->partition->waiters, &part->waiter);
         share_partition_schedule(part->partition);
         part->partition = NULL;
     }

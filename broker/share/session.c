@@ -82,11 +82,44 @@ void share_group_free_if_unused(struct share_group *group)
 
 static int64_t part_bytes(void)
 {
-    return memory_block_bytes(sizeof(struct share_session_part)) + MEMORY_HASH_ITEM_BYTES;
+    int64_t waiter_slot_bytes = 2 * sizeof(struct heap_node *);
+    return memory_block_bytes(sizeof(struct share_session_part)) + MEMORY_HASH_ITEM_BYTES +
+           waiter_slot_bytes;
+}
+
+void share_session_add_measured(struct share_session_part *part, int64_t bytes)
+{
+    struct share_session *session = part->session;
+    ASSERT(bytes > 0 && part->measured_bytes == 0 && list_empty(&part->due));
+    part->measured_bytes = bytes;
+    session->measured.count++;
+    session->measured.bytes += bytes;
+    list_push(&session->measured_parts, &part->due);
+}
+
+struct share_measured share_session_measured(const struct share_session *session)
+{
+    return session->measured;
+}
+
+void share_session_clear_measured(struct share_session *session)
+{
+    LIST_FOREACH_ENTRY(part, &session->measured_parts, struct share_session_part, due) {
+        part->measured_bytes = 0;
+    }
+    session->measured = (struct share_measured){0};
+    list_splice(&session->measured_parts, &session->due);
+    list_splice(&session->due, &session->measured_parts);
 }
 
 static void make_due(struct share_session_part *part)
 {
+    if (part->measured_bytes > 0) {
+        part->session->measured.count--;
+        part->session->measured.bytes -= part->measured_bytes;
+        part->measured_bytes = 0;
+        list_remove(&part->due);
+    }
     if (list_empty(&part->due)) {
         list_push(&part->session->due, &part->due);
     }
@@ -110,6 +143,7 @@ bool share_session_add(struct share_session *session, const struct share_partiti
         part = mem_alloc(sizeof *part);
         *part = (struct share_session_part){.key = *key, .session = session};
         list_init(&part->due);
+        share_waiter_init(&part->waiter);
         HASH_ADD(hh, session->parts, key, sizeof part->key, part);
         (void)share_partition_join(part, false);
     }
@@ -119,6 +153,7 @@ bool share_session_add(struct share_session *session, const struct share_partiti
 
 static void part_free(struct share_session *session, struct share_session_part *part)
 {
+    ASSERT(part->measured_bytes == 0);
     share_partition_leave(part);
     list_remove(&part->due);
     memory_charge_add(&session->charge, -part_bytes());
@@ -169,6 +204,7 @@ const struct share_group_settings *share_session_settings(struct share_session *
 
 void share_session_detach(struct share_session *session)
 {
+    share_session_clear_measured(session);
     session->request = NULL;
 }
 
@@ -229,6 +265,7 @@ static struct share_session *session_new(struct shares *shares, struct share_gro
     session->owner = ++shares->last_owner;
     list_init(&session->connection_node);
     list_init(&session->due);
+    list_init(&session->measured_parts);
     memory_charge_set(&session->charge, key->account, MEMORY_SHARE_SESSIONS, bytes);
     HASH_ADD_KEYPTR(hh, session->group->sessions, session->member_id, size, session);
     memory_count_slots(key->account, LIMIT_SHARE_SESSIONS, 1);

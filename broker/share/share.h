@@ -16,6 +16,7 @@
 #include "broker/config/group_config.h"
 #include "broker/share/delivery_table.h"
 #include "broker/share/in_flight.h"
+#include "broker/share/waiters.h"
 #include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/wire/messages/share_fetch.h"
@@ -107,7 +108,8 @@ struct share_session_part {
     struct share_session *session;
     struct share_partition *partition; /* NULL until the partition is first fetched. */
     struct list user_node;
-    uint64_t offer; /* The partition's last offer of records to this session. */
+    struct share_waiter waiter;
+    int64_t measured_bytes; /* If positive, `due` is an entry in the session's measured list. */
 };
 
 /* Adds a partition unless the session has it, and makes it due. Returns false if the session is
@@ -119,10 +121,26 @@ bool share_session_is_empty(const struct share_session *session);
  * should be served. Idle partitions therefore cost a request nothing. */
 struct list *share_session_due(struct share_session *session);
 
+/* The partitions of a session that the attached request has measured and found records in. One
+ * leaves this set when it becomes due. */
+struct share_measured {
+    int64_t count;
+    int64_t bytes; /* Other members may have acquired some of them since. */
+};
+
+/* Adds a partition that is in no list. `bytes` is positive. */
+void share_session_add_measured(struct share_session_part *part, int64_t bytes);
+struct share_measured share_session_measured(const struct share_session *session);
+/* Makes those partitions due, ahead of the others. share_session_detach() does this too. */
+void share_session_clear_measured(struct share_session *session);
+
 struct share_fetch {
     struct in_flight_limits limits;
-    /* Acquire nothing, and only estimate available_bytes, up to about limits.max_bytes. */
+    /* Acquire nothing, and only estimate available_bytes. An estimate of limits.max_bytes may stand
+     * for more. If it is positive, the partition becomes due once it has grown by over
+     * slack_bytes. */
     bool only_measures;
+    int64_t slack_bytes;
     /* Results. The caller frees acquired.items and releases `records`. */
     enum kafka_error error;
     const char *message; /* Static, or NULL. */

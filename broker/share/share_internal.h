@@ -3,6 +3,7 @@
  * session.c      groups and share sessions
  * partition.c    loading and storing a share partition, its locks and its end
  * acquire.c      reading the log for acquisitions
+ * waiters.c      the order in which waiting members are offered records
  * dead_letter.c  writing dead letters */
 #pragma once
 
@@ -59,6 +60,8 @@ struct share_session {
     struct list connection_node;
     struct share_session_part *parts; /* A hash table. */
     struct list due;
+    struct list measured_parts;
+    struct share_measured measured;
     int64_t checked_offset;        /* The metadata offset at which all partitions were last due. */
     struct share_request *request; /* NULL unless a request is attached. */
     uint64_t request_number;       /* That of the latest request. It is unique in the broker. */
@@ -96,7 +99,8 @@ struct share_partition {
     UT_hash_handle hh;
     struct share_partition_key key;
     struct share_group *group;
-    struct list users; /* The session parts that refer to it, the least recently served first. */
+    struct list users; /* The session parts that refer to it. */
+    struct share_waiters waiters;
     enum share_partition_phase phase;
     enum kafka_error load_error; /* Why the last load failed, until a fetch has reported it. */
     int32_t leader_epoch;
@@ -125,7 +129,6 @@ struct share_partition {
     struct replica_watch watch;
     struct env_timer lock_timer; /* Also fires at store_start_at_ms. */
     struct env_post advance;
-    uint64_t offer; /* Counts the changes after which records were available. */
     struct env_post continue_offer;
     struct memory_charge charge;
 };
@@ -139,6 +142,10 @@ const char *share_override_of(void *ctx, const char *name);
 /* Makes the partition due, and wakes its session's request. Returns true if that request is
  * waiting for records. */
 bool share_session_wake(struct share_session_part *part);
+static inline struct share_session_part *share_part_of(struct share_waiter *waiter)
+{
+    return CONTAINER_OF(waiter, struct share_session_part, waiter);
+}
 
 /* Links `part` to its share partition, if that exists or `may_create` is set. Returns false if the
  * part remains without one. */
@@ -161,6 +168,9 @@ void share_partition_free_lookups(struct shares *shares);
 
 /* Returns the offset from which an active partition can deliver records now, or -1. */
 int64_t acquire_next_offset(struct share_partition *partition, const struct replica *replica);
+/* Estimates the bytes that can be delivered from `offset` on. Returns -1 if that needs a read. */
+int64_t acquire_available_bytes(struct share_partition *partition, const struct replica *replica,
+                                int64_t offset);
 void acquire_init(struct share_partition *partition);
 /* Cancels the read and frees the batches. */
 void acquire_reset(struct share_partition *partition);

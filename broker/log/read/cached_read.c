@@ -95,3 +95,25 @@ bool log_read_cached(struct log *log, struct log_read *read, const struct segmen
     read->next_offset = next_offset;
     return true;
 }
+
+/* Returns the position of `offset`, which is in the entry or just after it. */
+static int64_t estimate_position(const struct batch_position *entry, int64_t offset)
+{
+    double share = (double)(offset - entry->base_offset) /
+                   (double)(entry->last_offset + 1 - entry->base_offset);
+    return entry->position + (int64_t)(MAX(share, 0.0) * entry->size);
+}
+
+int64_t log_estimate_bytes(const struct log *log, int64_t offset, int64_t end_offset)
+{
+    size_t slot = 0;
+    ASSERT(offset < end_offset);
+    const struct batch_position *first = position_cache_find(&log->positions, offset, &slot);
+    const struct batch_position *last = position_cache_find(&log->positions, end_offset - 1, &slot);
+    if (first == NULL || last == NULL || first->segment_base != last->segment_base) {
+        return -1;
+    }
+    int64_t start = first->merged ? estimate_position(first, offset) : first->position;
+    int64_t end = estimate_position(last, last->merged ? end_offset : last->last_offset + 1);
+    return MAX(end - start, 1);
+}
