@@ -11,6 +11,7 @@ static bool is_open(const struct quorum *quorum)
 static void free_request(struct quorum_pending *pending)
 {
     ASSERT(!pending->reading);
+    env_timer_cancel(pending->quorum->env, &pending->expiry);
     list_remove(&pending->node);
     buf_unref(pending->records);
     mem_free(pending);

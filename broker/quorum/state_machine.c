@@ -218,12 +218,6 @@ static int64_t next_due_ms(const struct quorum *quorum)
             due_ms = retry_ms;
         }
     }
-    LIST_FOREACH_ENTRY(pending, &quorum->requests.delayed_fetches, const struct quorum_pending,
-                       node) {
-        if (!pending->reading && pending->deadline_ms < due_ms) {
-            due_ms = pending->deadline_ms;
-        }
-    }
     return due_ms;
 }
 

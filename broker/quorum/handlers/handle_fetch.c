@@ -181,6 +181,5 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     }
     /* A voter's fetch can complete the delayed fetches, so this one joins them only now. Otherwise
      * it would be answered twice. */
-    list_push(&quorum->requests.delayed_fetches, &pending->node);
-    quorum_fetch_try_complete(pending);
+    quorum_fetch_delay(pending);
 }

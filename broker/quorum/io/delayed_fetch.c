@@ -105,7 +105,7 @@ static void begin_read(struct quorum_pending *pending)
     }
 }
 
-void quorum_fetch_try_complete(struct quorum_pending *pending)
+static void try_complete(struct quorum_pending *pending)
 {
     struct quorum *quorum = pending->quorum;
     if (pending->reading) {
@@ -128,10 +128,24 @@ void quorum_fetch_try_complete(struct quorum_pending *pending)
     }
 }
 
+static void on_expiry(struct env_timer *timer)
+{
+    try_complete(CONTAINER_OF(timer, struct quorum_pending, expiry));
+}
+
+void quorum_fetch_delay(struct quorum_pending *pending)
+{
+    struct quorum *quorum = pending->quorum;
+    list_push(&quorum->requests.delayed_fetches, &pending->node);
+    pending->expiry.fire = on_expiry;
+    env_timer_set(quorum->env, &pending->expiry, pending->deadline_ms);
+    try_complete(pending);
+}
+
 void quorum_poll_delayed_fetches(struct quorum *quorum)
 {
     LIST_FOREACH(node, &quorum->requests.delayed_fetches) {
-        quorum_fetch_try_complete(CONTAINER_OF(node, struct quorum_pending, node));
+        try_complete(CONTAINER_OF(node, struct quorum_pending, node));
     }
 }
 

@@ -10,7 +10,8 @@ void quorum_fetch_respond(struct quorum_pending *pending, enum kafka_error error
 /* Returns true if the replica's last record is not in the local log. Outputs where they differ. */
 bool quorum_fetch_diverges(const struct quorum_pending *pending, int32_t *epoch,
                            int64_t *end_offset);
-void quorum_fetch_try_complete(struct quorum_pending *pending);
+/* Responds now, or once there are records, a new high watermark, or the end of the wait. */
+void quorum_fetch_delay(struct quorum_pending *pending);
 /* Completes the delayed fetches that have new records, a new high watermark or an expired
  * timeout. */
 void quorum_poll_delayed_fetches(struct quorum *quorum);

@@ -13,6 +13,7 @@ bool quorum_requests_busy(const struct quorum *quorum)
 void quorum_respond(struct quorum_pending *pending)
 {
     struct quorum *quorum = pending->quorum;
+    env_timer_cancel(quorum->env, &pending->expiry);
     list_remove(&pending->node);
     list_push(&quorum->requests.completed, &pending->node);
     env_post(quorum->env, &quorum->requests.deliver);

@@ -223,6 +223,7 @@ struct quorum_pending {
     int64_t known_high_watermark;
     uint32_t max_bytes;
     int64_t deadline_ms;
+    struct env_timer expiry; /* fires at deadline_ms, while a Fetch request waits */
     bool reading;
     struct log_read read;
     struct quorum_task *task; /* the snapshot read in progress, or NULL */
