@@ -75,6 +75,7 @@ struct classic_group {
     struct member *members_by_id;       /* The group's members, keyed by member ID. */
     struct member *members_by_instance; /* The static members, keyed by group.instance.id. */
     int32_t member_count;
+    int32_t joining_count; /* The members whose `joining` is set. */
     /* For each protocol name, the number of members that support it. */
     struct protocol_count *protocols;
     struct pending_member *pending_members; /* Keyed by member ID. */

@@ -188,8 +188,8 @@ void group_rebalance(struct classic_group *group, const char *reason)
 
 static bool all_members_joined(const struct classic_group *group)
 {
-    return LIST_FIND(member, &group->members, struct member, node, !member->joining) == NULL &&
-           group->pending_members == NULL;
+    ASSERT(group->joining_count >= 0 && group->joining_count <= group->member_count);
+    return group->joining_count == group->member_count && group->pending_members == NULL;
 }
 
 /* Keeps the current leader if it has rejoined, and otherwise picks the oldest member that has. An
@@ -267,6 +267,7 @@ static void complete_join(struct classic_group *group)
     LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         ASSERT(member->joining || member->instance_id != NULL);
         ASSERT(member->sync == NULL);
+        group->joining_count -= member->joining;
         member->joining = false;
         member->synced = false;
         member->is_new = false;
@@ -357,6 +358,7 @@ static void join_and_wait(struct member *member, struct coordinator_call *call,
     }
     /* If the member already has a JoinGroup request waiting, fail that one. */
     group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
+    group->joining_count += !member->joining;
     member->joining = true;
     coordinator_call_delay(call, &member->join);
     if (member->is_new) {
@@ -552,14 +554,8 @@ static bool is_surplus(const struct member *member)
 {
     const struct classic_group *group = member->group;
     int32_t places = group->shard->service->config.max_size;
-    if (group->member_count <= places || group->state != GROUP_PREPARING_REBALANCE ||
-        member->joining) {
-        return false;
-    }
-    LIST_FOREACH(node, &group->members) {
-        places -= CONTAINER_OF(node, struct member, node)->joining;
-    }
-    return places <= 0;
+    return group->member_count > places && group->state == GROUP_PREPARING_REBALANCE &&
+           !member->joining && group->joining_count >= places;
 }
 
 /* As in Kafka, a pending member ID reserves no place. Their number has the same limit, however. */

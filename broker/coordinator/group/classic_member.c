@@ -210,6 +210,7 @@ void member_free(struct member *member)
     ASSERT(member->group->member_count > 0);
     list_remove(&member->node);
     member->group->member_count--;
+    member->group->joining_count -= member->joining;
     coordinator_timer_cancel(&member->session);
     free_protocols(member);
     mem_free(member->assignment);
