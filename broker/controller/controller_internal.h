@@ -103,6 +103,7 @@ struct controller {
     /* The tasks that wait for it: those of nodes, which go first, and those of clients. */
     struct list node_tasks;
     struct list client_tasks;
+    struct list scheduled_tasks; /* tasks of clients that wait for their turn */
     struct list deferred_tasks;  /* see task_defer() */
     struct list suspended_tasks; /* see task_suspend() */
     struct env_post resume;

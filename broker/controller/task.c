@@ -381,6 +381,9 @@ static void on_turn(struct turn *turn)
         run_slice(task);
     } else if (!controller_is_busy(task->controller)) {
         start_task(task);
+    } else {
+        list_remove(&task->node);
+        list_push(&task->controller->client_tasks, &task->node);
     }
 }
 
@@ -411,7 +414,8 @@ static void on_resume(struct env_post *post)
     if (controller->task == NULL) {
         tasks_finish(controller);
         /* The scheduler decides which client goes next. */
-        LIST_FOREACH_ENTRY(task, &controller->client_tasks, struct controller_task, node) {
+        LIST_DRAIN(task, &controller->client_tasks, struct controller_task, node) {
+            list_push(&controller->scheduled_tasks, &task->node);
             scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
         }
     } else if (!list_empty(&controller->node_tasks)) {
@@ -424,6 +428,7 @@ void tasks_init(struct controller *controller)
 {
     list_init(&controller->node_tasks);
     list_init(&controller->client_tasks);
+    list_init(&controller->scheduled_tasks);
     list_init(&controller->deferred_tasks);
     list_init(&controller->suspended_tasks);
     list_init(&controller->handover_waits);
@@ -435,6 +440,7 @@ static void end_all_tasks(struct controller *controller, void (*end)(struct cont
     if (controller->task != NULL) {
         end(controller->task);
     }
+    list_splice(&controller->client_tasks, &controller->scheduled_tasks);
     list_splice(&controller->client_tasks, &controller->node_tasks);
     list_splice(&controller->client_tasks, &controller->deferred_tasks);
     list_splice(&controller->client_tasks, &controller->suspended_tasks);
