@@ -49,6 +49,22 @@ static struct share_state_batch next_run(const struct share_state_batch *a,
     return run;
 }
 
+/* Call this when `out` ends with the first batch of `a`. Copies the following ones that end below
+ * `end_offset`, all at once, because a write usually changes few of a state's batches. */
+static void copy_unchanged(struct state_batches *out, size_t *capacity, struct cursor *a,
+                           int64_t end_offset)
+{
+    const struct share_state_batch *next = a->items + 1;
+    int32_t count = BISECT(i, a->count - 1, next[i].last_offset < end_offset);
+    while (*capacity < (size_t)out->count + (size_t)count) {
+        out->items = mem_grow(out->items, *capacity, capacity, sizeof *next);
+    }
+    memcpy(out->items + out->count, next, (size_t)count * sizeof *next);
+    out->count += count;
+    *a = (struct cursor){a->items + count, a->count - count};
+}
+
+/* `a` is the result of an earlier overlay. */
 static struct state_batches overlay(struct cursor a, struct cursor b, int64_t offset)
 {
     struct state_batches out = {0};
@@ -65,7 +81,12 @@ static struct state_batches overlay(struct cursor a, struct cursor b, int64_t of
         if (run.last_offset == INT64_MAX) {
             break;
         }
-        offset = run.last_offset + 1;
+        if (a.count > 0 && a.items->last_offset == run.last_offset &&
+            compare_rank(a.items, &run) == 0) {
+            const struct share_state_batch *change = seek(&b, run.last_offset + 1);
+            copy_unchanged(&out, &capacity, &a, change != NULL ? change->first_offset : INT64_MAX);
+        }
+        offset = out.items[out.count - 1].last_offset + 1;
     }
     return out;
 }
