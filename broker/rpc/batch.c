@@ -2,17 +2,26 @@
 
 #include "broker/metadata/image.h"
 #include "broker/rpc/topic_creator.h"
+#include "common/base/hash.h"
 
 enum { ENTRIES_PER_REQUEST_MAX = 256, REQUEST_TIMEOUT_MS = 10000 };
 enum { BACKOFF_MS = 25, BACKOFF_DOUBLINGS_MAX = 4 };
 
+/* What a queue for another broker is found by. It has no padding. */
+struct queue_key {
+    const struct rpc_entry_type *type;
+    int64_t broker_id;
+    char lane[];
+};
+
 /* The entries of one type and lane for another broker or, if `is_local`, one entry for this broker.
  * A queue exists only while it has entries. */
 struct batch_queue {
-    struct list node;
+    UT_hash_handle hh;
+    struct list ready_node;
     struct rpc_batcher *batcher;
     const struct rpc_entry_type *type;
-    char *lane;
+    struct queue_key *key; /* NULL if `is_local`. */
     bool is_local;
     struct list waiting;
     struct list sent;
@@ -27,7 +36,8 @@ struct rpc_batcher {
     struct rpc *rpc;
     struct topic_creator *creator;
     struct list unrouted;
-    struct list remote_queues;
+    struct batch_queue *remote_queues; /* A hash table. */
+    struct list ready_queues;          /* Those of them that have no request in flight. */
     struct env_post flush;
     struct env_post check_routes;
 };
@@ -53,9 +63,12 @@ static void free_queue(struct batch_queue *queue)
         ASSERT(list_empty(&entry_of(node)->owner_node)); /* The entry has been cancelled. */
         free_entry(entry_of(node));
     }
-    list_remove(&queue->node);
+    if (!queue->is_local) {
+        HASH_DEL(queue->batcher->remote_queues, queue);
+    }
+    list_remove(&queue->ready_node);
     arena_free(&queue->arena);
-    mem_free(queue->lane);
+    mem_free(queue->key);
     mem_free(queue);
 }
 
@@ -109,6 +122,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     }
     if (list_empty(&queue->waiting)) {
         free_queue(queue);
+    } else {
+        list_push(&batcher->ready_queues, &queue->ready_node);
     }
 }
 
@@ -142,10 +157,18 @@ static struct batch_queue *queue_for(const struct rpc_entry *entry)
 {
     struct rpc_batcher *batcher = entry->batcher;
     const struct rpc_entry_type *type = entry->type;
-    struct wire_str lane = type->lane != NULL ? type->lane(entry) : wire_str("");
-    LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
-        if (queue->call.broker_id == entry->broker_id && queue->type == type &&
-            wire_str_is(lane, queue->lane)) {
+    bool is_local = entry->broker_id == batcher->broker_id;
+    struct queue_key *key = NULL;
+    size_t key_bytes = 0;
+    if (!is_local) {
+        struct wire_str lane = type->lane != NULL ? type->lane(entry) : wire_str("");
+        key_bytes = sizeof *key + (size_t)lane.size;
+        key = mem_alloc(key_bytes);
+        *key = (struct queue_key){type, entry->broker_id};
+        memcpy(key->lane, lane.data, (size_t)lane.size);
+        struct batch_queue *queue = HASH_GET(batcher->remote_queues, key, key_bytes);
+        if (queue != NULL) {
+            mem_free(key);
             return queue;
         }
     }
@@ -153,7 +176,8 @@ static struct batch_queue *queue_for(const struct rpc_entry *entry)
     struct batch_queue *queue = mem_alloc(sizeof *queue);
     *queue = (struct batch_queue){.batcher = batcher,
                                   .type = type,
-                                  .is_local = entry->broker_id == batcher->broker_id,
+                                  .key = key,
+                                  .is_local = is_local,
                                   .call = {.broker_id = entry->broker_id,
                                            .channel = type->channel,
                                            .api_key = type->api_key,
@@ -161,12 +185,12 @@ static struct batch_queue *queue_for(const struct rpc_entry *entry)
                                            .max_version = type->max_version,
                                            .timeout_ms = timeout_ms,
                                            .done = on_response}};
-    list_init(&queue->node);
+    list_init(&queue->ready_node);
     list_init(&queue->waiting);
     list_init(&queue->sent);
     if (!queue->is_local) {
-        queue->lane = memcpy(mem_zalloc((size_t)lane.size + 1), lane.data, (size_t)lane.size);
-        list_push(&batcher->remote_queues, &queue->node);
+        HASH_ADD_KEYPTR(hh, batcher->remote_queues, key, (unsigned)key_bytes, queue);
+        list_push(&batcher->ready_queues, &queue->ready_node);
     }
     return queue;
 }
@@ -219,10 +243,11 @@ static void on_flush(struct env_post *post)
     LIST_DRAIN(entry, &unrouted, struct rpc_entry, node) {
         route(entry);
     }
-    LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
-        if (list_empty(&queue->sent) && list_empty(&queue->waiting)) {
+    LIST_DRAIN(queue, &batcher->ready_queues, struct batch_queue, ready_node) {
+        ASSERT(list_empty(&queue->sent));
+        if (list_empty(&queue->waiting)) {
             free_queue(queue);
-        } else if (list_empty(&queue->sent)) {
+        } else {
             send_request(queue);
         }
     }
@@ -238,7 +263,7 @@ static bool has_moved_entry(struct batch_queue *queue)
 static void on_check_routes(struct env_post *post)
 {
     struct rpc_batcher *batcher = CONTAINER_OF(post, struct rpc_batcher, check_routes);
-    LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
+    HASH_FOREACH(queue, batcher->remote_queues) {
         if (has_moved_entry(queue)) {
             rpc_cancel(&queue->call);
             on_response(&queue->call,
@@ -250,7 +275,7 @@ static void on_check_routes(struct env_post *post)
 
 void rpc_batcher_image_changed(struct rpc_batcher *batcher)
 {
-    if (!list_empty(&batcher->remote_queues)) {
+    if (batcher->remote_queues != NULL) {
         env_post(batcher->env, &batcher->check_routes);
     }
 }
@@ -288,7 +313,7 @@ struct rpc_batcher *rpc_batcher_new(struct env *env, int32_t broker_id, const st
     struct rpc_batcher *batcher = MEM_NEW(struct rpc_batcher, .env = env, .broker_id = broker_id,
                                           .image = image, .rpc = rpc, .creator = creator);
     list_init(&batcher->unrouted);
-    list_init(&batcher->remote_queues);
+    list_init(&batcher->ready_queues);
     env_post_init(&batcher->flush, on_flush);
     env_post_init(&batcher->check_routes, on_check_routes);
     return batcher;
@@ -300,8 +325,8 @@ void rpc_batcher_free(struct rpc_batcher *batcher)
         return;
     }
     ASSERT(list_empty(&batcher->unrouted));
-    LIST_FOREACH(node, &batcher->remote_queues) {
-        free_queue(CONTAINER_OF(node, struct batch_queue, node));
+    HASH_FOREACH(queue, batcher->remote_queues) {
+        free_queue(queue);
     }
     env_post_cancel(batcher->env, &batcher->flush);
     env_post_cancel(batcher->env, &batcher->check_routes);
