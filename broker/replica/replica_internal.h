@@ -154,8 +154,10 @@ struct replica {
     /* The fetch state, or NULL unless the role is REPLICA_FOLLOWER or REPLICA_COPYING. */
     struct following *following;
     int64_t high_watermark;
-    /* The appends (struct replica_append) that wait to be acknowledged, in offset order. */
-    struct list appends;
+    /* The appends (struct replica_append) that wait to be acknowledged, in offset order: those that
+     * wait for the high watermark, and those that wait only for the local log. */
+    struct list replicating_appends;
+    struct list local_appends;
     struct list watches;
     /* A deferred callback that updates the high watermark and completes waiting requests. */
     struct env_post advance_post;

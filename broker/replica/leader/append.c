@@ -19,8 +19,10 @@ static bool reject_append(struct replica_append *append, enum kafka_error error,
  * earlier. */
 static void delay_append(struct replica *replica, struct replica_append *append)
 {
-    struct list *before = &replica->appends;
-    while (before->prev != &replica->appends) {
+    struct list *appends =
+        append->wait_high_watermark ? &replica->replicating_appends : &replica->local_appends;
+    struct list *before = appends;
+    while (before->prev != appends) {
         struct replica_append *other = CONTAINER_OF(before->prev, struct replica_append, node);
         if (other->wait_offset <= append->wait_offset) {
             break;
@@ -153,33 +155,35 @@ bool replica_await_replication(struct replica *replica, struct replica_append *a
     return false;
 }
 
-void replica_complete_appends(struct replica *replica)
+/* Moves the appends that end at or below `offset` to `completed`. */
+static void take_completed(struct replica *replica, struct list *appends, int64_t offset,
+                           struct list *completed)
 {
-    ASSERT(replica->role == REPLICA_LEADER || list_empty(&replica->appends));
-    int64_t local_end = replica_local_end(replica);
-    /* Only an acks=1 append can complete above the high watermark. */
-    int64_t limit =
-        replica->acks_one_exposure > 0 ? local_end : MIN(local_end, replica->high_watermark);
-    /* Move the appends to a local list before running their callbacks, because a callback may
-     * cancel another append. */
-    struct list completed;
-    list_init(&completed);
-    LIST_FOREACH(node, &replica->appends) {
-        struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
-        int64_t reached = append->wait_high_watermark ? replica->high_watermark : local_end;
-        if (append->wait_offset > limit) {
+    LIST_FOREACH_ENTRY(append, appends, struct replica_append, node) {
+        if (append->wait_offset > offset) {
             break; /* The list is sorted, so no later append can be complete. */
         }
-        if (append->wait_offset > reached) {
-            continue;
-        }
-        list_remove(node);
-        list_push(&completed, node);
+        list_remove(&append->node);
+        list_push(completed, &append->node);
         append->log_start_offset = log_start(replica->log);
         if (append->wait_high_watermark && isr_maximal_count(replica) < replica_min_isr(replica)) {
             append->error = KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
         }
     }
+}
+
+void replica_complete_appends(struct replica *replica)
+{
+    ASSERT(replica->role == REPLICA_LEADER ||
+           (list_empty(&replica->replicating_appends) && list_empty(&replica->local_appends)));
+    int64_t local_end = replica_local_end(replica);
+    int64_t replicated_end = MIN(local_end, replica->high_watermark);
+    /* Move the appends to a local list before running their callbacks, because a callback may
+     * cancel another append. */
+    struct list completed;
+    list_init(&completed);
+    take_completed(replica, &replica->replicating_appends, replicated_end, &completed);
+    take_completed(replica, &replica->local_appends, local_end, &completed);
     struct list *node;
     while ((node = list_pop(&completed)) != NULL) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
@@ -217,10 +221,13 @@ static void reject_delayed(struct replica *replica, bool (*matches)(const struct
      * cancel another append. */
     struct list rejected;
     list_init(&rejected);
-    LIST_FOREACH(node, &replica->appends) {
-        if (matches == NULL || matches(CONTAINER_OF(node, struct replica_append, node))) {
-            list_remove(node);
-            list_push(&rejected, node);
+    struct list *lists[] = {&replica->replicating_appends, &replica->local_appends};
+    for (size_t i = 0; i < ARRAY_LENGTH(lists); i++) {
+        LIST_FOREACH(node, lists[i]) {
+            if (matches == NULL || matches(CONTAINER_OF(node, struct replica_append, node))) {
+                list_remove(node);
+                list_push(&rejected, node);
+            }
         }
     }
     struct list *node;

@@ -165,9 +165,9 @@ static struct handover_verdict judge(const struct handover *handover)
         .elapsed_ms = now_ms - handover->since_ms,
         .is_isr_changing = replica->isr.change != ISR_STEADY,
         .leader_has_target = log_full(replica->log) || replica_local_end(replica) >= target,
-        .has_waiting_appends = !list_empty(&replica->appends),
-        .awaits_high_watermark = LIST_FIND(append, &replica->appends, const struct replica_append,
-                                           node, append->wait_high_watermark) != NULL};
+        .has_waiting_appends =
+            !list_empty(&replica->replicating_appends) || !list_empty(&replica->local_appends),
+        .awaits_high_watermark = !list_empty(&replica->replicating_appends)};
     FOR_EACH_ITEM(follower, replica->followers) {
         if (isr_has(replica, follower->id)) {
             followers[facts.follower_count++] =

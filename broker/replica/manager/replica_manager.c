@@ -203,7 +203,8 @@ static struct replica *replica_new(struct replica_manager *manager, const char *
     replica->change_slot = change_table_add(&manager->changes, replica);
     replica->leader_id = -1;
     replica->leader_epoch = -1;
-    list_init(&replica->appends);
+    list_init(&replica->replicating_appends);
+    list_init(&replica->local_appends);
     list_init(&replica->watches);
     list_init(&replica->removed_node);
     list_init(&replica->misplaced);

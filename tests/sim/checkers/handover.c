@@ -367,17 +367,27 @@ void __wrap_replica_reject_unwritten(struct replica *replica)
     __real_replica_reject_unwritten(replica);
 }
 
+static bool has_waiting_appends(const struct replica *replica)
+{
+    return !list_empty(&replica->replicating_appends) || !list_empty(&replica->local_appends);
+}
+
+/* A coordinator's read waits too, but has no offset. */
+static bool has_logged_write(const struct list *appends)
+{
+    return LIST_FIND(append, appends, const struct replica_append, node,
+                     append->base_offset >= 0) != NULL;
+}
+
 static void note_failed_writes(const struct replica *replica)
 {
     struct leadership *leadership = leadership_of(replica);
-    if (leadership != NULL && !list_empty(&replica->appends)) {
+    if (leadership != NULL && has_waiting_appends(replica)) {
         leadership->failed_write_us = sim_now_us(self.run->sim);
         self.has_refused_write |= self.reelected != NULL;
-        /* A coordinator's read waits too, but has no offset. */
         forbid(leadership,
-               leadership->is_handed_over &&
-                   LIST_FIND(append, &replica->appends, const struct replica_append, node,
-                             append->base_offset >= 0) != NULL,
+               leadership->is_handed_over && (has_logged_write(&replica->replicating_appends) ||
+                                              has_logged_write(&replica->local_appends)),
                "reported a handover, and fails a write that is in the log");
     }
 }
@@ -430,7 +440,7 @@ void __wrap_replicas_apply_partition(struct replica_manager *manager,
         partition->leader == replica->leader_id &&
         partition->leader_epoch > replica->leader_epoch) {
         self.reelected = leadership_of(replica);
-        handover_count(HANDOVER_STAT_REELECTED_WAITING, !list_empty(&replica->appends));
+        handover_count(HANDOVER_STAT_REELECTED_WAITING, has_waiting_appends(replica));
         handover_count(HANDOVER_STAT_REELECTED_PENDING, first_pending(self.reelected) != NULL);
     }
     __real_replicas_apply_partition(manager, topic, partition, cache);
