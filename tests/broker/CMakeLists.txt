@@ -5,7 +5,8 @@ unit_tests(test_store_recovery TESTS test_store_recovery
 # This test runs its own program under Valgrind, which cannot run a sanitizer build. tests/long.sh exhaustive runs it.
 if(NOT BARNABAS_SANITIZE)
   unit_tests(test_request_work TESTS test_request_work
-    SOURCES generated_requests.c populated_broker_fixture.c single_broker_fixture.c USES server simenv)
+    SOURCES generated_requests.c populated_broker_fixture.c share_consumer_fixture.c single_broker_fixture.c
+      three_broker_fixture.c transaction_fixture.c waiting_requests.c USES server simenv)
   slow_tests(test_request_work)
 endif()
 

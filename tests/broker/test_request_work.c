@@ -6,13 +6,16 @@
  * function. A quadratic loop thus stands out at small sizes, where it is a minor part of the total.
  * The string and memory functions of libc count towards their callers.
  *
+ * The scenarios of waiting_requests.c are measured in the same way. They have n events while n
+ * requests or partitions wait, so they fail if the work for an event grows with n.
+ *
  * A function is suspected if its count grows too fast from the first size to the second. It
  * fails if the same happens from the second size to the third, which rules out
  * code that merely starts to run at some size.
  *
  * The program starts itself under Callgrind as a worker, which runs each request in a forked copy
  * of a simulated broker. Usage: test_request_work [PATTERN]
- * The shell pattern selects APIs by name, as in "*Group*". */
+ * The shell pattern selects APIs and scenarios by name, as in "*Group*" or "*, n *". */
 #include <fnmatch.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -24,6 +27,7 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "tests/broker/generated_requests.h"
+#include "tests/broker/waiting_requests.h"
 #include "tests/support/test_main.h"
 
 enum { SIZES = 3, RESPONSE_WAIT_MS = 2000, SETTLE_MS = 50, NAME_BYTES = 256 };
@@ -34,6 +38,7 @@ enum { GROWTH_MAX = 8 };
 
 struct work_case {
     struct recipe recipe;
+    const struct waiting_scenario *scenario; /* If set, it runs instead of the recipe. */
     char name[NAME_BYTES];
 };
 
@@ -49,7 +54,7 @@ static void add_case(struct recipe recipe, const char *path)
                                              [VARY_UNKNOWN] = "unknown",
                                              [VARY_REPEATED] = "repeated"};
     struct work_case *added = MEM_PUSH(cases, case_count, case_capacity);
-    added->recipe = recipe;
+    *added = (struct work_case){.recipe = recipe};
     snprintf(added->name, sizeof added->name, "%s v%d, %s %.100s%s%s",
              wire_api_of(recipe.key)->name, recipe.version, variations[recipe.variation], path,
              recipe.alternative != NULL ? ", with another " : "",
@@ -113,6 +118,19 @@ static void list_cases(const char *pattern)
     }
 }
 
+static void list_scenarios(const char *pattern)
+{
+    size_t count = 0;
+    const struct waiting_scenario *scenarios = waiting_scenarios(&count);
+    FOR_EACH(scenario, scenarios, count) {
+        if (fnmatch(pattern, scenario->name, 0) == 0) {
+            struct work_case *added = MEM_PUSH(cases, case_count, case_capacity);
+            *added = (struct work_case){.scenario = scenario};
+            snprintf(added->name, sizeof added->name, "%s", scenario->name);
+        }
+    }
+}
+
 static void run_case(struct populated_broker *b, struct recipe recipe)
 {
     struct arena arena = {0};
@@ -151,7 +169,7 @@ static int run_worker(void)
     struct populated_broker *scratch = populated_broker_new(2);
     CALLGRIND_START_INSTRUMENTATION;
     for (size_t i = case_count; i-- > 0;) {
-        if (cases[i].recipe.variation != VARY_REPEATED) {
+        if (cases[i].scenario == NULL && cases[i].recipe.variation != VARY_REPEATED) {
             run_case(scratch, cases[i].recipe);
         }
     }
@@ -160,7 +178,11 @@ static int run_worker(void)
     while (read(STDIN_FILENO, order, sizeof order) == sizeof order) {
         int status = 0;
         pid_t child = fork();
-        if (child == 0) {
+        const struct waiting_scenario *scenario = cases[order[0]].scenario;
+        if (child == 0 && scenario != NULL) {
+            scenario->run(brokers[order[1]], scenario);
+            _exit(0);
+        } else if (child == 0) {
             CALLGRIND_TOGGLE_COLLECT;
             run_case(brokers[order[1]], cases[order[0]].recipe);
             _exit(0);
@@ -345,5 +367,6 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_work_is_not_quadratic)};
     worker.pattern = argc > 1 ? argv[1] : "*";
     list_cases(worker.pattern);
+    list_scenarios(worker.pattern);
     return argc > 2 ? run_worker() : cmocka_run_group_tests(tests, start_worker, stop_worker);
 }

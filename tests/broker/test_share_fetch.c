@@ -294,6 +294,65 @@ static void test_long_poll(void **state)
     share_fixture_free(f);
 }
 
+/* A waiting request is not told of every append, but must still respond to the one that completes
+ * min_bytes, however the appends are spread over its partitions. */
+static void test_min_bytes_adds_up_over_partitions(void **state)
+{
+    (void)state;
+    enum { TOPICS = 3, BATCHES = 24 };
+    static const char *const names[TOPICS] = {"t", "u", "v"};
+    static const char *const orders[] = {"0", "012", "1111112", "0120000000000000", "21"};
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    struct share_fetch_request_partition partition = {0};
+    struct share_fetch_request_topic topics[TOPICS] = {{f->topic_id, {&partition, 1}}};
+    for (int i = 1; i < TOPICS; i++) {
+        topics[i] = topics[0];
+        topics[i].topic_id = brokers_create_topic(f->cluster, names[i]);
+        initialize_state(f, &topics[i].topic_id, 1, -1);
+    }
+    a->request.topics.items = topics;
+    a->request.topics.count = TOPICS;
+    produce_batch(f, "t", 1, 10);
+    EXPECT(fetch(a), "0-0x1");
+    a->request.min_bytes = BATCHES * a->response->responses.items->partitions.items->records.size;
+    a->request.max_wait_ms = 10000;
+    FOR_EACH(order, orders, ARRAY_LENGTH(orders)) {
+        send_fetch(a, "");
+        for (size_t i = 0; i < BATCHES; i++) {
+            assert_false(has_response(a));
+            produce_batch(f, names[(*order)[i % strlen(*order)] - '0'], 1, 10);
+            brokers_run(f->cluster, 20);
+        }
+        assert_true(has_response(a));
+        receive_fetch(a);
+    }
+    share_fixture_free(f);
+}
+
+/* The records that another member has taken no longer count towards min_bytes. */
+static void test_min_bytes_after_another_member(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    struct share_consumer *b = consumer_new(f, "b");
+    a->request.max_wait_ms = 10000;
+    a->request.min_bytes = 1000;
+    send_fetch(a, "");
+    produce_batch(f, "t", 1, 600);
+    brokers_run(f->cluster, 100);
+    EXPECT(fetch(b), "0-0x1");
+    produce_batch(f, "t", 1, 600);
+    brokers_run(f->cluster, 100);
+    assert_false(has_response(a));
+    EXPECT(acknowledge(b, "0-0:2"), "");
+    brokers_run(f->cluster, 100);
+    assert_true(has_response(a));
+    EXPECT(receive_fetch(a), "0-0x2 1-1x1");
+    share_fixture_free(f);
+}
+
 static void test_members_take_turns(void **state)
 {
     (void)state;
@@ -625,6 +684,8 @@ TEST_MAIN()
         cmocka_unit_test(test_request_acknowledges_a_partition_once),
         cmocka_unit_test(test_ranges_need_memory),
         cmocka_unit_test(test_long_poll),
+        cmocka_unit_test(test_min_bytes_adds_up_over_partitions),
+        cmocka_unit_test(test_min_bytes_after_another_member),
         cmocka_unit_test(test_members_take_turns),
         cmocka_unit_test(test_partitions_take_turns),
         cmocka_unit_test(test_backlog_and_quota),
