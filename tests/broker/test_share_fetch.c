@@ -311,12 +311,12 @@ static void test_min_bytes_adds_up_over_partitions(void **state)
         topics[i].topic_id = brokers_create_topic(f->cluster, names[i]);
         initialize_state(f, &topics[i].topic_id, 1, -1);
     }
-    a->request.topics.items = topics;
-    a->request.topics.count = TOPICS;
     produce_batch(f, "t", 1, 10);
     EXPECT(fetch(a), "0-0x1");
     a->request.min_bytes = BATCHES * a->response->responses.items->partitions.items->records.size;
     a->request.max_wait_ms = 10000;
+    a->request.topics.items = topics;
+    a->request.topics.count = TOPICS;
     FOR_EACH(order, orders, ARRAY_LENGTH(orders)) {
         send_fetch(a, "");
         for (size_t i = 0; i < BATCHES; i++) {
