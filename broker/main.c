@@ -101,6 +101,7 @@ static void on_ready(void *ctx, struct broker *broker)
     service_notify_ready(program->service);
     mem_cache_trim();
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
+    os_use_huge_pages(program->os);
     broker_record_pauses(broker);
     if (dev_node != NULL) { /* Such a node never restarts. */
         dev_on_node_ready(dev_node, broker);

@@ -13,6 +13,7 @@
 #include "broker/env/scheduler.h"
 #include "broker/os/azure/azure_store.h"
 #include "broker/os/buf_pool.h"
+#include "broker/os/huge_pages.h"
 #include "broker/os/log_output.h"
 #include "broker/os/os_internal.h"
 #include "broker/os/s3/s3_store.h"
@@ -287,6 +288,12 @@ void os_disable_syncs(struct os *os)
     os->syncs.are_disabled = true;
 }
 
+void os_use_huge_pages(struct os *os)
+{
+    ASSERT(os->huge_pages == NULL);
+    os->huge_pages = huge_pages_start(&os->env);
+}
+
 struct env *os_env(struct os *os)
 {
     return &os->env;
@@ -345,6 +352,7 @@ void os_free(struct os *os)
         os_stop(os, 0);
         os_run(os);
     }
+    huge_pages_free(os->huge_pages);
     os_inline_end(os);
     os_tls_free(os);
     os_workers_end(os);

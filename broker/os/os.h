@@ -31,6 +31,8 @@ void os_set_free_buffer_limit(struct os *os, size_t bytes);
 /* Makes every sync succeed without a system call, for data that need not outlive the process. Call
  * this before any file is opened. */
 void os_disable_syncs(struct os *os);
+/* Backs the heap with huge pages whenever the process is busy from now on (huge_pages.h). */
+void os_use_huge_pages(struct os *os);
 struct env *os_env(struct os *os);
 /* Returns the blocking file API, for use before and after os_run(). */
 struct env_fs *os_fs(struct os *os);

@@ -147,7 +147,8 @@ struct os {
     struct env_timer trim_timer;
     int64_t trim_cpu_ms; /* The process CPU time when trim_timer last fired. */
     size_t free_buffer_bytes;
-    int64_t timer_due_ms; /* The deadline of `timer`, or -1 if it is not set. */
+    struct huge_pages *huge_pages; /* NULL unless they are in use. */
+    int64_t timer_due_ms;          /* The deadline of `timer`, or -1 if it is not set. */
 
     struct os_thread_pool pools[OS_POOLS];
     struct list disks;          /* The thread pools of each log directory. */
