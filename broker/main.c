@@ -78,6 +78,7 @@ static struct process_facts inspect_process(void *ctx)
     const struct program *program = ctx;
     struct process_facts facts = {.open_files_percent = os_open_files_percent(program->os)};
     facts.tls_listener = os_tls_first_expiry(program->os, &facts.tls_expires_ms);
+    facts.loop_cpu_us = os_main_thread_cpu_us(program->os, &facts.loop_core_wait_us);
     facts.tls_refusal = os_tls_first_refusal(program->os);
     if (program->start_check != NULL) {
         start_check_get_facts(program->start_check, &facts);

@@ -155,6 +155,7 @@ struct request {
     struct scheduler_client *client; /* The connection's. The request holds a reference. */
     struct client_ref counted_as;    /* Zeroed until the client has authenticated. */
     enum kafka_error last_error;     /* The last error code in the response, for `counted_as`. */
+    struct loop_topic_choice *topic_choice; /* NULL unless the event loop is being profiled. */
     /* Private to request.c: the handler's pending slice and jobs. */
     void (*resume)(struct request *request);
     struct turn turn;

@@ -3,6 +3,7 @@
 #include "broker/api/access.h"
 #include "broker/api/fetch/fetch_request.h"
 #include "broker/metrics/counters.h"
+#include "broker/metrics/loop_profile.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 
@@ -65,6 +66,42 @@ void request_metrics_complete(struct request *request)
     count_by_type(request, count_request);
 }
 
+void request_metrics_begin_profile(struct request *request)
+{
+    if (counters_loop_profile(request->api->counters) != NULL) {
+        request->topic_choice = arena_alloc(&request->arena, sizeof *request->topic_choice);
+    }
+}
+
+/* Returns NULL unless the request began during a profile, and the loop is still being profiled. */
+static struct loop_profile *profile_of(const struct request *request)
+{
+    return request->topic_choice != NULL ? request->api->counters->loop_profile : NULL;
+}
+
+static void offer_topic(const struct request *request, const struct uuid *topic_id)
+{
+    if (profile_of(request) != NULL) {
+        loop_profile_offer_topic(profile_of(request), request->topic_choice, topic_id);
+    }
+}
+
+void request_metrics_end_profile(const struct request *request, int64_t response_bytes)
+{
+    if (profile_of(request) == NULL) {
+        return;
+    }
+    struct loop_request completed = {
+        .client = request->counted_as,
+        .api_key = request->header.api_key,
+        .is_follower_fetch =
+            request->header.api_key == WIRE_FETCH && scheduler_client_has_priority(request->client),
+        .turns_us = scheduler_take_measured_us(request->api->env, request->client),
+        .bytes = (int64_t)request->frame->size + response_bytes,
+        .topic = *request->topic_choice};
+    loop_profile_add_request(profile_of(request), &completed);
+}
+
 static void count_response(const struct request *request, struct request_counters *counters)
 {
     timing_record(&counters->phases[REQUEST_PHASE_RESPONSE_QUEUE],
@@ -124,6 +161,7 @@ void request_metrics_produced(const struct request *request, const struct uuid *
                               enum kafka_error error)
 {
     struct counters *counters = request->api->counters;
+    offer_topic(request, topic_id);
     if (!counters_are_detailed(counters)) {
         return;
     }
@@ -139,6 +177,7 @@ void request_metrics_fetched(const struct request *request, const struct uuid *t
                              enum kafka_error error, int64_t bytes)
 {
     struct counters *counters = request->api->counters;
+    offer_topic(request, topic_id);
     if (fetch_replica_id(request) >= 0) {
         counters_add(counters, METRIC_REPLICATION_BYTES_OUT, bytes);
     } else {

@@ -9,6 +9,10 @@
 void request_metrics_delayed(struct request *request);
 /* Counts a finished request and records its duration. */
 void request_metrics_complete(struct request *request);
+/* If the event loop is being profiled, these include a connection's request in the profile. Call
+ * the first before its handler, and the second when its response of `response_bytes` is sent. */
+void request_metrics_begin_profile(struct request *request);
+void request_metrics_end_profile(const struct request *request, int64_t response_bytes);
 /* Records how long the response has waited for the earlier ones of its connection. */
 void request_metrics_sent(const struct request *request);
 /* Counts the error codes in the request's response, and sets request->last_error. */

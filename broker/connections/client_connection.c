@@ -217,6 +217,7 @@ static void flush_responses(struct conn *conn)
         size_t size = response_size(request);
         conn->response_bytes -= size;
         scheduler_charge_bytes(conn->client, request->frame->size + size);
+        request_metrics_end_profile(request, (int64_t)size);
         connection_metrics_set_response_queued(conn, request, false);
         if (request->piece_count > 0) {
             request_metrics_sent(request);
@@ -474,6 +475,7 @@ static bool prepare_request(struct conn *conn, struct request *request)
     bool is_from_node = is_node_request(request);
     scheduler_client_set_priority(conn->client, is_from_node);
     count_request(conn, request, is_from_node);
+    request_metrics_begin_profile(request);
     return true;
 }
 

@@ -196,6 +196,9 @@ static int64_t end_turn(struct scheduler *scheduler)
     struct scheduler_client *client = turn->client;
     int64_t end_us = read_clock_us(scheduler, SIMULATED_TURN_US);
     int64_t duration_us = end_us - turn->start_us;
+    if (scheduler->is_measuring) {
+        client->measured_us += duration_us;
+    }
     if (!client->has_priority) {
         charge_share(client, duration_us);
         client->last_turn_was_long = duration_us >= SCHEDULER_TURN_US;
@@ -220,6 +223,23 @@ static int64_t end_turn(struct scheduler *scheduler)
 void scheduler_end_turn(struct env *env)
 {
     (void)end_turn(env->scheduler);
+}
+
+void scheduler_set_measuring(struct env *env, bool is_measuring)
+{
+    env->scheduler->is_measuring = is_measuring;
+}
+
+int64_t scheduler_take_measured_us(struct env *env, struct scheduler_client *client)
+{
+    struct scheduler *scheduler = env->scheduler;
+    client = client != NULL ? client : scheduler->background;
+    int64_t running_us = scheduler->is_measuring && scheduler->turn.client == client
+                             ? read_clock_us(scheduler, 0) - scheduler->turn.start_us
+                             : 0;
+    int64_t taken_us = client->measured_us + running_us;
+    client->measured_us = -running_us; /* end_turn() adds the whole turn. */
+    return taken_us;
 }
 
 bool scheduler_may_begin_turn(const struct scheduler_client *client)

@@ -41,6 +41,11 @@ void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_u
  * towards its share of the loop. */
 void scheduler_charge_bytes(struct scheduler_client *client, size_t bytes);
 
+/* Returns the elapsed time of the client's turns since the previous call, including the running
+ * turn so far. Only the turns that ended during scheduler_set_measuring() count. */
+int64_t scheduler_take_measured_us(struct env *env, struct scheduler_client *client);
+void scheduler_set_measuring(struct env *env, bool is_measuring);
+
 /* A callback that waits for a turn. The owner embeds and zeroes it, sets `run` and `activity`, and
  * cancels it before freeing it. */
 struct turn {

@@ -33,6 +33,7 @@ struct scheduler_client {
      * takes would make the keys of all its others outdated. The later ones all have the key 0. */
     struct turn *first_turn;
     struct heap later_turns;
+    int64_t measured_us; /* For scheduler_take_measured_us(). */
     bool has_priority;
     bool last_turn_was_long;
     char *quota_user; /* NULL unless a request_percentage quota applies. */
@@ -57,6 +58,7 @@ struct scheduler {
     struct running_turn turn;
     int64_t round_us; /* The time of the turns since the last poll. */
     bool round_is_over;
+    bool is_measuring;
     uint64_t tenants_created;
     uint64_t last_tenant_id;
     uint64_t busy_tenant_id; /* The tenant that last used up the time of a round. */

@@ -57,15 +57,6 @@ struct client_counters client_table_total(const struct client_table *table)
     return total;
 }
 
-/* Extends a keyed hash by one word, at a fraction of the cost of hash_bytes(). */
-static uint64_t extend_hash(uint64_t hash, uint64_t word)
-{
-    const uint64_t odd = UINT64_C(0x9e3779b97f4a7c15);
-    hash = (hash ^ word) * odd;
-    hash = (hash ^ hash >> 32) * odd;
-    return hash ^ hash >> 32;
-}
-
 /* Returns false if `from` was truncated. */
 static bool copy_text(char *to, size_t capacity, struct wire_str from)
 {
@@ -87,9 +78,10 @@ static bool has_client_id(const struct client_entry *entry, struct wire_str clie
 static struct client_ref find_client(struct client_table *table, const char *user, const char *host,
                                      struct wire_str client_id, int64_t now_ms)
 {
-    uint64_t tenant =
-        extend_hash(hash_bytes(user, strlen(user)) * 3, hash_bytes(host, strlen(host)));
-    uint64_t key = extend_hash(tenant, hash_bytes(client_id.data, (size_t)client_id.size));
+    uint64_t tenant = heavy_hitters_extend_hash(hash_bytes(user, strlen(user)) * 3,
+                                                hash_bytes(host, strlen(host)));
+    uint64_t key =
+        heavy_hitters_extend_hash(tenant, hash_bytes(client_id.data, (size_t)client_id.size));
     int64_t last_id = table->clients.last_id;
     struct heavy_hitter *found = heavy_hitters_get(&table->clients, key, tenant, now_ms);
     bool is_shared = found == NULL;
@@ -117,6 +109,11 @@ static struct client_ref find_client(struct client_table *table, const char *use
 static bool is_current(const struct client_ref *ref)
 {
     return ref->entry != NULL && ref->entry->base.id == ref->entry_id;
+}
+
+bool client_is_listed(const struct client_ref *ref)
+{
+    return is_current(ref) && ref->entry != &ref->table->unlisted;
 }
 
 void client_unbind(struct client_binding *binding, int64_t now_ms)
@@ -254,8 +251,9 @@ void client_count_transfer(const struct client_ref *ref, const struct uuid *topi
     }
     uint64_t words[2];
     memcpy(words, topic_id, sizeof words);
-    uint64_t key = extend_hash(client->base.owner + (uint64_t)client->base.id, words[0]);
-    key = extend_hash(key + (uint32_t)partition, words[1]);
+    uint64_t key =
+        heavy_hitters_extend_hash(client->base.owner + (uint64_t)client->base.id, words[0]);
+    key = heavy_hitters_extend_hash(key + (uint32_t)partition, words[1]);
     int64_t weight = transfer.bytes_in + transfer.bytes_out;
     struct client_partition *entry = (struct client_partition *)heavy_hitters_get(
         &ref->table->partitions, key, client->is_shared ? ~client->base.owner : client->base.owner,

@@ -112,6 +112,8 @@ struct client_counters client_table_total(const struct client_table *table);
 void client_bind(struct client_table *table, struct client_binding *binding, const char *user,
                  const char *host, struct wire_str client_id, int64_t now_ms);
 void client_unbind(struct client_binding *binding, int64_t now_ms);
+/* Returns true if ref->entry still has the names of the client, or of its tenant. */
+bool client_is_listed(const struct client_ref *ref);
 void client_set_software(struct client_binding *binding, struct wire_str name,
                          struct wire_str version);
 

@@ -60,7 +60,8 @@ struct counters {
     struct timing timings[TIMED_EVENTS];
     struct request_counters *requests[REQUEST_TYPES]; /* NULL until the type is first used. */
     struct topic_counters *topics;
-    struct failure_entry *failures; /* See failure_table.h. NULL until a client fails. */
+    struct failure_entry *failures;    /* See failure_table.h. NULL until a client fails. */
+    struct loop_profile *loop_profile; /* NULL unless the event loop may be full. */
     const struct image *image;
 };
 
@@ -71,6 +72,11 @@ void counters_free(struct counters *counters); /* Accepts NULL. */
 static inline bool counters_are_detailed(const struct counters *counters)
 {
     return counters != NULL && counters->is_detailed;
+}
+
+static inline struct loop_profile *counters_loop_profile(const struct counters *counters)
+{
+    return counters != NULL ? counters->loop_profile : NULL;
 }
 
 static inline void counters_add(struct counters *counters, enum metric counter, int64_t amount)

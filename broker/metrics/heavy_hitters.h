@@ -35,6 +35,15 @@ struct heavy_hitters {
     int64_t last_id;
 };
 
+/* Extends a keyed hash by one word, at a fraction of the cost of hash_bytes(). */
+static inline uint64_t heavy_hitters_extend_hash(uint64_t hash, uint64_t word)
+{
+    const uint64_t odd = UINT64_C(0x9e3779b97f4a7c15);
+    hash = (hash ^ word) * odd;
+    hash = (hash ^ hash >> 32) * odd;
+    return hash ^ hash >> 32;
+}
+
 void heavy_hitters_free(struct heavy_hitters *table);
 /* Returns the entry of `key`, or a new one whose other members are zero, or NULL if the key is too
  * light. `key` and `owner` must be hashes that a client cannot predict. */

@@ -37,6 +37,8 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "1: starting, 2: recovering, 3: running, 6: in controlled shutdown, 7: stopping.")           \
     X(METRIC_LOOP_DELAY, "barnabas_event_loop_delay_seconds", "histogram", "",                     \
       "How late the event loop runs a timer that is due every 100 ms. Up to 2 ms is normal.")      \
+    X(METRIC_LOOP_FULL, "barnabas_event_loop_full", "gauge", "",                                   \
+      "1 while the event loop stays nearly full. `barnabas cluster check` names what fills it.")   \
     X(METRIC_TURN_CPU, "barnabas_event_loop_turn_cpu_seconds", "histogram", "",                    \
       "The CPU time of the event loop's turns that took 2 ms or more.")                            \
     X(METRIC_LONGEST_TURN, "barnabas_event_loop_longest_turn_cpu_seconds", "gauge", "",            \

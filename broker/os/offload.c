@@ -10,6 +10,7 @@
 #include "broker/metrics/samples.h"
 #include "broker/os/mailbox.h"
 #include "broker/os/network_thread.h"
+#include "broker/os/os.h"
 #include "common/base/cpu_cache.h"
 #include "common/wire/frame.h"
 
@@ -493,6 +494,19 @@ bool os_network_is_offloading(const struct os *os)
 size_t os_network_offloaded_count(const struct os *os)
 {
     return os->network_threads->conn_count;
+}
+
+int64_t os_main_thread_cpu_us(const struct os *os, int64_t *core_wait_us)
+{
+    /* The file describes the main thread, in nanoseconds (Linux, scheduler/sched-stats.rst). A
+     * kernel that does not count has no such file, or one of zeroes. */
+    char line[128];
+    char *rest = line;
+    struct err_text unused;
+    bool exists = os_read_line("/proc/self/schedstat", line, sizeof line, &unused) == ERR_NONE;
+    int64_t cpu_us = exists ? strtoll(line, &rest, 10) / 1000 : 0;
+    *core_wait_us = exists ? strtoll(rest, NULL, 10) / 1000 : 0;
+    return cpu_us > 0 ? cpu_us : os_clock_us(os->network_threads->main_thread_clock);
 }
 
 static void add_idle_time(struct samples *out, int64_t uptime_us, const char *name, clockid_t clock)

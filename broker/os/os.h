@@ -64,6 +64,9 @@ enum err os_read_line(const char *path, char *line, size_t capacity, struct err_
 
 /* Estimates the percentage of the limit on file descriptors that is in use, in constant time. */
 int os_open_files_percent(const struct os *os);
+/* Returns the CPU time of the event loop's thread since its start, and sets `core_wait_us` to the
+ * time for which it was ready to run but had no core, or to 0 if the kernel does not count that. */
+int64_t os_main_thread_cpu_us(const struct os *os, int64_t *core_wait_us);
 /* Returns the TLS listener whose certificate chain expires first and sets `expires_ms` to that Unix
  * time, or returns NULL if none is near its expiry. The name is valid until the event loop
  * continues. */

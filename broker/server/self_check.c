@@ -1,5 +1,6 @@
 #include "broker/server/self_check.h"
 
+#include "broker/env/scheduler.h"
 #include "broker/env/trusted_clock.h"
 #include "broker/log/cleaner/backlog.h"
 #include "broker/log/dir/dir_account.h"
@@ -11,6 +12,7 @@
 #include "broker/metadata/remote_data.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
+#include "broker/metrics/loop_profile.h"
 #include "broker/replica/statistics.h"
 #include "broker/security/own_login.h"
 #include "broker/server/bootstrap_check.h"
@@ -21,7 +23,12 @@
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"
 
-enum { INTERVAL_MS = 5000, REPLICAS_PER_SAMPLE = 4096, MINUTE_MS = 60000, DAY_MS = 86400000 };
+enum {
+    INTERVAL_MS = LOOP_SAMPLE_MS,
+    REPLICAS_PER_SAMPLE = 4096,
+    MINUTE_MS = 60000,
+    DAY_MS = 86400000
+};
 
 struct self_check {
     struct broker *broker;
@@ -36,6 +43,8 @@ struct self_check {
     int32_t compaction_slot;
     struct stored_key backup_key; /* The position in STORED_DELETED_BACKUPS. */
     struct histogram_window loop_delays;
+    struct loop_monitor loop;
+    struct loop_shares loop_shares;
     struct histogram_window syncs;
     struct own_login_cache logins;
     struct bootstrap_check bootstrap;
@@ -245,6 +254,37 @@ static void check_next_start(struct self_check *self, const struct process_facts
     }
 }
 
+/* Discards the profile of the event loop, and begins a new one if `is_wanted`. */
+static void restart_profile(struct env *env, bool is_wanted)
+{
+    RELEASE_AND_NULL(loop_profile_free, env->counters->loop_profile);
+    env->counters->loop_profile = is_wanted ? loop_profile_new(env_random(env)) : NULL;
+    scheduler_set_measuring(env, is_wanted);
+}
+
+static void check_loop(struct self_check *self, const struct process_facts *facts)
+{
+    enum { NOTABLE_WAIT_PERCENT = 15 };
+    struct env *env = self->broker->env;
+    loop_monitor_add(&self->loop, (struct loop_times){self->now_ms * 1000, facts->loop_cpu_us,
+                                                      facts->loop_core_wait_us});
+    int64_t background_us = scheduler_take_measured_us(env, NULL);
+    if (self->loop.is_full) {
+        ASSERT(env->counters->loop_profile != NULL);
+        loop_profile_divide(env->counters->loop_profile, loop_monitor_recent(&self->loop, 1),
+                            background_us, &self->loop_shares);
+        struct loop_times times = loop_monitor_recent(&self->loop, LOOP_ENTER_SAMPLES);
+        int wait_percent = loop_percent(times.core_wait_us, times.elapsed_us);
+        struct err_text wait = {""};
+        if (wait_percent >= NOTABLE_WAIT_PERCENT) {
+            err_set(&wait, " (%d%% waiting for a core)", wait_percent);
+        }
+        observe(self, NODE_LOOP_FULL, "%d%% busy%s",
+                loop_percent(loop_busy_us(times), times.elapsed_us), wait.text);
+    }
+    restart_profile(env, self->loop.may_be_full);
+}
+
 static void check_process(struct self_check *self)
 {
     const struct broker *broker = self->broker;
@@ -262,6 +302,7 @@ static void check_process(struct self_check *self)
         self->states[NODE_CERTIFICATE].expires_ms = facts.tls_expires_ms;
     }
     check_next_start(self, &facts);
+    check_loop(self, &facts);
     struct histogram delays =
         histogram_recent(&self->loop_delays, &broker->api.statistics.probe.delays, self->now_ms);
     double delay_ms = histogram_quantile_us(&delays, 0.99) / 1000;
@@ -459,6 +500,7 @@ void self_check_start(struct broker *broker, struct process_facts (*inspect)(voi
                                  .timer.fire = take_sample, .read_disk = read_disk,
                                  .bootstrap.broker = broker, .disk_timer.fire = sample_disks);
     broker->api.statistics.conditions = broker->self_check->states;
+    broker->api.statistics.loop_shares = &broker->self_check->loop_shares;
     broker->api.statistics.disks = broker->self_check->disks;
     sample_disks(&broker->self_check->disk_timer);
     env_timer_set(broker->env, &broker->self_check->timer, env_now_ms(broker->env));
@@ -478,7 +520,9 @@ void self_check_stop(struct broker *broker)
         env_timer_cancel(broker->env, &broker->self_check->disk_timer);
         self_check_cancel_requests(broker);
         broker->api.statistics.conditions = NULL;
+        broker->api.statistics.loop_shares = NULL;
         broker->api.statistics.disks = NULL;
+        restart_profile(broker->env, false);
         MEM_FREE_AND_NULL(broker->self_check);
     }
 }

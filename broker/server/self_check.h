@@ -15,6 +15,8 @@ struct process_facts {
     int64_t tls_expires_ms;    /* Unix time. */
     const char *tls_refusal;   /* Why a listener keeps its previous stores, or NULL. */
     const char *start_problem; /* Why the node would fail with the files on disk, or NULL. */
+    int64_t loop_cpu_us;       /* These two are cumulative; see struct loop_times. */
+    int64_t loop_core_wait_us;
     /* The settings on disk, or NULL unless they have the SASL logins of the next start. */
     const struct broker_settings *next_settings;
 };

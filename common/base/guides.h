@@ -8,6 +8,7 @@
 #define GUIDE_OUTDATED_DIR     GUIDE("credentials.md", "An outdated directory")
 #define GUIDE_MOVING_REPLICAS  GUIDE("disks.md", "Moving replicas")
 #define GUIDE_DISK_SIZING      GUIDE("disks.md", "Sizing a disk")
+#define GUIDE_FULL_LOOP        GUIDE("event-loop.md", "Relieving a full loop")
 #define GUIDE_REPLICA_CONFLICT GUIDE("repair.md", "A follower has records that its leader lacks")
 #define GUIDE_DISK_COPIES      GUIDE("repair.md", "Copies of disks")
 #define GUIDE_DAMAGED_METADATA GUIDE("repair.md", "Damaged metadata")

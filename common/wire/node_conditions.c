@@ -10,6 +10,7 @@ const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
     [NODE_FILES_LOW] = {"file_descriptors_low", "is low on file descriptors", 0, 0},
     [NODE_CERTIFICATE] = {"certificate_expiring", "needs a new certificate", 0, 0},
     [NODE_LOOP_SLOW] = {"broker_slow", "is slow", HEALTH_SLOW_MINUTES * 60, 0},
+    [NODE_LOOP_FULL] = {"event_loop_full", "has a full event loop", 0, 0},
     [NODE_SYNC_SLOW] = {"disk_slow", "has a slow disk", HEALTH_SLOW_MINUTES * 60, 0},
     [NODE_DISK_AT_LIMIT] = {"disk_at_limit", "has a disk at its limit", 0, 0},
     [NODE_METADATA_DISK_HUNG] = {"disk_slow", "has a slow disk", 0, 0},

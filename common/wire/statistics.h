@@ -19,3 +19,17 @@ enum client_reported {
     CLIENT_REPORTED_ERROR_RATE, /* Records per second that the producer has given up on. */
     CLIENT_REPORTED_COUNT
 };
+
+/* What takes a share of a full event loop. */
+enum loop_share_kind {
+    LOOP_SHARE_TOPIC,
+    LOOP_SHARE_CLIENT,     /* The requests to one API with one user and client id, from any host. */
+    LOOP_SHARE_CLIENT_IDS, /* Likewise, for the user's ids that are too light to be named. */
+    LOOP_SHARE_FOLLOWERS,  /* Followers' fetches that no producer causes. */
+    LOOP_SHARE_COPYING,    /* The node's own work as a follower. */
+    LOOP_SHARE_LOGINS,
+    LOOP_SHARE_OTHER, /* Not requests: TLS handshakes, timers, changes of metadata and the like. */
+    LOOP_SHARE_KINDS
+};
+
+enum { LOOP_MAX_SHARES = 16 };

@@ -450,6 +450,16 @@ groups:
             {{ $labels.instance }} has data in {{ $labels.path }} that the metadata cannot explain.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunexplaineddata
 
+      - alert: BarnabasEventLoopFull
+        expr: |
+          avg_over_time(barnabas_event_loop_full[5m]) > 0.5
+        for: 10m
+        labels: {severity: warning, condition: event_loop_full}
+        annotations:
+          summary: >-
+            The event loop of {{ $labels.instance }} stays nearly full.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaseventloopfull
+
       - alert: BarnabasDiskAtLimit
         expr: |
           avg_over_time(barnabas_log_dir_at_limit[5m]) > 0.5

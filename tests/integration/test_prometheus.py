@@ -61,6 +61,7 @@ FAULTS = {
     'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
     'UnrepairableDamage': {'barnabas_damaged_range_bytes{state="no_copy"}': ('_', '900+0')},
     'DamageFound': {'barnabas_damage_found_total': ('1+0', '0+1')},
+    'EventLoopFull': {'barnabas_event_loop_full': ('0+0', '1+0')},
     'DiskAtLimit': {'barnabas_log_dir_at_limit': ('0+0', '1+0')},
     'ScrubStalled': {'barnabas_scrub_running': ('1+0', '1+0'), 'barnabas_scrub_checked_bytes': ('0+5', '5+0')},
     'RemoteStorageFailing': {'barnabas_remote_storage_failing_seconds{component="object_store"}': ('9+0', '0+60')},

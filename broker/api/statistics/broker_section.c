@@ -7,6 +7,7 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
+#include "broker/metrics/loop_profile.h"
 #include "broker/metrics/failure_table.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/state/hung_disks.h"
@@ -120,6 +121,35 @@ static void fill_pauses(struct request *request, struct describe_statistics_resp
     }
 }
 
+static void fill_loop_shares(struct request *request,
+                             struct describe_statistics_response_condition *out)
+{
+    const struct loop_shares *shares = request->api->statistics.loop_shares;
+    FOR_EACH(share, shares->items, shares->count) {
+        const char *name = share->client_id;
+        if (share->kind == LOOP_SHARE_TOPIC) {
+            const struct image_topic *topic =
+                image_topic_by_id(request->api->image, &share->topic_id);
+            if (topic == NULL ||
+                !api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
+                continue;
+            }
+            name = topic->name;
+        }
+        *API_APPEND(request, out->shares) = (struct describe_statistics_response_loop_share){
+            .kind = (int8_t)share->kind,
+            .percent = (int8_t)share->percent,
+            .name = wire_str(arena_strdup(&request->arena, name)),
+            .user = wire_str(arena_strdup(&request->arena, share->user)),
+            .host = wire_str(arena_strdup(&request->arena, share->host)),
+            .client_count = share->client_count,
+            .is_node = share->is_node,
+            .api_key = share->api_key,
+            .per_second = share->per_second,
+            .mean_bytes = share->mean_bytes};
+    }
+}
+
 static void fill_conditions(struct request *request,
                             struct describe_statistics_response_broker *out)
 {
@@ -131,6 +161,9 @@ static void fill_conditions(struct request *request,
                 .detail = wire_str(arena_strdup(&request->arena, states[id].detail)),
                 .last_age_ms = env_now_ms(request->api->env) - states[id].last_ms,
                 .expires_ms = states[id].expires_ms};
+            if (id == NODE_LOOP_FULL) {
+                fill_loop_shares(request, &out->conditions.items[out->conditions.count - 1]);
+            }
         }
     }
 }

@@ -50,6 +50,7 @@ struct api_statistics {
     struct node_series series;                /* The probe samples it. */
     const struct condition_state *conditions; /* Indexed by enum node_condition, or NULL. */
     const struct disk_monitor *disks;         /* Indexed like the log directories, or NULL. */
+    const struct loop_shares *loop_shares;    /* Of NODE_LOOP_FULL. Set with `conditions`. */
     /* The ids of nodes whose clocks are in doubt. The server keeps them up to date. */
     int32_t doubted_clocks[STATISTICS_MAX_CLOCKS];
     int32_t doubted_clock_count;

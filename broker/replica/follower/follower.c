@@ -24,6 +24,7 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
+#include "broker/metrics/loop_profile.h"
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/tiered_follower.h"
@@ -584,6 +585,8 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
     buf_unref(buf);
     log_adopt_epochs(replica->log, &replica->following->source_epochs, before);
     counters_add(replica->manager->env->counters, METRIC_REPLICATION_BYTES_IN, (int64_t)size);
+    loop_profile_add_copy(counters_loop_profile(replica->manager->env->counters),
+                          replica_topic_id(replica), (int64_t)size);
     if (size == 0 && legacy_message_is_valid(records->data, (size_t)records->size)) {
         follower_back_off(replica, LEGACY_MESSAGE_ERROR);
     } else if (error != ERR_NONE || next == before) {

@@ -332,6 +332,9 @@ static void add_node(struct scrape *scrape)
     samples_add(out, METRIC_CLOCK_UNCONFIRMED, NULL,
                 broker->api.statistics.conditions != NULL &&
                     broker->api.statistics.conditions[NODE_CLOCK_LEAP].phase == CONDITION_REPORTED);
+    samples_add(out, METRIC_LOOP_FULL, NULL,
+                broker->api.statistics.conditions != NULL &&
+                    broker->api.statistics.conditions[NODE_LOOP_FULL].phase == CONDITION_REPORTED);
     for (int id = NODE_START_FAILS; id <= NODE_ADDRESS_SHARED; id++) {
         const struct condition_state *states = broker->api.statistics.conditions;
         samples_add(out, METRIC_CONFIGURATION_PROBLEM,

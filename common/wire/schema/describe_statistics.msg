@@ -96,6 +96,20 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       detail string 0-  # Fit to show.
       last_age_ms int64 0-  # The time since the node last observed the cause.
       expires_ms int64 0-  # The Unix time at which a certificate expires, or 0.
+      # For event_loop_full: the large parts of the loop's busy time in the last 5 s, the largest first. Topics
+      # divide the same time as the other kinds do. Those that the caller may not DESCRIBE are omitted.
+      shares []loop_share 0- tag 0 0-
+        kind int8 0-  # enum loop_share_kind. Ignore a share of an unknown kind.
+        percent int8 0-
+        name string 0-  # The topic or the client id.
+        # The rest describes clients, and is otherwise empty. The names are those of the heaviest one.
+        user string 0-
+        host string 0-
+        client_count int32 0-  # Of different pairs of a host and a client id.
+        is_node bool 0-
+        api_key int16 0-
+        per_second int64 0-  # Batches for Produce, and otherwise requests.
+        mean_bytes int64 0-  # Of requests and responses, for each of those.
     # The failures of clients in the last ten minutes. An unknown string is empty.
     client_failures []client_failure 0- tag 10330 0-
       kind int8 0-  # enum client_failure_kind

@@ -260,6 +260,42 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     measure_syncs(draft, b, r, now_ms);
 }
 
+static const char *copy_share_name(struct model *draft, struct wire_str name)
+{
+    enum { MAX_BYTES = 255 };
+    return arena_printf(&draft->arena, "%.*s", (int)MAX(0, MIN(name.size, MAX_BYTES)),
+                        name.size > 0 ? name.data : "");
+}
+
+static void read_loop_shares(struct model *draft,
+                             const struct describe_statistics_response_condition *from,
+                             struct health_report *report)
+{
+    int count = MIN(from->shares.count, LOOP_MAX_SHARES);
+    if (count <= 0 || !wire_str_is(from->key, node_condition_rules[NODE_LOOP_FULL].key)) {
+        return;
+    }
+    report->shares = arena_array(&draft->arena, (size_t)count, sizeof *report->shares);
+    FOR_EACH(share, from->shares.items, count) {
+        if (share->kind < 0 || share->kind >= LOOP_SHARE_KINDS) {
+            continue;
+        }
+        const char *name = copy_share_name(draft, share->name);
+        report->shares[report->share_count++] =
+            (struct health_share){.kind = (enum loop_share_kind)share->kind,
+                                  .percent = MAX(0, MIN(share->percent, 100)),
+                                  .topic = share->kind == LOOP_SHARE_TOPIC ? name : "",
+                                  .name = share->kind == LOOP_SHARE_TOPIC ? "" : name,
+                                  .user = copy_share_name(draft, share->user),
+                                  .host = copy_share_name(draft, share->host),
+                                  .client_count = MAX(0, MIN(share->client_count, INT16_MAX)),
+                                  .is_node = share->is_node,
+                                  .api_key = MAX(share->api_key, 0),
+                                  .per_second = counter_of(share->per_second),
+                                  .mean_bytes = counter_of(share->mean_bytes)};
+    }
+}
+
 void apply_node_conditions(struct model *draft, int32_t node,
                            const struct describe_statistics_response *r, int64_t expires_before_ms,
                            int64_t now_ms)
@@ -279,8 +315,10 @@ void apply_node_conditions(struct model *draft, int32_t node,
             if (from->last_age_ms > RECENT_MS) {
                 text_add(detail, ", the last %s ago", TEXT_AGE(counter_of(from->last_age_ms)));
             }
-            reports[count++] = (struct health_report){node, wire_str_dup(&draft->arena, from->key),
-                                                      arena_strdup(&draft->arena, detail), now_ms};
+            reports[count] =
+                (struct health_report){node, wire_str_dup(&draft->arena, from->key),
+                                       arena_strdup(&draft->arena, detail), .read_ms = now_ms};
+            read_loop_shares(draft, from, &reports[count++]);
         }
     }
     draft->reports = reports;
@@ -297,7 +335,8 @@ void apply_outdated_crl(struct model *draft, int32_t node, double number, double
     }
     reports[count] = (struct health_report){
         node, node_condition_rules[NODE_OLD_CRL].key,
-        arena_printf(&draft->arena, "it uses list %.19g instead of %.19g", number, newest), now_ms};
+        arena_printf(&draft->arena, "it uses list %.19g instead of %.19g", number, newest),
+        .read_ms = now_ms};
     draft->reports = reports;
     draft->report_count = count + 1;
 }

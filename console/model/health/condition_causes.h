@@ -7,6 +7,7 @@
 
 #include "console/base/advice.h"
 #include "console/model/health/health.h"
+#include "console/model/snapshot/clients.h"
 
 enum cause_object_kind {
     CAUSE_NO_OBJECT,
@@ -56,6 +57,14 @@ enum {
     MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 40
 };
 
+/* Returns true if `report` is of the condition `key`, and has not expired. */
+static inline bool health_report_is_current(const struct model *m,
+                                            const struct health_report *report, const char *key)
+{
+    return strcmp(report->key, key) == 0 &&
+           m->taken_ms - report->read_ms <= HEALTH_REPORT_LIFETIME_MS;
+}
+
 /* cause_objects.c */
 
 /* Calls advice_propose() for the cause's action and remedy. */
@@ -89,9 +98,11 @@ int backup_health_describe(const struct model_topic *t,
 
 /* flood_causes.c */
 
-struct client_flood;
 /* Appends "client crawler (alice at 10.0.0.7)". */
 void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX]);
+/* Formats client_quota_command() and returns `out`, or NULL if it is not safe to paste. */
+const char *client_flood_quota_command(const char *user, const char *client_id,
+                                       enum client_measure measure, char out[TEXT_MAX]);
 /* The cause names the flood with the largest share. */
 int64_t clients_count_floods(const struct model *m);
 void clients_describe_floods(const struct model *m, struct model_cause *out);
@@ -132,6 +143,14 @@ int64_t links_count_broken(const struct model *m);
 void links_describe_broken(const struct model *m, struct model_cause *out);
 /* If the broker lags behind a leader that it cannot reach, says so and replaces the remedy. */
 void links_explain_lag(const struct model *m, int32_t broker, struct model_cause *cause);
+
+/* loop_causes.c */
+
+/* Returns true if the node reports that its event loop stays nearly full. */
+bool loop_is_full(const struct model *m, int32_t node);
+/* The nodes that the same clients fill share a cause. */
+int loop_describe_causes(const struct model *m, const struct model_reason *r,
+                         struct model_cause *out);
 
 /* set_aside_causes.c */
 

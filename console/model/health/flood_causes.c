@@ -46,6 +46,14 @@ static bool is_safe_to_paste(const char *command)
     return command[size] == '\0' && size <= MAX_BYTES;
 }
 
+const char *client_flood_quota_command(const char *user, const char *client_id,
+                                       enum client_measure measure, char out[TEXT_MAX])
+{
+    LOCAL_ARENA(arena);
+    const char *command = client_quota_command(&arena, user, client_id, measure);
+    return is_safe_to_paste(command) ? text_format(out, "%s", command) : NULL;
+}
+
 void clients_describe_floods(const struct model *m, struct model_cause *out)
 {
     const struct model_clients *all = clients_of(m);
@@ -64,11 +72,10 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
     if (all->flood_count > same) {
         text_add(out->symptoms, "; other clients flood %d more", all->flood_count - same);
     }
-    LOCAL_ARENA(arena);
     const char *command =
-        client_quota_command(&arena, worst->user, worst->client_id, worst->measure);
+        client_flood_quota_command(worst->user, worst->client_id, worst->measure, TEXT_BUFFER);
     text_add(out->remedy, ": press = on it in Clients");
-    if (is_safe_to_paste(command)) {
+    if (command != NULL) {
         text_add(out->remedy, ", or run: barnabas %sLIMIT", command);
     }
 }

@@ -1066,6 +1066,20 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "limits", .unfiltered = true,
         .count = count_exceeded_policies, .describe = describe_exceeded_policies,
         .no_alert = "No single node knows the disk space of a policy's topics."},
+    [MODEL_REASON_LOOP_FULL] = {
+        .key = "event_loop_full", .severity = MODEL_HEALTH_WARNING,
+        .what = "event loops full",
+        .cause = "the one thread that handles a node's requests has little time left",
+        .advice = "move leaders or add nodes; see " GUIDE_FULL_LOOP,
+        .view = "clients", .unfiltered = true,
+        .describe_each = loop_describe_causes, .describes_reports = true,
+        .alerts[0] = {.name = "BarnabasEventLoopFull", .duration = MINUTES(HEALTH_SLOW_MINUTES),
+            .expr = "avg_over_time(barnabas_event_loop_full[5m]) > 0.5",
+            .summary = "The event loop of {{ $labels.instance }} stays nearly full.",
+            .runbook = "The node cannot take much more work, whatever its number of cores. "
+                "`barnabas cluster check` names the clients and topics that fill the loop, and "
+                "the settings that would help. See "
+                "[A full event loop](event-loop.md)."}},
     [MODEL_REASON_DISK_AT_LIMIT] = {
         .key = "disk_at_limit", .severity = MODEL_HEALTH_WARNING,
         .what = "disks at their limit",
@@ -1477,8 +1491,7 @@ const struct health_condition *health_condition_of(enum model_reason_id id)
 bool health_report_applies(const struct model *m, const struct health_report *report,
                            const struct health_condition *c)
 {
-    if (strcmp(report->key, c->key) != 0 || node_condition_find(c->key) == NULL ||
-        m->taken_ms - report->read_ms > HEALTH_REPORT_LIFETIME_MS) {
+    if (!health_report_is_current(m, report, c->key) || node_condition_find(c->key) == NULL) {
         return false;
     }
     const struct model_broker *b = model_find_broker(m, report->node);

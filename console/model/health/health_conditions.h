@@ -57,6 +57,7 @@ struct health_condition {
     /* Writes up to MODEL_MAX_CAUSES_EACH causes, the worst first, and returns their number. */
     int (*describe_each)(const struct model *m, const struct model_reason *r,
                          struct model_cause *out);
+    bool describes_reports; /* describe_each also covers the nodes that report the condition. */
 };
 
 const struct health_condition *health_condition_of(enum model_reason_id id);

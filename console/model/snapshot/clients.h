@@ -106,6 +106,22 @@ struct model_clients {
     int flood_count;
 };
 
+/* A part of a full event loop's time, as common/wire/schema/describe_statistics.msg defines it. No
+ * string is NULL; `topic` is empty unless the share is a topic's, and `name` is the client id. */
+struct health_share {
+    enum loop_share_kind kind;
+    int percent;
+    const char *topic;
+    const char *name;
+    const char *user;
+    const char *host;
+    int client_count;
+    bool is_node;
+    int api_key;
+    int64_t per_second;
+    int64_t mean_bytes;
+};
+
 enum { BROKER_MAX_CLIENT_FAILURES = 256 };
 
 /* A recent failure of clients, as one broker reports it. The snapshot owns the strings, which are

@@ -124,6 +124,7 @@ enum model_reason_id {
     MODEL_REASON_WRITES_FAIL,
     MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
     MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
+    MODEL_REASON_LOOP_FULL,
     MODEL_REASON_DISK_AT_LIMIT,
     MODEL_REASON_FILE_DESCRIPTORS,
     MODEL_REASON_TOPIC_MEMORY,
@@ -659,6 +660,8 @@ struct health_report {
     const char *key; /* A key that only a later release reports is ignored. */
     const char *detail;
     int64_t read_ms;
+    struct health_share *shares; /* What fills a full event loop, the largest first. */
+    int share_count;
 };
 
 enum { HEALTH_MAX_REPORTS = 1024, HEALTH_REPORT_LIFETIME_MS = 30000 };

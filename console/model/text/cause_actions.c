@@ -1,5 +1,6 @@
 #include "console/model/text/cause_actions.h"
 
+#include "common/wire/node_conditions.h"
 #include "console/model/health/client_failures.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/prediction/leader_choice.h"
@@ -23,15 +24,20 @@ static enum leader_rank rank_cautiously(const struct model *m, const struct mode
     struct leader_candidate facts = leader_choice_facts(m, p, r);
     if (facts.is_eligible) {
         const struct slowness *s = broker_status_of(model_find_broker(m, r->broker))->slowness;
-        facts.is_slow |= s[SLOW_RESPONSES].level_ms > 0 || s[SLOW_DISK].level_ms > 0;
+        facts.is_slow |= s[SLOW_RESPONSES].level_ms > 0 || s[SLOW_DISK].level_ms > 0 ||
+                         loop_is_full(m, r->broker);
         facts.is_lagging |= s[SLOW_FOLLOWER].level_ms > 0 && r->broker != p->leader;
     }
     return leader_rank_of(facts);
 }
 
 /* One slow measurement withholds an action, but only a warning may call the broker slow. */
-static const char *describe_rank(const struct model_broker *b, enum leader_rank rank)
+static const char *describe_rank(const struct model *m, const struct model_broker *b,
+                                 enum leader_rank rank)
 {
+    if (rank == LEADER_SLOW && loop_is_full(m, b->id)) {
+        return node_condition_rules[NODE_LOOP_FULL].text;
+    }
     bool is_unconfirmed = rank == LEADER_LAGGING
                               ? !broker_is_slow(b, SLOW_FOLLOWER)
                               : rank == LEADER_SLOW && !broker_is_slow(b, SLOW_RESPONSES) &&
@@ -110,7 +116,7 @@ static bool has_healthy_successors(const struct facts *f, char why[TEXT_MAX])
         enum leader_rank rank = best == NULL ? LEADER_HEALTHY : rank_cautiously(m, p, best);
         if (rank != LEADER_HEALTHY) {
             text_add(why, "broker %d, which would lead instead, %s", (int)best->broker,
-                     describe_rank(model_find_broker(m, best->broker), rank));
+                     describe_rank(m, model_find_broker(m, best->broker), rank));
             return false;
         }
         can_move |= best != NULL;
@@ -173,12 +179,13 @@ static void describe_election(const struct model_broker *only, int64_t count, st
                                : TEXT_FORMAT("partition elect broker=%d", (int)only->id));
 }
 
-static void describe_withheld(const struct model_broker *b, struct preference withheld,
-                              struct model_cause *c)
+static void describe_withheld(const struct model *m, const struct model_broker *b,
+                              struct preference withheld, struct model_cause *c)
 {
     text_add(c->what, "%s %s away from broker %d", TEXT_COUNT(withheld.count),
              withheld.count == 1 ? "leader stays" : "leaders stay", (int)b->id);
-    text_add(c->remedy, "wait, because broker %d %s", (int)b->id, describe_rank(b, withheld.rank));
+    text_add(c->remedy, "wait, because broker %d %s", (int)b->id,
+             describe_rank(m, b, withheld.rank));
     cause_add_broker(c, b->id);
 }
 
@@ -206,7 +213,7 @@ int cause_actions_describe_elections(const struct model *m, const struct model_r
             electable += all[i].count;
         } else if (all[i].count > 0 && count < CAUSE_ACTIONS_MAX_ELECTIONS - 1) {
             out[count] = blank;
-            describe_withheld(&m->brokers[i], all[i], &out[count++]);
+            describe_withheld(m, &m->brokers[i], all[i], &out[count++]);
         }
     }
     if (healthy != NULL) {

@@ -579,7 +579,8 @@ static int add_reported_causes(struct diagnosis *d, struct model_reason *reasons
 {
     int kept = 0;
     FOR_EACH(r, reasons, count) {
-        if (r->count == 0 || add_reported_cause(d, r) < r->count) {
+        if (r->count == 0 || health_condition_of(r->id)->describes_reports ||
+            add_reported_cause(d, r) < r->count) {
             reasons[kept++] = *r;
         }
     }

@@ -16,6 +16,7 @@ enum {
      */
     DETECTION_MS = 30000,
     MIN_HARMFUL_LATENCY_US = 50000,
+    MIN_HARMFUL_LOOP_DELAY_MS = 10,
     /* A group waits for its commits if it commits within this many times a write's latency. */
     COMMIT_WAIT_RATIO = 5
 };
@@ -37,6 +38,7 @@ static enum effect effect_of(const struct model_cause *c)
     case MODEL_REASON_SLOW_BROKER:
     case MODEL_REASON_SLOW_DISK:
     case MODEL_REASON_SLOW_FOLLOWER:
+    case MODEL_REASON_LOOP_FULL:
         return EFFECT_DELAY;
     case MODEL_REASON_DIR_FULL:
         return EFFECT_NONE;
@@ -61,6 +63,13 @@ static struct root root_of(const struct model *m, const struct model_cause *c,
         FOR_EACH(slowness, s->slowness, names_broker(&root, b->id) ? SLOWNESS_KINDS : 0) {
             root.delay_ms = MAX(root.delay_ms, slowness->is_reported ? slowness->worst_ms : 0);
         }
+        if (c->reason == MODEL_REASON_LOOP_FULL && names_broker(&root, b->id)) {
+            root.delay_ms = MAX(root.delay_ms, s->p99_us[LATENCY_LOOP] / 1000);
+        }
+    }
+    /* A full loop may still answer promptly, and then does not explain why a client is slow. */
+    if (c->reason == MODEL_REASON_LOOP_FULL && root.delay_ms < MIN_HARMFUL_LOOP_DELAY_MS) {
+        root.effect = EFFECT_NONE;
     }
     /* The brokers' own series date a slowness that the console did not see begin. */
     if (root.effect == EFFECT_DELAY && root.began_ms == 0) {

@@ -7,7 +7,11 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "common/base/guides.h"
 #include "common/base/series.h"
+#include "common/wire/message_keys.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "console/cluster/responses/broker_statistics.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
@@ -293,6 +297,105 @@ static void test_leaders_leave_a_slow_broker_only_for_healthy_ones(UNUSED void *
         "leave its leaders, because broker 1, which would lead instead, is a slow follower");
 }
 
+static void report_full_loop(struct model *m, int32_t node,
+                             struct describe_statistics_response_loop_share *shares, int count)
+{
+    struct describe_statistics_response_condition condition = {
+        wire_str("event_loop_full"), wire_str("95% busy"), .shares = {shares, count}};
+    struct describe_statistics_response_broker broker = {.conditions = {&condition, 1}};
+    apply_node_conditions(m, node, &(struct describe_statistics_response){.broker = &broker}, 0,
+                          NOW_MS);
+}
+
+static struct describe_statistics_response_loop_share share_of(int8_t kind, int8_t percent,
+                                                               const char *name, int16_t api_key)
+{
+    return (struct describe_statistics_response_loop_share){kind,
+                                                            percent,
+                                                            wire_str(name),
+                                                            wire_str("alice"),
+                                                            wire_str("10.0.0.7"),
+                                                            .client_count = 3,
+                                                            .api_key = api_key,
+                                                            .per_second = 41000,
+                                                            .mean_bytes = 270};
+}
+
+static void check_full_loop(struct describe_statistics_response_loop_share first,
+                            const char *symptoms, const char *remedy)
+{
+    struct describe_statistics_response_loop_share shares[] = {
+        share_of(LOOP_SHARE_KINDS, 99, "of a later release", 0), first,
+        share_of(LOOP_SHARE_TOPIC, 55, "orders", 0), share_of(LOOP_SHARE_LOGINS, 9, "", 0)};
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = new_cluster();
+    report_full_loop(m, 2, shares, ARRAY_LENGTH(shares));
+    model_freeze(m);
+    assert_true(model_causes(m, causes) > 0 && cause_names(causes, CAUSE_TOPIC, "orders", 0));
+    assert_string_equal(causes->symptoms, symptoms);
+    assert_string_equal(causes->remedy,
+                        TEXT_FORMAT("%smove leaders or add nodes; see " GUIDE_FULL_LOOP, remedy));
+    model_unref(m);
+}
+
+static void test_a_full_loop_names_what_fills_it(UNUSED void **state)
+{
+    check_full_loop(share_of(LOOP_SHARE_CLIENT, 61, "shop", WIRE_PRODUCE),
+                    "95% busy; client shop 61%, logins 9%; topic orders 55%; shop (alice at "
+                    "10.0.0.7 and 2 more) sends 41,000 batches/s of 270 B",
+                    "raise the producer's linger.ms and batch.size; or limit it: barnabas quota "
+                    "alter user=alice client=shop request=LIMIT; otherwise ");
+    check_full_loop(share_of(LOOP_SHARE_CLIENT_IDS, 61, "c-1", WIRE_OFFSET_COMMIT),
+                    "95% busy; client c-1 and 2 more 61%, logins 9%; topic orders 55%; c-1 and 2 "
+                    "more (alice at 10.0.0.7) send 41,000 OffsetCommit requests/s",
+                    "let the consumer commit less often; otherwise ");
+    check_full_loop(
+        share_of(LOOP_SHARE_CLIENT, 61, "$(id)", WIRE_FETCH),
+        "95% busy; client \"$(id)\" 61%, logins 9%; topic orders 55%; \"$(id)\" (alice at "
+        "10.0.0.7 and 2 more) sends 41,000 Fetch requests/s",
+        "raise the consumer's fetch.min.bytes and fetch.max.wait.ms; or give it a "
+        "request quota; otherwise ");
+    struct describe_statistics_response_loop_share bulk =
+        share_of(LOOP_SHARE_CLIENT, 20, "bulk", WIRE_PRODUCE);
+    bulk.mean_bytes = 1 << 20;
+    check_full_loop(bulk,
+                    "95% busy; client bulk 20%, logins 9%; topic orders 55%; bulk (alice at "
+                    "10.0.0.7 and 2 more) sends 41,000 batches/s of 1.0 MiB",
+                    "");
+}
+
+static void test_a_full_loop_as_an_incident(UNUSED void **state)
+{
+    struct describe_statistics_response_loop_share shop =
+        share_of(LOOP_SHARE_CLIENT, 61, "shop", WIRE_PRODUCE);
+    struct describe_statistics_response_loop_share copying =
+        share_of(LOOP_SHARE_COPYING, 90, "", 0);
+    struct model *m = new_cluster();
+    report_full_loop(m, 1, &copying, 1);
+    report_full_loop(m, 4, &shop, 1);
+    report_full_loop(m, 2, &shop, 1);
+    check_causes(m, "node 2 has a full event loop (and 1 more)\nnode 1 has a full event loop\n",
+                 NULL);
+
+    /* Slow writes are its harm only if the loop itself is late. */
+    for (int is_late = 0; is_late < 2; is_late++) {
+        m = new_cluster();
+        report_full_loop(m, 2, &shop, 1);
+        raise_latency(m, 2, FAULT_MS);
+        status_of(m, 2)->p99_us[LATENCY_LOOP] = is_late ? 50000 : 2000;
+        check_causes(m,
+                     TEXT_FORMAT("node 2 has a full event loop\n%s",
+                                 is_late ? "- writes take up to 1.1 s, usually 5.0 ms\n" : ""),
+                     NULL);
+    }
+
+    m = new_cluster();
+    report_full_loop(m, 3, &copying, 1);
+    set_topic(m, 3, "third", "312", 1);
+    check_causes(m, "node 3 has a full event loop\n1 leader stays away from broker 3\n",
+                 "wait, because broker 3 has a full event loop");
+}
+
 static void test_a_throttle_stays_while_it_is_needed(UNUSED void **state)
 {
     struct model *m = new_cluster();
@@ -363,6 +466,8 @@ static int run(const char *name)
         cmocka_unit_test(test_a_hanging_transaction_explains_only_its_readers),
         cmocka_unit_test(test_leaders_return_only_to_healthy_brokers),
         cmocka_unit_test(test_leaders_leave_a_slow_broker_only_for_healthy_ones),
+        cmocka_unit_test(test_a_full_loop_names_what_fills_it),
+        cmocka_unit_test(test_a_full_loop_as_an_incident),
         cmocka_unit_test(test_a_throttle_stays_while_it_is_needed),
         cmocka_unit_test(test_a_broker_that_has_just_stopped_may_be_restarting),
         cmocka_unit_test_setup_teardown(test_the_remedy_key_of_a_harm_previews_its_incidents_action,

@@ -278,8 +278,8 @@ static bool raise_by_client(struct model *m, enum model_reason_id id)
 
 static bool raise_by_report(struct model *m, enum model_reason_id id)
 {
-    m->reports =
-        NEW(health_report, 2, health_condition_of(id)->key, "at least orders-1 waits", NOW_MS);
+    m->reports = NEW(health_report, 2, health_condition_of(id)->key, "at least orders-1 waits",
+                     .read_ms = NOW_MS);
     m->report_count = 1;
     return node_condition_find(m->reports->key) != NULL;
 }

@@ -1,6 +1,7 @@
 /* The fields of the snapshot itself, and of its features, quorum, links and events. See rows.h for
  * the notation. */
 #include "console/model/snapshot/fields/rows.h"
+#include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/snapshot/timeline.h"
 
@@ -119,12 +120,29 @@ struct field_table event_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct health_share
+static struct field_table share_fields = TABLE(
+    {1, AT(kind), FIELD_BOUNDED, .max = LOOP_SHARE_KINDS - 1},
+    {2, AT(percent), FIELD_BOUNDED, .max = 100},
+    {3, AT(topic), FIELD_NAME, TOPIC},
+    {4, AT(name), FIELD_NAME, HASHED("client")},
+    {5, AT(user), FIELD_NAME, HASHED("user")},
+    {6, AT(host), FIELD_NAME, HASHED("host")},
+    {7, AT(client_count), FIELD_BOUNDED, .max = INT16_MAX},
+    {8, AT(is_node), FIELD_FLAG},
+    {9, AT(api_key), FIELD_BOUNDED, .max = INT16_MAX},
+    {10, AT(per_second), FIELD_NUMBER},
+    {11, AT(mean_bytes), FIELD_NUMBER},
+);
+#undef OWNER
+
 #define OWNER struct health_report
 static struct field_table report_fields = TABLE(
     {1, AT(node), FIELD_NUMBER},
     {2, AT(key), FIELD_NAME, PUBLIC},
     {3, AT(detail), FIELD_NAME},
     {4, AT(read_ms), FIELD_TIME},
+    {5, LIST(shares, share_count), .of = &share_fields, .max = LOOP_MAX_SHARES},
 );
 #undef OWNER
 
