@@ -12,9 +12,10 @@ endif()
 
 file(GLOB fixtures CONFIGURE_DEPENDS *_fixture.c *_tests.c)
 unit_tests(broker_tests EXCEPT test_request_work
-  SOURCES ${fixtures} fake_voters.c generated_requests.c sample_requests.c ../unit/log/dir_save_restore.c ../unit/log/txn_batches.c
+  SOURCES ${fixtures} fake_voters.c fetch_path_oracle.c generated_requests.c sample_requests.c ../unit/log/dir_save_restore.c ../unit/log/txn_batches.c
     ../unit/metadata/record_builders.c ../unit/wire/hex.c
   USES metadata_inspect server simenv)
+target_link_options(broker_tests PRIVATE -Wl,--wrap=fetch_check_partition)
 exhaustive_test(test_alter_replica_log_dirs)
 exhaustive_test(test_metadata_disk_full)
 # This test simulates ten hours, which takes minutes under sanitizers, so it starts first.

@@ -6,7 +6,7 @@ program(sim
     faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/old_disks.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
     checkers/erasure.c checkers/pipelining.c checkers/decisions.c checkers/metadata_responses.c
-    checkers/idle_fetches.c checkers/remote_reads.c checkers/producer_expiry.c
+    checkers/idle_fetches.c checkers/fetch_paths.c ../broker/fetch_path_oracle.c checkers/remote_reads.c checkers/producer_expiry.c
     checkers/compaction.c workloads/undelete.c workloads/key_deleter.c checkers/link_faults.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
     checkers/capacity.c checkers/metadata.c checkers/isr.c checkers/strays.c workloads/client.c workloads/workload_process.c workloads/admin.c
@@ -29,7 +29,7 @@ program(sim
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response
-  -Wl,--wrap=request_respond,--wrap=metadata_cache_get,--wrap=fetch_sessionless_begin
+  -Wl,--wrap=request_respond,--wrap=metadata_cache_get,--wrap=fetch_sessionless_begin,--wrap=fetch_check_partition
   -Wl,--wrap=replica_classify_failure,--wrap=replica_begin_leading,--wrap=modern_heartbeat_respond,--wrap=replicas_send
   -Wl,--wrap=api_produce,--wrap=elect_leaders_handle,--wrap=followers_rebuild,--wrap=handover_advance,--wrap=handover_report
   -Wl,--wrap=isr_propose_removal,--wrap=isr_propose_unchanged,--wrap=partition_change_add,--wrap=replica_append

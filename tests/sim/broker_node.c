@@ -199,6 +199,7 @@ static void set_fetchers(struct server *server)
     set_number(server, "replica.fetch.max.in.flight",
                (int64_t[]){16, 16, 16, 2, 16, 32, 1}[choice % 7]);
     set_number(server, "num.replica.fetchers", (int64_t[]){1, 1, 3}[choice / 7 % 3]);
+    set_number(server, "replica.fetch.min.bytes", choice % 23 == 22 ? 300 : 1);
     int64_t window_bytes =
         (int64_t[]){10 << 20, SMALL_WINDOW_BYTES, 10 << 20, 10 << 20, 16 << 10}[choice % 5];
     /* A run has so few partitions that only a window of about one batch lets them fill the receive

@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/handover.h"
+#include "tests/sim/checkers/fetch_paths.h"
 #include "tests/sim/checkers/idle_fetches.h"
 #include "tests/sim/checkers/kept_backups.h"
 #include "tests/sim/checkers/lease.h"
@@ -857,6 +858,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     decisions_observe(run);
     metadata_responses_observe(run);
     idle_fetches_observe(run);
+    fetch_paths_observe(run);
     remote_reads_observe(run);
     handover_checker_observe(run);
     struct disaster *next = run_phases(run, lost);
@@ -888,6 +890,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     decisions_observe(NULL);
     metadata_responses_observe(NULL);
     idle_fetches_observe(NULL);
+    fetch_paths_observe(NULL);
     remote_reads_observe(NULL);
     handover_checker_observe(NULL);
     simulation_fini(run);

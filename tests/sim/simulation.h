@@ -514,3 +514,9 @@ static inline bool faults_explain_loss(const struct simulation *run, int tracked
 /* Returns true if faults must spare this server, because a broker whose disks were wiped still has
  * to replicate its data. Pass NULL for a fault that affects several servers. */
 bool faults_is_protected(struct simulation *run, const struct server *server);
+
+/* Returns the min_bytes of the run's consumers. A request with more than 1 counts as it waits. */
+static inline int32_t simulation_fetch_min_bytes(const struct simulation *run)
+{
+    return (int32_t[]){1, 1, 1, 1, 1, 1, 1, 1, 300, 2000, 1 << 20}[run->seed % 11];
+}

@@ -360,7 +360,7 @@ static void fetch(struct consumer *consumer)
     struct fetch_request *body = call->body;
     int32_t leader = -1;
     body->max_wait_ms = WAIT_MS;
-    body->min_bytes = 1;
+    body->min_bytes = simulation_fetch_min_bytes(run);
     body->rack_id = wire_str(consumer->max_version >= RACK_SINCE ? consumer->rack : "");
     body->topics.items = arena_array(&call->arena, TOPICS_MAX + 1, sizeof *body->topics.items);
     int count = client_history_partition_count(run->history);

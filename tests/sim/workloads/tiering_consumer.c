@@ -134,7 +134,7 @@ static void fetch(struct tiering_consumer *consumer)
     struct simulation *run = consumer->actor.simulation;
     struct call *call = call_new(consumer->actor.client, WIRE_FETCH, 13, on_fetched, consumer);
     struct fetch_request *body = call->body;
-    body->min_bytes = 1;
+    body->min_bytes = simulation_fetch_min_bytes(run);
     body->max_wait_ms = WAIT_MS;
     ALLOC_ITEMS(&call->arena, body->topics, 1)->topic_id = consumer->topic_id;
     struct fetch_request_partition *wanted =

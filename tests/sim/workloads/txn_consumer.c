@@ -216,7 +216,7 @@ static void fetch(struct txn_consumer *c, int part)
     struct call *call = call_new(c->actor.client, WIRE_FETCH, 12, on_fetched, c);
     struct fetch_request *body = call->body;
     body->isolation_level = READ_COMMITTED;
-    body->min_bytes = 1;
+    body->min_bytes = simulation_fetch_min_bytes(run);
     body->max_wait_ms = c->pass == 0 ? (int32_t)random_below(run, 100) : 0;
     struct fetch_request_topic *topic = ALLOC_ITEMS(&call->arena, body->topics, 1);
     topic->topic = wire_str(txn_parts[part].topic);
