@@ -13,9 +13,10 @@
  * partition that was already unknown. If the client disconnects, the timer and the read are
  * cancelled, and the next request in the fetch session checks the remaining partitions. A
  * pipelined session ends instead, because responses may have been lost. */
+#include "broker/api/fetch/fetch_consumer.h"
+#include "broker/api/fetch/fetch_follower.h"
 #include "broker/api/fetch/fetch_pass.h"
 #include "broker/api/fetch/fetch_response.h"
-#include "broker/api/fetch/fetch_roles.h"
 #include "broker/api/fetch/fetch_session.h"
 #include "broker/api/fetch/fetch_sessionless.h"
 #include "broker/api/handlers.h"

@@ -1,6 +1,8 @@
 #include "broker/api/fetch/fetch_check.h"
 
-#include "broker/api/fetch/fetch_roles.h"
+#include "broker/api/fetch/fetch_consumer.h"
+#include "broker/api/fetch/fetch_follower.h"
+#include "broker/api/fetch/fetch_repair.h"
 #include "broker/api/handlers.h"
 #include "common/wire/kafka_error.h"
 

@@ -5,7 +5,8 @@
  * leader outside the consumer's rack returns no records and redirects the consumer to an in-sync
  * replica in that rack. It prefers the highest log end offset, then the most recent catch-up, then
  * the highest broker id. */
-#include "broker/api/fetch/fetch_roles.h"
+#include "broker/api/fetch/fetch_consumer.h"
+
 #include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
 #include "common/wire/kafka_error.h"

@@ -4,7 +4,8 @@
  * A forged replica id could therefore cause data loss (CVE-2018-1288). The client needs
  * ClusterAction (fetch_check.c), the id must belong to a registered broker, the broker epoch must
  * be current (KIP-903) and, in the replica module, the broker must host the partition. */
-#include "broker/api/fetch/fetch_roles.h"
+#include "broker/api/fetch/fetch_follower.h"
+
 #include "broker/log/cleaner/removal.h"
 #include "broker/replica/leader/compaction_progress.h"
 #include "common/wire/kafka_error.h"

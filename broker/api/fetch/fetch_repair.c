@@ -1,7 +1,8 @@
 /* Repair fetches, with which another replica asks for batches that are damaged in its own log
  * (broker/replica/partition/repair.c). Any replica serves them, up to its log end offset, because
  * the other replica compares the leader epochs. The client needs ClusterAction (fetch_check.c). */
-#include "broker/api/fetch/fetch_roles.h"
+#include "broker/api/fetch/fetch_repair.h"
+
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/follower/compaction_copy.h"
