@@ -54,6 +54,7 @@ struct produce_part {
     struct uuid topic_id;
     uint64_t topic_key; /* The hash that identifies the topic in producer_sequence_guard.c. */
     bool waiting;
+    int32_t record_count; /* From the batch header, which has left the cache at the completion. */
     struct txn_verified_partition *verified; /* NULL unless the batch is transactional. */
 };
 
@@ -131,20 +132,20 @@ static void count_for_client(const struct produce_part *part)
 {
     struct request *request = part->produce->request;
     const struct wire_records *records = &part->in->records;
-    struct batch batch;
     if (part->append.error != KAFKA_NONE) {
         request->last_error = part->append.error;
         request_metrics_write_failure(request, &part->topic_id, part->append.error,
                                       part->append.message);
-    } else if (batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE) {
-        if (request->throttled_kinds != 0) {
-            throttling_check_batch_age(request, batch.max_timestamp);
-        }
-        struct client_transfer transfer = {.bytes_in = records->size,
-                                           .records_in = batch.records_count};
-        client_count_transfer(&request->counted_as, &part->topic_id, part->in->index, transfer,
-                              env_now_ms(request->api->env));
+        return;
     }
+    struct batch batch;
+    if (request->throttled_kinds != 0 &&
+        batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE) {
+        throttling_check_batch_age(request, batch.max_timestamp);
+    }
+    struct client_transfer transfer = {.bytes_in = records->size, .records_in = part->record_count};
+    client_count_transfer(&request->counted_as, &part->topic_id, part->in->index, transfer,
+                          env_now_ms(request->api->env));
 }
 
 static void fill_result(struct produce_part *part)
@@ -181,7 +182,7 @@ static void on_appended(struct replica_append *append)
     struct produce *produce = part->produce;
     cpu_cache_load(part->out, sizeof *part->out);
     cpu_cache_load(produce, sizeof *produce);
-    cpu_cache_load(part->in->records.data, BATCH_HEADER_BYTES);
+    cpu_cache_load(part->in, sizeof *part->in);
     cpu_cache_load(produce->request, sizeof *produce->request);
     const struct produce_request *body = produce->request->body;
     ASSERT(part->waiting);
@@ -253,11 +254,12 @@ static void on_cancel(struct request *request)
 
 /* Checks that a partition's records consist of exactly one batch, in a format that this Produce
  * version allows. Source: Kafka's ProduceRequest.validateRecords. */
-static enum kafka_error check_records_field(const struct request *request,
-                                            const struct wire_records *records,
-                                            const char **message)
+static enum kafka_error check_records_field(struct produce_part *part)
 {
     enum { MAGIC_AT = 16 };
+    const struct request *request = part->produce->request;
+    const struct wire_records *records = &part->in->records;
+    const char **message = &part->append.message;
     struct batch batch;
     if (records->size > MAGIC_AT && records->data[MAGIC_AT] != 2) {
         *message = "the records are not in message format 2; upgrade the producer";
@@ -273,6 +275,7 @@ static enum kafka_error check_records_field(const struct request *request,
         *message = "each partition of a produce request must hold exactly one valid record batch";
         return KAFKA_INVALID_RECORD;
     }
+    part->record_count = batch.records_count;
     return KAFKA_NONE;
 }
 
@@ -598,7 +601,7 @@ static enum kafka_error check_part(struct produce_part *part, const struct image
     if (topic == NULL || part->in->index < 0 || part->in->index >= topic->partition_count) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    RETURN_IF_ERROR(check_records_field(request, &part->in->records, &part->append.message));
+    RETURN_IF_ERROR(check_records_field(part));
     if (body->acks < -1 || body->acks > 1) {
         return KAFKA_INVALID_REQUIRED_ACKS;
     }

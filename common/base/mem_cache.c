@@ -58,7 +58,9 @@ static void *pop_block(struct free_block **stack)
     /* The compiler would remove a plain store that precedes free(). */
     *(volatile uintptr_t *)&block->check = 0;
     *stack = block->next;
-    __builtin_prefetch(*stack, 1);
+    if (*stack != NULL) { /* An unmapped address would cost a walk of the page tables each time. */
+        __builtin_prefetch(*stack, 1);
+    }
     return block;
 }
 

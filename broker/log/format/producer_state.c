@@ -424,25 +424,34 @@ void producers_remove_unless_open(struct producers *p, int64_t id)
     }
 }
 
+struct marker {
+    bool aborts;
+    int32_t coordinator_epoch;
+};
+
+static const struct marker no_marker = {.coordinator_epoch = -1};
+
 /* Parses an EndTransactionMarker. The key holds the type (commit or abort); the value holds an
  * int16 version and the int32 coordinator epoch. */
-static void read_marker(const struct batch *batch, const uint8_t *data, struct producer_append *out)
+static struct marker read_marker(const struct batch *batch, const uint8_t *data)
 {
+    struct marker marker = no_marker;
     struct record_iterator walk;
     struct record record;
     if (record_iterator_init(&walk, data, batch->size, INLINE_DECOMPRESS_MAX_BYTES, NULL) !=
         ERR_NONE) {
-        return;
+        return marker;
     }
     if (record_iterator_next(&walk, &record)) {
-        out->aborts = record_control_type(record.key) == CONTROL_ABORT;
+        marker.aborts = record_control_type(record.key) == CONTROL_ABORT;
         if (record.value.size >= 6) {
             uint32_t be = 0;
             memcpy(&be, record.value.data + 2, sizeof be);
-            out->coordinator_epoch = (int32_t)be32toh(be);
+            marker.coordinator_epoch = (int32_t)be32toh(be);
         }
     }
     record_iterator_free(&walk);
+    return marker;
 }
 
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data)
@@ -450,18 +459,17 @@ struct producer_append producer_append_of(const struct batch *batch, const uint8
     /* Only compaction empties a batch, and only after its transaction has ended. Another replica
      * may have dropped both the batch and the marker, so the batch must not open a transaction. */
     bool transactional = (batch->attributes & BATCH_TRANSACTIONAL) && batch->records_count > 0;
-    struct producer_append append = {.id = batch->producer_id,
-                                     .epoch = batch->producer_epoch,
-                                     .first_sequence = batch->base_sequence,
-                                     .record_count = batch->last_offset_delta + 1,
-                                     .first_offset = batch->base_offset,
-                                     .last_offset = batch_last_offset(batch),
-                                     .timestamp = batch->max_timestamp,
-                                     .transactional = transactional,
-                                     .control = (batch->attributes & BATCH_CONTROL) != 0,
-                                     .coordinator_epoch = -1};
-    if (append.control && data != NULL) {
-        read_marker(batch, data, &append);
-    }
-    return append;
+    bool control = (batch->attributes & BATCH_CONTROL) != 0;
+    struct marker marker = control && data != NULL ? read_marker(batch, data) : no_marker;
+    return (struct producer_append){.id = batch->producer_id,
+                                    .epoch = batch->producer_epoch,
+                                    .first_sequence = batch->base_sequence,
+                                    .record_count = batch->last_offset_delta + 1,
+                                    .first_offset = batch->base_offset,
+                                    .last_offset = batch_last_offset(batch),
+                                    .timestamp = batch->max_timestamp,
+                                    .transactional = transactional,
+                                    .control = control,
+                                    .aborts = marker.aborts,
+                                    .coordinator_epoch = marker.coordinator_epoch};
 }

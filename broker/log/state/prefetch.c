@@ -8,7 +8,7 @@
 #include "common/base/uninitialized.h"
 
 /* A follower may get thousands of batches for one log, whose producers then stay in the cache. */
-enum { BATCHES_MAX = 4 };
+enum { BATCHES_MAX = 8 };
 
 struct producer_lookup {
     const struct producer_table *table;
@@ -23,6 +23,8 @@ struct producer_lookups {
 static void load_parts(const struct log *log)
 {
     cpu_cache_load(log->activity, offsetof(struct log_activity, creation));
+    cpu_cache_load(&log->activity->closing.state, 1);
+    cpu_cache_load(log->name, 1);
     if (log->segment_count > 0) {
         cpu_cache_load(&log->segments[log->segment_count - 1], 1);
     }
@@ -42,6 +44,16 @@ static void load_logs(const struct log_prefetch *prefetch)
     }
     FOR_EACH(entry, prefetch->entries, prefetch->count) {
         cpu_cache_load(log_active_segment(entry->log), sizeof(struct segment));
+    }
+}
+
+static void load_index_ends(const struct segment_index *index)
+{
+    if (index->offset_count > 0) {
+        cpu_cache_load(&index->offsets[index->offset_count - 1], 2 * sizeof *index->offsets);
+    }
+    if (index->time_count > 0) {
+        cpu_cache_load(&index->times[index->time_count - 1], 2 * sizeof *index->times);
     }
 }
 
@@ -71,7 +83,13 @@ void log_prefetch(const struct log_prefetch *prefetch)
             position_cache_prefetch(&entry->log->positions);
             add_lookups(&lookups, entry);
         }
-        cpu_cache_load(active != NULL ? active->file : NULL, 1);
+        if (active == NULL) {
+            continue;
+        }
+        cpu_cache_load(active->file, 1);
+        if (entry->size > entry->log->config->index_interval_bytes - active->unindexed_bytes) {
+            load_index_ends(&active->index);
+        }
     }
     for (int step = 0; step <= PRODUCER_PREFETCH_ITEM; step++) {
         FOR_EACH(lookup, lookups.items, lookups.count) {

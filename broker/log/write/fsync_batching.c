@@ -30,6 +30,7 @@ static void round_release(struct task *task)
     mem_free(round->files);
     env_file_unref(round->lock);
     journal_round_release(round);
+    buf_unref(round->item_memory);
 }
 
 struct sync_part sync_round_as_part(struct sync_round *round)
@@ -114,6 +115,8 @@ static void prefetch_items(const struct sync_item *items, size_t count)
     struct log_prefetch prefetch = {0};
     FOR_EACH(item, items, MIN(count, (size_t)LOG_PREFETCH_MAX)) {
         cpu_cache_load(item, sizeof *item);
+        cpu_cache_load(item->write.batches.next, sizeof(struct pending_batch));
+        cpu_cache_load(item->journal.batches.next, sizeof(struct pending_batch));
         prefetch.entries[prefetch.count++].log = item->member->log;
     }
     log_prefetch(&prefetch);
@@ -177,8 +180,9 @@ static void start_round(struct env_post *post)
          node = node->next) {
         limit++;
     }
-    struct sync_round *round =
-        task_new(sizeof *round + limit * sizeof round->items[0], dir, NULL, &task_ops);
+    struct sync_round *round = task_new(sizeof *round, dir, NULL, &task_ops);
+    round->item_memory = buf_new(limit * sizeof *round->items);
+    round->items = (void *)round->item_memory->data;
     round->group = group;
     for (size_t i = 0; !list_empty(&group->waiting) && round->item_count < limit; i++) {
         if (i % LOG_PREFETCH_MAX == 0) {

@@ -63,7 +63,8 @@ struct sync_round {
     bool is_split;
     size_t running_parts;
     size_t item_count;
-    struct sync_item items[];
+    struct sync_item *items;
+    struct buf *item_memory; /* Unlike other large blocks, buffers come from a pool. */
 };
 
 /* Consecutive items of a round. A part's job changes nothing else in the round. */

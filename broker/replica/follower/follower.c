@@ -32,6 +32,7 @@
 #include "broker/replica/state/move_throttle.h"
 #include "broker/tier/follower_state.h"
 #include "common/base/guides.h"
+#include "common/base/uninitialized.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/legacy_message.h"
 #include "common/wire/messages/fetch.h"
@@ -604,7 +605,7 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
 
 static void adopt_append_ages(struct replica *replica, const struct fetch_response_partition *part)
 {
-    struct log_append_age ages[LOG_APPEND_AGES_MAX];
+    UNINITIALIZED struct log_append_age ages[LOG_APPEND_AGES_MAX];
     size_t count = 0;
     for (int32_t i = 0; i < part->append_ages.count && count < ARRAY_LENGTH(ages); i++) {
         ages[count++] = (struct log_append_age){part->append_ages.items[i].end_offset,

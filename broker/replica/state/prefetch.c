@@ -23,6 +23,7 @@ void replica_prefetch_finish(const struct replica_prefetch *prefetch)
         if (replica->state == REPLICA_ONLINE) {
             cpu_cache_load(replica->following, sizeof *replica->following);
             cpu_cache_load(replica->isr.ids, 1);
+            cpu_cache_load(replica->replicating_appends.prev, sizeof(struct list));
             logs.entries[logs.count++] =
                 (struct log_prefetch_entry){replica->log, entry->records, entry->size};
         }
