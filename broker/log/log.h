@@ -391,7 +391,7 @@ struct log_read {
      * ERR_CANCELLED. */
     enum err error;
     /* The segment file to send from, or NULL if the result is empty or in `bytes`. The caller owns
-     * this reference. */
+     * this reference, and must send the range with log_read_validation(). */
     struct env_file *file;
     int64_t at;
     uint32_t size;             /* size of the result in bytes: whole batches from one segment */
@@ -404,6 +404,9 @@ struct log_read {
     void *log_task;
     bool must_copy;    /* fetch responses hold too many files open, so copy the data */
     bool missed_cache; /* a job has found that the read must wait for the disk */
+    /* If the log has not tested that the file range stayed in memory, the monotonic time at which
+     * it was appended. Otherwise INT64_MAX. */
+    int64_t untested_since_ms;
 };
 
 /* Reads whole batches, starting with the one that contains read->offset. Returns true if the result

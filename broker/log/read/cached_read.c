@@ -10,6 +10,10 @@
 enum { CACHE_CREDIT_BYTES = 4 * BATCH_CACHE_READ_MAX_BYTES };
 /* While network threads call sendfile, a larger read costs the event loop less as a file range. */
 enum { BUSY_COPY_MAX_BYTES = 8 << 10 };
+/* The thread that sends a file range tests again whether its pages have stayed in memory. A busy
+ * event loop leaves the only test to that thread if the batches are this recent. Damage that the
+ * sender finds closes the connection, and a later retry gets the error from a read job. */
+enum { SENDER_TESTS_ALONE_MS = 200 };
 
 void log_dir_set_batch_cache(struct log_dir *dir, struct batch_cache *cache)
 {
@@ -48,6 +52,10 @@ static bool choose_source(struct log *log, struct log_read *read, const struct e
     const struct batch_position *start = position_cache_at(&log->positions, first);
     ASSERT(start != NULL);
     bool prefers_file = file != NULL && size > BUSY_COPY_MAX_BYTES && env_is_offloading(log->env);
+    if (prefers_file && env_now_ms(log->env) - start->appended_ms < SENDER_TESTS_ALONE_MS) {
+        read->untested_since_ms = start->appended_ms;
+        return true;
+    }
     if (prefers_file &&
         env_file_stayed_cached(log->env, file, start->position, size, start->appended_ms)) {
         return true;

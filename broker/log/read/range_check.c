@@ -58,7 +58,7 @@ static enum err recheck_file_range(struct env_fs *fs, struct env_send_part *part
 struct env_validation log_read_validation(const struct log_read *read, int64_t started_ms)
 {
     return (struct env_validation){.recheck = recheck_file_range,
-                                   .time_ms = started_ms,
+                                   .time_ms = MIN(started_ms, read->untested_since_ms),
                                    .offset = read->offset,
                                    .next_offset = read->next_offset};
 }

@@ -496,6 +496,7 @@ bool log_read(struct log *log, struct log_read *read)
     read->log_task = NULL;
     read->must_copy = false;
     read->missed_cache = false;
+    read->untested_since_ms = INT64_MAX;
     read->damage_end_offset = -1;
     if (log->state != LOG_OPEN) {
         read->error = ERR_CLOSED;

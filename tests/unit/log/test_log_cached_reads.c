@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/env/offload.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/read/range_check.h"
 #include "tests/sim/env/sim_internal.h"
@@ -216,6 +217,46 @@ static void test_range_is_rechecked_before_it_is_sent(void **state)
     fixture_free(fx);
 }
 
+static bool always_offloading(const struct env *env UNUSED)
+{
+    return true;
+}
+
+/* The pages are damaged on the disk and reloaded between the append and the read. */
+static void test_busy_loop_leaves_the_test_of_new_batches_to_the_sender(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append(fx, 40);
+    const struct env_ops *ops = fx->env->ops;
+    struct env_ops busy_ops = *ops;
+    busy_ops.offload = &(struct env_offload_ops){.is_offloading = always_offloading};
+    fx->env->ops = &busy_ops;
+    fixture_run(fx, 2);
+    assert_true(sim_disk_flip_bit(fx->node, FIRST_SEGMENT, 100, 1, true));
+    assert_int_equal(source_at(fx, 39), FROM_JOB);
+    fixture_run(fx, 2);
+
+    struct log_read read = {
+        .limit_offset = 40, .max_bytes = READ_BYTES, .done = on_read, .ctx = fx};
+    assert_true(log_read(fx->log, &read));
+    assert_non_null(read.file);
+    struct env_send_part part = {.file = read.file,
+                                 .at = read.at,
+                                 .size = read.size,
+                                 .validation = log_read_validation(&read, env_now_ms(fx->env))};
+    assert_false(sim_part_may_be_sent(&part, read.at, read.size));
+    env_file_unref(read.file);
+
+    fixture_run(fx, 200);
+    fx->completed = false;
+    assert_false(log_read(fx->log, &read));
+    assert_true(fixture_wait(fx));
+    assert_int_not_equal(read.error, ERR_NONE);
+    fx->env->ops = ops;
+    fixture_free(fx);
+}
+
 enum { LARGE_VALUE_BYTES = 70000, ONE_LARGE_BATCH_BYTES = 100000, LARGE_BATCHES = 12 };
 
 static void append_old_batches(struct log_fixture *fx, size_t value_bytes)
@@ -403,6 +444,7 @@ TEST_MAIN()
         cmocka_unit_test(test_checked_copy_ends_before_damage),
         cmocka_unit_test(test_only_pages_that_stayed_in_memory_are_trusted),
         cmocka_unit_test(test_range_is_rechecked_before_it_is_sent),
+        cmocka_unit_test(test_busy_loop_leaves_the_test_of_new_batches_to_the_sender),
         cmocka_unit_test(test_sequential_readers_of_old_data_check_each_batch_once),
         cmocka_unit_test(test_cached_read_overtakes_cold_reads_of_the_same_file),
         cmocka_unit_test(test_sequential_reader_seeks_after_a_truncation),
