@@ -346,8 +346,9 @@ bool replica_append_is_local_done(const struct replica_append *append);
 /* Deletes the records below *offset on the leader (KIP-107). If *offset is REPLICA_HIGH_WATERMARK,
  * it is replaced by the current high watermark.
  *
- * Errors: OFFSET_OUT_OF_RANGE if *offset is negative or above the high watermark, POLICY_VIOLATION
- * for a compact-only topic, and the errors of replica_check. */
+ * Errors: OFFSET_OUT_OF_RANGE if *offset is negative, or above both the high watermark and the
+ * local log start offset, POLICY_VIOLATION for a compact-only topic, and the errors of
+ * replica_check. */
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset);
 /* Does the same, except for the deletion itself. */
 enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset);

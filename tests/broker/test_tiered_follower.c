@@ -7,6 +7,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/delete_records.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -290,6 +291,44 @@ static void follower_without_epochs_or_high_watermark_reports_no_loss(void **sta
     expect_follower_at(&c, RECORDS);
     env = brokers_replica(c.t, c.follower, TOPIC)->manager->env;
     assert_int_equal(node_history_loss_count(node_history_of(env)), losses);
+    three_brokers_free(c.t);
+}
+
+/* The leader loses a segment that no follower has and that was never uploaded. Its high watermark
+ * stays below the loss, and the followers cannot join until an operator deletes the offsets. */
+static void lost_uncommitted_segment_can_be_deleted(void **state UNUSED)
+{
+    LOCAL_ARENA(arena);
+    struct cluster c = start(11, true);
+    brokers_reassign(c.t, TOPIC, (int32_t[]){c.leader, c.follower}, 2);
+    brokers_set_min_isr(c.t, TOPIC, "2");
+    brokers_stop(c.t, c.follower);
+    for (int i = 0; i < TIERED_SEGMENT_RECORDS + 2; i++) {
+        assert_int_equal(brokers_produce_acks(c.t, c.leader, TOPIC, 1), KAFKA_NONE);
+    }
+    brokers_stop(c.t, c.leader);
+    sim_disk_remove(brokers_get(c.t, c.leader)->node, path_of(&c, c.leader, 0, ".log"));
+    brokers_start(c.t, c.leader);
+    brokers_await_leader(c.t, c.leader, TOPIC, true);
+    brokers_start(c.t, c.follower);
+    brokers_run(c.t, 60000);
+    assert_int_equal(brokers_leader(c.t, TOPIC), c.leader);
+    assert_int_equal(log_local_start(log_of(&c, c.leader)), TIERED_SEGMENT_RECORDS);
+    assert_int_equal(replica_high_watermark(brokers_replica(c.t, c.leader, TOPIC)), 0);
+
+    struct raw_conn *conn = raw_conn_new(brokers_get(c.t, c.leader));
+    for (int64_t offset = TIERED_SEGMENT_RECORDS + 1; offset >= TIERED_SEGMENT_RECORDS; offset--) {
+        struct delete_records_request_partition partition = {0, offset};
+        struct delete_records_request_topic topic = {wire_str(TOPIC), {&partition, 1}};
+        const struct delete_records_response *out =
+            raw_conn_call(conn, WIRE_DELETE_RECORDS, 2,
+                          &(struct delete_records_request){{&topic, 1}, 30000}, &arena);
+        assert_int_equal(out->topics.items->partitions.items->error_code,
+                         offset > TIERED_SEGMENT_RECORDS ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NONE);
+    }
+    raw_conn_free(conn);
+    brokers_await_isr(c.t, c.leader, TOPIC, 2);
+    brokers_produce(c.t, TOPIC, 1);
     three_brokers_free(c.t);
 }
 
@@ -590,6 +629,7 @@ TEST_MAIN()
         cmocka_unit_test(follower_without_epochs_or_high_watermark_reports_no_loss),
         cmocka_unit_test(remote_records_outlast_lost_epochs_and_damaged_metadata),
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
+        cmocka_unit_test(lost_uncommitted_segment_can_be_deleted),
         cmocka_unit_test(moved_log_keeps_its_remote_records),
         cmocka_unit_test(recovering_leader_is_not_sent_to_deleted_segments),
         cmocka_unit_test(follower_joins_only_after_its_restart_at_the_log_start),

@@ -19,7 +19,9 @@ enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset
     if (*offset == REPLICA_HIGH_WATERMARK) {
         *offset = replica->high_watermark;
     }
-    if (*offset < 0 || *offset > replica->high_watermark) {
+    /* A tiered log may have lost its segments below 171 while its high watermark was 115. No
+     * follower can copy them, so the high watermark stays there until they are deleted. */
+    if (*offset < 0 || *offset > MAX(replica->high_watermark, log_local_start(replica->log))) {
         return KAFKA_OFFSET_OUT_OF_RANGE;
     }
     return KAFKA_NONE;
@@ -33,6 +35,7 @@ enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset
         replica_log_line(replica, LOGGER_INFO, "%s-%d: deleting records below offset %lld",
                          replica->topic, replica->key.partition, (long long)*offset);
         log_advance_start(replica->log, *offset);
+        replica_clamp_high_watermark(replica);
         env_post(replica->manager->env, &replica->advance_post);
     }
     return KAFKA_NONE;
