@@ -157,17 +157,17 @@ def unrolled_encoder(rows):
     """`rows` pairs each field with the C expression for its table row. Returns the body of each function."""
     tagged = sorted(((f, row) for f, row in rows if f.tag >= 0), key=lambda pair: pair[0].tag)
     put = ['%sput_or_defer(e, %s, base);' % ('bool has_%s = ' % f.name if f.tag >= 0 else '(void)', row) for f, row in rows]
-    put += ['if (!e->flexible) return;',
+    put += ['if (!e->flexible) { return; }',
             'wire_put_short_uvarint(e->out, (uint64_t)(%s));' % (' + '.join('has_' + f.name for f, _ in tagged) or '0')]
-    put += ['if (has_%s) put_tagged_field(e, %s, base);' % (f.name, row) for f, row in tagged]
-    is_default = ['if (!field_is_default(%s, base + (%s)->offset)) return false;' % (row, row) for _, row in rows]
+    put += ['if (has_%s) { put_tagged_field(e, %s, base); }' % (f.name, row) for f, row in tagged]
+    is_default = ['if (!field_is_default(%s, base + (%s)->offset)) { return false; }' % (row, row) for _, row in rows]
     return {'put': put, 'is_default': is_default + ['return true;']}
 
 
 def unrolled_decoder(rows):
     get = ['get_or_default(d, %s, base);' % row for _, row in rows]
     get.append('for (struct tag_reader tags = begin_tags(d); next_tag(d, &tags);) {')
-    get += ['    if (tags.tag == %d) get_tagged_field(d, &tags, %s, base);' % (f.tag, row) for f, row in rows if f.tag >= 0]
+    get += ['    if (tags.tag == %d) { get_tagged_field(d, &tags, %s, base); }' % (f.tag, row) for f, row in rows if f.tag >= 0]
     return {'get': get + ['}'], 'set_defaults': ['set_default(%s, base + (%s)->offset);' % (row, row) for _, row in rows]}
 
 
@@ -175,8 +175,10 @@ def emit_unrolled(headers, bodies_of):
     """Each file gets its own copy of the tables, because the compiler must see their values."""
     out = [NOTICE, '#pragma once\n']
     for header, declared in headers.items():
-        for message in (m for m in declared if m.name in UNROLLED):
+        messages = [m for m in declared if m.name in UNROLLED]
+        if messages:
             out.append('#include "common/wire/%s"\n' % header)
+        for message in messages:
             for label, fields in structs_of(message):
                 bodies = bodies_of([(f, '&fields_%s[%d]' % (label, i)) for i, f in enumerate(fields)])
                 table = emit_struct_table(out, message, label, fields, 'table_', bodies)

@@ -59,8 +59,8 @@ static void load_index_ends(const struct segment_index *index)
 
 static void add_lookups(struct producer_lookups *lookups, const struct log_prefetch_entry *entry)
 {
-    size_t size = (size_t)entry->size;
-    size_t at = 0;
+    uint64_t size = (uint64_t)entry->size;
+    uint64_t at = 0;
     for (int i = 0; i < BATCHES_MAX && at + BATCH_HEADER_BYTES <= size; i++) {
         struct batch_peek batch = batch_peek(entry->records + at);
         if (batch.producer_id >= 0) {
