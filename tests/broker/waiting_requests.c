@@ -204,6 +204,79 @@ static void fetch_metadata(struct populated_broker *b,
     receive_last(b, conns[b->size - 1], WIRE_FETCH, 12);
 }
 
+/* Returns a consumer's request for n new topics, and for the topic "t". */
+static struct fetch_request *fetch_many_topics(struct populated_broker *b,
+                                               struct three_brokers *cluster, int32_t min_bytes)
+{
+    struct fetch_request *request = new_fetch_request(&b->arena, 0, LONG_WAIT_MS, min_bytes);
+    struct fetch_request_topic model = *request->topics.items;
+    ITEMS_NEW_EXACT(&b->arena, request->topics, b->size + 1);
+    for (int32_t i = 0; i < b->size; i++) {
+        const char *name = arena_printf(&b->arena, "t%d", i);
+        if (cluster != NULL) {
+            brokers_create_topic(cluster, name);
+        }
+        request->topics.items[i] = model;
+        request->topics.items[i].topic = wire_str(name);
+    }
+    request->topics.items[b->size] = model;
+    return request;
+}
+
+/* Each of n partitions gets a batch, and the last one completes min_bytes. */
+static void fetch_min_bytes(struct populated_broker *b,
+                            const struct waiting_scenario *scenario UNUSED)
+{
+    struct three_brokers *cluster = three_brokers_new(1, ONE_BROKER);
+    brokers_create_topic(cluster, "t");
+    brokers_produce(cluster, "t", 1);
+    int32_t batch_bytes = (int32_t)log_bytes(replica_log(brokers_replica(cluster, 1, "t")));
+    struct raw_conn *conn = raw_conn_new(brokers_get(cluster, 1));
+    raw_conn_send(conn, WIRE_FETCH, 12, fetch_many_topics(b, cluster, (b->size + 1) * batch_bytes));
+    brokers_run(cluster, 100);
+    int64_t start_us = sim_now_us(cluster->sim);
+    waiting_scenario_begin();
+    for (int32_t i = 0; i < b->size; i++) {
+        assert_false(is_answered(conn));
+        brokers_produce(cluster, arena_printf(&b->arena, "t%d", i), 1);
+    }
+    run_for_the_rest(cluster->sim, start_us);
+    assert_true(is_answered(conn));
+}
+
+/* n appends to an open transaction wake a read_committed consumer that has n deleted topics. */
+static void fetch_beside_unknown_topics(struct populated_broker *b,
+                                        const struct waiting_scenario *scenario UNUSED)
+{
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    struct raw_conn *conn = raw_conn_new(brokers_get(f->cluster, 1));
+    struct fetch_request *request = fetch_many_topics(b, NULL, 1);
+    request->isolation_level = 1;
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    raw_conn_send(conn, WIRE_FETCH, 12, request);
+    brokers_run(f->cluster, 100);
+    waiting_scenario_begin();
+    for (int32_t i = 0; i < b->size; i++) {
+        assert_int_equal(produce(f, 9, 0, i), KAFKA_NONE);
+    }
+    assert_false(is_answered(conn));
+}
+
+/* Followers with sessions of n partitions acknowledge one append after the other. */
+static void replicate_one_by_one(struct populated_broker *b,
+                                 const struct waiting_scenario *scenario UNUSED)
+{
+    struct three_brokers *cluster = three_brokers_new(1, THREE_BROKERS);
+    fetch_many_topics(b, cluster, 1);
+    brokers_run(cluster, 1000);
+    int64_t start_us = sim_now_us(cluster->sim);
+    waiting_scenario_begin();
+    for (int32_t i = 0; i < b->size; i++) {
+        brokers_produce(cluster, arena_printf(&b->arena, "t%d", i), 1);
+    }
+    run_for_the_rest(cluster->sim, start_us);
+}
+
 /* n small requests queue up behind one that takes many slices. */
 static void queue_at_the_controller(struct populated_broker *b,
                                     const struct waiting_scenario *scenario UNUSED)
@@ -387,6 +460,9 @@ const struct waiting_scenario *waiting_scenarios(size_t *count)
         {"OffsetFetch, n stable reads", confirm_leadership, {0}},
         {"JoinGroup and SyncGroup, n members", rebalance, {0}},
         {"Fetch, n observers of the metadata log", fetch_metadata, {0}},
+        {"Fetch, n partitions add up to min_bytes", fetch_min_bytes, {0}},
+        {"Fetch, n appends beside n unknown topics", fetch_beside_unknown_topics, {0}},
+        {"Fetch, followers acknowledge n partitions", replicate_one_by_one, {0}},
         {"ShareFetch, n members acknowledge", acknowledge_one_by_one, {0}},
         {"ShareFetch, n members wait for a record", serve_one_by_one, {0}},
         {"ShareFetch, n members wait for min_bytes", stay_below_min_bytes, {0}},
