@@ -84,8 +84,11 @@ static void send_next(struct reader *r)
 {
     struct fetch_request *request =
         new_fetch_request(&f->arena, 0, 100 + pick(400), pick(2) ? 1 : 400);
-    request->replica_id = r->version < 15 ? r->replica_id : -1;
-    request->replica_state.replica_id = r->version >= 15 ? r->replica_id : -1;
+    /* A consumer that names a broker in its own session needs ClusterAction like any follower. */
+    int32_t replica_id =
+        r->replica_id < 0 && pick(8) == 0 ? 1 + pick(THREE_BROKERS) : r->replica_id;
+    request->replica_id = r->version < 15 ? replica_id : -1;
+    request->replica_state.replica_id = r->version >= 15 ? replica_id : -1;
     request->isolation_level = (int8_t)pick(2);
     request->session_id = r->session_id;
     request->session_epoch = pick(40) == 0 ? 0 : r->session_epoch;
