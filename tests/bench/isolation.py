@@ -4,8 +4,12 @@
 
 Each row starts a broker with SASL, a small memory budget and otherwise the default settings, so every write is synced. User
 "light" produces 125 small records per second with acks=all, consumes them, and commits its offset. A record's latency runs from
-the time at which it is due until it is both acknowledged and consumed. The light client runs for SECONDS (default 8) beside a
-process that only uses the CPU, and then for as long beside user "tenant", which sends ordinary requests as fast as it can.
+the time at which it is due until both its acknowledgement and the Fetch response have reached the client's sockets, by the kernel's
+timestamps. It leaves out the time in which the client itself waits for a core: the tenant and the broker keep two cores busy, and
+the baseline only one, so on a small machine the ratio would otherwise measure the kernel's time slices.
+
+The light client runs for SECONDS (default 8) beside a process that only uses the CPU, and then for as long beside user "tenant",
+which sends ordinary requests as fast as it can.
 
 The exit status is 1 if a row misses a target, if a request of the light client fails, or if the tenant did not do its work.
 The longest turn is that of the broker's whole life, including the creation of the row's topics. The data is under $TMPDIR
@@ -55,6 +59,7 @@ WIDE_TOPIC, WIDE_PARTITIONS = 'wide', 100
 MANY_TOPICS = ['company.department-%02d.team-%03d.application.%s.production.v1' % (i % 40, i, ('orders', 'events')[i % 2]) for i in range(1000)]
 # In a request template, these stand for the request's number and for that number divided by 200.
 SERIAL, BLOCK = '<serial>', '<block.>'
+SO_TIMESTAMPNS = 35  # Linux. Python does not define it.
 APIS = {}
 
 
@@ -251,10 +256,21 @@ def run_hog(end):
         pass
 
 
+def arrival_time(conn):
+    """Waits for a response, and returns the Unix time at which the kernel received it. It stays unread."""
+    _, messages, _, _ = conn.sock.recvmsg(1 << 16, socket.CMSG_SPACE(struct.calcsize('ll')), socket.MSG_PEEK)
+    if not messages:
+        raise ConnectionError('the broker closed a connection, or the kernel gave no timestamp')
+    seconds, nanoseconds = struct.unpack('ll', messages[0][2])
+    return seconds + nanoseconds / 1e9
+
+
 class LightClient:
     def __init__(self, address):
         self.producer, self.consumer, self.committer = (log_in(address, 'light') for _ in range(3))
-        self.offset = 0
+        for conn in self.producer, self.consumer:
+            conn.sock.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
+        self.offset, self.answered = 0, 0  # The second is the time at which the last round trip ended.
         self.commit = offset_commit('light-' + SERIAL, 'light', 1)
 
     def round_trip(self, due_times):
@@ -263,18 +279,19 @@ class LightClient:
         request.send(self.consumer)
         if (early := due_times[0] - time.monotonic()) > 0:
             time.sleep(early)
-            due_times[0] = time.monotonic()  # The broker is not to blame for a late wake-up.
         taken = [due_times.popleft()]
         while due_times and due_times[0] <= time.monotonic():  # A producer that has fallen behind sends a batch.
             taken.append(due_times.popleft())
         records = batch(len(taken), 100)
-        result = self.producer.produce('light', {0: records})[0]
-        frame = receive(self.consumer)
-        now = time.monotonic()
+        sent, previous = time.time(), self.answered
+        self.producer.send_produce('light', {0: records}, 30000)
+        duration = max(arrival_time(self.producer), arrival_time(self.consumer)) - sent
+        self.answered = time.monotonic() - (time.time() - sent) + duration
+        result, frame = self.producer.produce_response()[0], receive(self.consumer)
         if result != (0, self.offset) or not request.decode(frame)['Responses'][0]['Partitions'][0]['Records'].endswith(records[-100:]):
             raise RuntimeError('the light client lost record %d; Produce returned error code %d' % (self.offset, result[0]))
         self.offset += len(taken)
-        return [now - due for due in taken]
+        return [max(previous - due, 0) + duration for due in taken]  # A record may also have waited for the previous round trip.
 
     def p99_ms(self, start, end):
         """Each commit is for a new group, which shows that the broker still has memory for this user."""
