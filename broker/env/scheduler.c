@@ -6,6 +6,7 @@
 #include "broker/env/scheduler.h"
 
 #include "broker/env/client_job.h"
+#include "broker/env/offload.h"
 #include "broker/env/scheduler_internal.h"
 
 enum {
@@ -13,10 +14,15 @@ enum {
      * had every turn for SHARED_MS. */
     UNSHARED_ROUND_US = 5000,
     SHARED_MS = 10000,
+    CONTENDED_MS = 100, /* How long a shared round that was used up counts as recent. */
     /* An idle client saves up this much time. Turns are measured in elapsed time, so a light client
      * would otherwise lose its place whenever the kernel preempts one of its turns. */
     CREDIT_US = 10000,
     SOCKET_BYTES_PER_US = 4096,
+    /* About the time to read a request, complete it and send its response, all outside its turn.
+     * Without it, a round of 0.5 ms could start 100 small writes, and delay the next poll by 2 ms.
+     */
+    OUTSIDE_TURN_US = 15,
     MEMORY_WITHOUT_SLOT_BYTES = 128 << 10,
     SLOW_TURN_US = 10000,
     SIMULATED_TURN_US = 50,
@@ -169,16 +175,23 @@ void scheduler_begin_turn(struct scheduler_client *client, const char *activity)
     begin_turn(client, activity, callback_start_us(client->tenant->scheduler));
 }
 
+static bool is_shared(const struct scheduler *scheduler)
+{
+    return env_now_ms(scheduler->env) < scheduler->shared_until_ms;
+}
+
 static void charge_share(struct scheduler_client *client, int64_t duration_us)
 {
     struct scheduler *scheduler = client->tenant->scheduler;
     client->virtual_us += duration_us;
     client->tenant->virtual_us += duration_us;
     scheduler->round_us += duration_us;
-    bool is_shared = env_now_ms(scheduler->env) < scheduler->shared_until_ms;
-    if (scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
+    if (scheduler->round_us >= (is_shared(scheduler) ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
         scheduler->round_is_over = true;
         scheduler->busy_tenant_id = client->tenant->id;
+        if (is_shared(scheduler)) {
+            scheduler->contended_until_ms = env_now_ms(scheduler->env) + CONTENDED_MS;
+        }
     }
 }
 
@@ -200,6 +213,9 @@ static int64_t end_turn(struct scheduler *scheduler)
         client->measured_us += duration_us;
     }
     if (!client->has_priority) {
+        if (is_shared(scheduler) && !env_is_offloading(scheduler->env)) {
+            scheduler->round_us += OUTSIDE_TURN_US;
+        }
         charge_share(client, duration_us);
         client->last_turn_was_long = duration_us >= SCHEDULER_TURN_US;
         scheduler->round_is_over = scheduler->round_is_over || turn->was_cut_short;
@@ -445,8 +461,19 @@ void scheduler_cancel_turn(struct turn *turn)
 
 void scheduler_on_poll(struct env *env)
 {
+    env->scheduler->last_round_us = env->scheduler->round_us;
     env->scheduler->round_us = 0;
     env->scheduler->round_is_over = false;
+}
+
+void scheduler_yield_to_job(struct env *env)
+{
+    struct scheduler *scheduler = env->scheduler;
+    /* Replication can submit a job in every iteration, so two rounds in a row must not be empty. */
+    bool has_progress = scheduler->round_us > 0 || scheduler->last_round_us > 0;
+    if (has_progress && env_now_ms(env) < scheduler->contended_until_ms) {
+        scheduler->round_is_over = true;
+    }
 }
 
 bool scheduler_awaits_poll(const struct env *env)

@@ -12,6 +12,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "broker/env/scheduler.h"
 #include "broker/os/os_internal.h"
 #include "common/base/crash.h"
 
@@ -97,6 +98,7 @@ bool os_inline_offer(struct os *os, struct env_job *job)
         return false;
     }
     os->inline_job = job;
+    scheduler_yield_to_job(&os->env);
     return true;
 }
 

@@ -171,7 +171,11 @@ static void on_prepare(uv_prepare_t *prepare)
 
 static void on_polled(uv_check_t *check)
 {
-    scheduler_on_poll(check->data);
+    struct os *os = check->data;
+    scheduler_on_poll(&os->env);
+    if (os->inline_job != NULL) {
+        scheduler_yield_to_job(&os->env);
+    }
 }
 
 static void on_finished(uv_poll_t *poll, int status UNUSED, int events UNUSED)
@@ -235,7 +239,7 @@ static void init_handles(struct os *os)
 {
     uv_prepare_init(&os->loop, &os->prepare);
     uv_check_init(&os->loop, &os->polled);
-    os->polled.data = &os->env;
+    os->polled.data = os;
     uv_check_start(&os->polled, on_polled);
     uv_idle_init(&os->loop, &os->idle);
     uv_timer_init(&os->loop, &os->timer);

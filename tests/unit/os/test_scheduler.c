@@ -155,6 +155,44 @@ static void the_loop_polls_between_a_light_tenant_and_a_busy_one(void **state)
     assert_string_equal(order, "lbbbbb");
 }
 
+static void a_shared_round_counts_the_work_outside_turns(void **state)
+{
+    (void)state;
+    start(new_actor(0, "busy", 'b', 2000, 5));
+    run_rounds(1);
+    assert_int_equal(count_of('b'), 1000);
+    start(new_actor(1, "light", 'l', 1, 5));
+    run_rounds(1);
+    memset(order, 0, sizeof order);
+    run_rounds(1);
+    assert_in_range(count_of('b'), 20, 35);
+}
+
+static void only_competing_tenants_yield_to_a_job(void **state)
+{
+    (void)state;
+    struct actor *light = new_actor(0, "light", 'l', 1, 10);
+    struct actor *busy = new_actor(1, "busy", 'b', 20, SCHEDULER_TURN_US);
+    start(busy);
+    run_rounds(3);
+    scheduler_on_poll(env);
+    scheduler_yield_to_job(env);
+    assert_true(scheduler_may_begin_turn(busy->client));
+    busy->turns_left = 1;
+    start(light);
+    start(busy);
+    run_rounds(2);
+    busy->turns_left = 100;
+    start(busy);
+    run_rounds(1);
+    for (int i = 0; i < 20; i++) { /* A job waits at every poll. */
+        scheduler_on_poll(env);
+        scheduler_yield_to_job(env);
+        env_run_due(env);
+    }
+    assert_int_equal(busy->turns_left, 100 - 1 - 10);
+}
+
 static void a_node_does_not_wait_for_clients(void **state)
 {
     (void)state;
@@ -288,6 +326,8 @@ TEST_MAIN()
         TEST(tenants_get_equal_time_whatever_their_connections),
         TEST(a_light_client_goes_before_busy_ones),
         TEST(the_loop_polls_between_a_light_tenant_and_a_busy_one),
+        TEST(a_shared_round_counts_the_work_outside_turns),
+        TEST(only_competing_tenants_yield_to_a_job),
         TEST(a_node_does_not_wait_for_clients),
         TEST(a_turn_ends_by_time),
         TEST(a_tenant_has_one_memory_slot),
