@@ -182,8 +182,9 @@ void replica_complete_appends(struct replica *replica)
      * cancel another append. */
     struct list completed;
     list_init(&completed);
-    take_completed(replica, &replica->replicating_appends, replicated_end, &completed);
+    /* An append with acks=1 must not be acknowledged after a later one with acks=all. */
     take_completed(replica, &replica->local_appends, local_end, &completed);
+    take_completed(replica, &replica->replicating_appends, replicated_end, &completed);
     struct list *node;
     while ((node = list_pop(&completed)) != NULL) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
