@@ -258,6 +258,13 @@ bool env_file_stayed_cached(const struct env *env, const struct env_file *file, 
     return env->ops->file_stayed_cached(file, at, size, since_ms);
 }
 
+bool env_file_stayed_watched(const struct env *env, const struct env_file *file, int64_t at,
+                             size_t size, int64_t since_ms)
+{
+    ASSERT(at >= 0 && size > 0);
+    return env->ops->file_stayed_watched(file, at, size, since_ms);
+}
+
 void env_send(struct env *env, env_conn conn, const struct env_send_part *pieces, int count)
 {
     ASSERT(count >= 0);

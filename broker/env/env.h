@@ -291,13 +291,21 @@ static inline void env_file_unref_variable(struct env_file **file)
  * time. */
 bool env_file_shared(const struct env_file *file);
 
-/* The time for which validated pages are trusted. It is short because the broker cannot tell if
- * another process, such as rsync, has read evicted pages back from the disk. */
+/* The time for which the validated pages of a file without a watch are trusted. It is short because
+ * another process, such as rsync, may have read evicted pages back from the disk. */
 enum { ENV_CACHE_TRUST_MS = 2000 };
 
-/* Returns true if the range can be trusted to have stayed in the page cache since the monotonic
- * time since_ms: it is cached, this process has loaded no page of the file from the disk since
- * then, and less than ENV_CACHE_TRUST_MS has passed. Does not block. */
+/* Tries to start a watch on the file, unless it has one. A watch needs `file` to be the only handle
+ * in any process, and ends when the file is opened again. Some systems have no watches. The call is
+ * cheap enough to precede each read or write. */
+void env_fs_watch(struct env_fs *fs, struct env_file *file);
+/* Returns true if the range has stayed in the page cache since the monotonic time since_ms: it is
+ * cached, the file's watch is older, and this process cannot have loaded a page of the range from
+ * the disk since then. Does not block. */
+bool env_file_stayed_watched(const struct env *env, const struct env_file *file, int64_t at,
+                             size_t size, int64_t since_ms);
+/* Like env_file_stayed_watched, but also trusts a cached range without a watch if less than
+ * ENV_CACHE_TRUST_MS has passed, and this process has loaded no page of the file since then. */
 bool env_file_stayed_cached(const struct env *env, const struct env_file *file, int64_t at,
                             size_t size, int64_t since_ms);
 
@@ -448,6 +456,8 @@ struct env_ops {
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
     void (*conn_set_max_frame)(struct env *env, env_conn conn, uint32_t max_frame_bytes);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
+    bool (*file_stayed_watched)(const struct env_file *file, int64_t at, size_t size,
+                                int64_t since_ms);
     bool (*file_stayed_cached)(const struct env_file *file, int64_t at, size_t size,
                                int64_t since_ms);
     struct object_store *(*object_store_open)(struct env *env,
@@ -511,6 +521,7 @@ struct env_fs_ops {
     void (*write_back)(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size,
                        bool waits);
     void (*evict)(struct env_file *file);
+    void (*watch)(struct env_file *file); /* may be NULL */
     enum err (*sync_data)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*truncate)(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text);

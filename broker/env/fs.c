@@ -49,6 +49,13 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
     return fs->ops->write(fs, file, iov, iov_count, at, text);
 }
 
+void env_fs_watch(struct env_fs *fs, struct env_file *file)
+{
+    if (fs->ops->watch != NULL) {
+        fs->ops->watch(file);
+    }
+}
+
 void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size)
 {
     ASSERT(at >= 0 && size > 0);

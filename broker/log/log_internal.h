@@ -333,10 +333,10 @@ void log_add_segment(struct log *log, struct segment *segment);
 
 /* Locates a read of `segment` from memory. Sets read->at, size and next_offset, and read->bytes on
  * a hit in the batch cache. Otherwise the result is a range of segment->file, if `may_send_file`
- * allows that. Returns false if a job must scan and check the file. It may then lower *limit_offset
- * to the end of a span, so that the reader's next read needs no job. */
+ * allows that. Returns false if a job must scan and check the file. It may then set *stop_offset
+ * to the start or end of a checked span. If the job ends there, the next read needs no job. */
 bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
-                     bool may_send_file, int64_t *limit_offset);
+                     bool may_send_file, int64_t limit_offset, int64_t *stop_offset);
 
 /* Schedules write_queue_run, which starts the writes, truncation, rolls and deletions that are due.
  */

@@ -33,11 +33,11 @@ static bool read_numbers(const char *path, uint64_t *numbers, int count)
     return found == count;
 }
 
-static bool read_device(uint64_t device, const char *name, uint64_t numbers[COLUMNS])
+static bool read_device(uint64_t device, const char *name, uint64_t *numbers, int count)
 {
-    char path[64];
+    char path[80];
     snprintf(path, sizeof path, "/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
-    return read_numbers(path, numbers, COLUMNS);
+    return read_numbers(path, numbers, count);
 }
 
 struct disk_counters block_statistics_read(uint64_t volume_id)
@@ -45,7 +45,8 @@ struct disk_counters block_statistics_read(uint64_t volume_id)
     uint64_t disk[COLUMNS] = {0};
     uint64_t cpu[CPU_COLUMNS] = {0};
     /* A disk partition shares the limits of its parent. Some drivers do not time their requests. */
-    if (!(read_device(volume_id, "../stat", disk) || read_device(volume_id, "stat", disk)) ||
+    if (!(read_device(volume_id, "../stat", disk, COLUMNS) ||
+          read_device(volume_id, "stat", disk, COLUMNS)) ||
         disk[READ_MS] + disk[WRITE_MS] == 0 || !read_numbers("/proc/stat", cpu, CPU_COLUMNS)) {
         return (struct disk_counters){0};
     }
@@ -56,4 +57,12 @@ struct disk_counters block_statistics_read(uint64_t volume_id)
                                   .busy_ms = (uint32_t)disk[BUSY_MS],
                                   .cpu_ticks = ARRAY_SUM(uint64_t, ticks, cpu, CPU_COLUMNS, *ticks),
                                   .idle_ticks = cpu[CPU_IDLE] + cpu[CPU_IO_WAIT]};
+}
+
+int64_t block_statistics_readahead_bytes(uint64_t volume_id)
+{
+    uint64_t kib = 0;
+    bool is_known = read_device(volume_id, "../queue/read_ahead_kb", &kib, 1) ||
+                    read_device(volume_id, "queue/read_ahead_kb", &kib, 1);
+    return is_known && kib <= UINT32_MAX ? (int64_t)kib * 1024 : -1;
 }

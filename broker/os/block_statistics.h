@@ -8,3 +8,5 @@
  * if /sys is hidden, or the file system has no single device, like NFS, ZFS, Btrfs and overlayfs.
  */
 struct disk_counters block_statistics_read(uint64_t volume_id);
+/* Returns the size of the readahead window of that disk in bytes, or -1 if it is unknown. */
+int64_t block_statistics_readahead_bytes(uint64_t volume_id);

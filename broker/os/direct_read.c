@@ -47,13 +47,13 @@ static ssize_t read_aligned(struct os_direct_reader *reader, const struct env_fi
         }
         reader->supported = false;
     }
-    struct os_page_loads *loads = os_page_load_begin(file, reader->at, size);
+    struct os_page_load load = os_page_load_begin(file, reader->at, size);
     ssize_t n = pread(fd, reader->buffer, size, reader->at);
     int errnum = errno;
-    if (loads != NULL) {
+    if (load.file != NULL) {
         (void)posix_fadvise(fd, reader->at, (off_t)size, POSIX_FADV_DONTNEED);
     }
-    os_page_load_end(loads);
+    os_page_load_end(load);
     errno = errnum;
     return n;
 }

@@ -19,6 +19,7 @@ struct os_file_range {
     int64_t rechecked_ms;
     struct env_job job;
     bool missed_cache;
+    int64_t blocks_before; /* for os_readahead_check_end() */
     struct net_wait *wait;
 };
 
@@ -98,6 +99,17 @@ static bool prefetch(void *range, int64_t at, size_t size, struct net_wait *wait
     return true;
 }
 
+static void around_read(void *owner, bool is_before)
+{
+    struct os_file_range *range = owner;
+    if (is_before) {
+        range->blocks_before = os_readahead_check_begin(range->part.file);
+    } else {
+        os_readahead_check_end(range->part.file, range->part.at, range->part.size,
+                               range->blocks_before);
+    }
+}
+
 struct net_piece os_net_piece(const struct env_send_part *p)
 {
     if (p->file == NULL) {
@@ -111,5 +123,6 @@ struct net_piece os_net_piece(const struct env_send_part *p)
                               .at = p->at,
                               .release = range_unref,
                               .owner = range,
-                              .prefetch = prefetch};
+                              .prefetch = prefetch,
+                              .around_read = around_read};
 }

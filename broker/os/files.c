@@ -27,6 +27,9 @@ enum { IOVS = 256, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 1638
 
 enum { JUST_WRITTEN_US = 50000 };
 
+/* A smaller file costs little to check again, and does not get one of the limited watches. */
+enum { WATCH_MIN_BYTES = 256 << 10 };
+
 struct os_file {
     /* Must be the first member, so that an env_file pointer can be cast to os_file. */
     struct env_file file;
@@ -35,6 +38,8 @@ struct os_file {
     int fd;
     bool syncs_writes; /* ENV_OPEN_SYNC_WRITES */
     struct os_page_loads *loads;
+    struct open_watch watch;
+    int64_t size_at_open;
     _Atomic int64_t written_end; /* The end and the monotonic start time of the latest write. */
     _Atomic int64_t written_us;
     atomic_bool is_removed;          /* as of the latest write */
@@ -65,6 +70,11 @@ struct os *os_of_file(const struct env_file *file)
 struct os_page_loads *os_file_page_loads(const struct env_file *file)
 {
     return ((const struct os_file *)file)->loads;
+}
+
+struct open_watch *os_file_watch(const struct env_file *file)
+{
+    return &os_file((struct env_file *)(uintptr_t)file)->watch;
 }
 
 /* Returns advice for the errors that a systemd unit's sandbox or user can cause, or else "". */
@@ -116,10 +126,16 @@ static struct statx stat_briefly(const struct os_file *f)
     return st;
 }
 
+int64_t os_file_size(const struct env_file *file)
+{
+    return (int64_t)stat_briefly((const struct os_file *)file).stx_size;
+}
+
 static void file_close(struct env_file *file)
 {
     struct os_file *f = os_file(file);
     struct os *os = f->os;
+    open_watch_end(&os->watches, &f->watch);
     f->close = (struct env_job){.run = close_run, .done = close_done};
     if (os_on_event_loop(os) && !os->drained &&
         (f->written_us != 0 || stat_briefly(f).stx_nlink == 0)) {
@@ -138,17 +154,18 @@ static int open_noatime(const char *path, int open_flags)
 }
 
 /* Retries while the process is out of file descriptors. Connections and in-flight fetches can cause
- * a brief shortage, which must not be treated as a disk failure. */
+ * a brief shortage, which must not be treated as a disk failure. Also retries during the lease with
+ * which a watch starts (open_watch.c). */
 static int open_with_retry(const char *path, int open_flags)
 {
     const struct timespec pause = {.tv_nsec = OPEN_PAUSE_MS * 1000000L};
     for (int waited_ms = 0;; waited_ms += OPEN_PAUSE_MS) {
         int fd = open_noatime(path, open_flags);
-        bool out_of_fds = fd < 0 && (errno == EMFILE || errno == ENFILE);
-        if (fd >= 0 || (errno != EINTR && !out_of_fds) || waited_ms >= OPEN_TIMEOUT_MS) {
+        bool must_wait = fd < 0 && (errno == EMFILE || errno == ENFILE || errno == EWOULDBLOCK);
+        if (fd >= 0 || (errno != EINTR && !must_wait) || waited_ms >= OPEN_TIMEOUT_MS) {
             return fd;
         }
-        if (out_of_fds) {
+        if (must_wait) {
             nanosleep(&pause, NULL);
         }
     }
@@ -195,6 +212,8 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
         (void)os_set_direct(fd, true); /* Without O_DIRECT, the writes are only slower. */
     }
     f->loads = &os->page_loads[st.st_ino % OS_PAGE_LOAD_SLOTS];
+    open_watch_init(&f->watch);
+    f->size_at_open = st.st_size;
     atomic_init(&f->written_end, 0);
     atomic_init(&f->written_us, 0);
     atomic_init(&f->is_removed, false);
@@ -231,10 +250,23 @@ static enum err fs_read(UNUSED struct env_fs *fs, struct env_file *file, void *t
                         int64_t at, size_t *got, struct err_text *text)
 {
     const struct os_file *f = os_file(file);
-    struct os_page_loads *loads = f->direct == NULL ? os_page_load_begin(file, at, size) : NULL;
+    int64_t blocks = os_readahead_check_begin(file);
+    struct os_page_load load =
+        f->direct == NULL ? os_page_load_begin(file, at, size) : (struct os_page_load){0};
     enum err e = read_all(f, to, size, at, got, text);
-    os_page_load_end(loads);
+    os_readahead_check_end(file, at, size, blocks);
+    os_page_load_end(load);
     return e;
+}
+
+static bool is_loaded_up_to_end(const struct env_file *file, int64_t at, size_t size)
+{
+    if (size == 0 || os_file_loaded(file, at, size)) {
+        return true;
+    }
+    /* The missing pages may lie beyond the end of the file. */
+    int64_t left = os_file_size(file) - at;
+    return left > 0 && left < (int64_t)size && os_file_loaded(file, at, (size_t)left);
 }
 
 static enum err fs_read_cached(UNUSED struct env_fs *fs, struct env_file *file, void *to,
@@ -242,14 +274,11 @@ static enum err fs_read_cached(UNUSED struct env_fs *fs, struct env_file *file, 
 {
     const struct os_file *f = os_file(file);
     ASSERT(f->direct == NULL);
-    if (size > 0 && !os_file_loaded(file, at, size)) {
-        /* The missing pages may lie beyond the end of the file. */
-        int64_t left = (int64_t)stat_briefly(f).stx_size - at;
-        if (left <= 0 || left >= (int64_t)size || !os_file_loaded(file, at, (size_t)left)) {
-            return ERR_BUSY;
-        }
-    }
-    return read_all(f, to, size, at, got, text);
+    int64_t blocks = os_readahead_check_begin(file);
+    enum err e =
+        is_loaded_up_to_end(file, at, size) ? read_all(f, to, size, at, got, text) : ERR_BUSY;
+    os_readahead_check_end(file, at, size, blocks);
+    return e;
 }
 
 static enum err write_all(const struct os_file *f, struct iovec *iov, int count, int64_t *at,
@@ -312,14 +341,17 @@ static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const 
         return write_synced(f, iov, at, text);
     }
     /* A write that starts inside an evicted page reads the rest of that page from the disk. The
-     * test costs a system call, so it is left out for a page that has only just been written. */
+     * test costs a system call, so it is left out for a page that has only just been written,
+     * unless a watch would let the page be trusted for long. */
     int64_t now_us = os_monotonic_us();
-    bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US);
-    struct os_page_loads *loads = is_cached ? NULL : os_page_load_begin(file, at - 1, 1);
-    if (loads == NULL && (int64_t)st.stx_size < at) {
+    bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US &&
+                                 !open_watch_may_be_active(&f->watch));
+    struct os_page_load load =
+        is_cached ? (struct os_page_load){0} : os_page_load_begin(file, at - 1, 1);
+    if (load.file == NULL && (int64_t)st.stx_size < at) {
         /* If another program has cut the file, this write puts zeros in place of validated bytes.
          */
-        loads = os_page_load_assume(file);
+        load = os_page_load_assume(file);
     }
     enum err e = ERR_NONE;
     int i = 0;
@@ -336,7 +368,7 @@ static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const 
     }
     atomic_store_explicit(&f->written_end, at, memory_order_relaxed);
     atomic_store_explicit(&f->written_us, now_us, memory_order_relaxed);
-    os_page_load_end(loads);
+    os_page_load_end(load);
     return e;
 }
 
@@ -353,6 +385,14 @@ static void fs_will_write(struct env_file *file, int64_t at, int64_t size)
     if (fstatfs(os_file_fd(file), &volume) == 0 && volume.f_type == EXT4_SUPER_MAGIC &&
         (int64_t)volume.f_bavail * volume.f_bsize - size >= FREE_BYTES_MIN) {
         (void)fallocate(os_file_fd(file), FALLOC_FL_KEEP_SIZE, at, size);
+    }
+}
+
+static void fs_watch(struct env_file *file)
+{
+    struct os_file *f = os_file(file);
+    if (f->size_at_open >= WATCH_MIN_BYTES || f->written_end >= WATCH_MIN_BYTES) {
+        open_watch_start(&f->os->watches, &f->watch, f->fd);
     }
 }
 
@@ -379,13 +419,14 @@ static enum err fs_truncate(UNUSED struct env_fs *fs, struct env_file *file, int
 {
     const struct os_file *f = os_file(file);
     /* The kernel reads the new last page in order to clear its end. */
-    struct os_page_loads *loads = size > 0 ? os_page_load_begin(file, size - 1, 1) : NULL;
+    struct os_page_load load =
+        size > 0 ? os_page_load_begin(file, size - 1, 1) : (struct os_page_load){0};
     int rc;
     do {
         rc = ftruncate(f->fd, size);
     } while (rc != 0 && errno == EINTR);
     enum err e = rc == 0 ? ERR_NONE : errno_error(text, "truncate", f->path);
-    os_page_load_end(loads);
+    os_page_load_end(load);
     return e;
 }
 
@@ -439,13 +480,13 @@ static enum err fs_relink(struct env_fs *fs, struct env_file *file, struct err_t
     snprintf(path, sizeof path, "%s.tmp", f->path);
     enum err e =
         env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &copy, text);
-    struct os_page_loads *loads = os_page_load_assume(file);
+    struct os_page_load load = os_page_load_assume(file);
     off_t at = 0;
     for (ssize_t n = -1; e == ERR_NONE && n != 0;) {
         n = sendfile(os_file_fd(copy), f->fd, &at, INT_MAX);
         e = n >= 0 || errno == EINTR ? ERR_NONE : errno_error(text, "restore", f->path);
     }
-    os_page_load_end(loads);
+    os_page_load_end(load);
     if (e == ERR_NONE) {
         e = env_fs_sync_data(fs, copy, text);
     }
@@ -607,6 +648,7 @@ const struct env_fs_ops os_fs_ops = {
     .open = fs_open,
     .read = fs_read,
     .read_cached = fs_read_cached,
+    .watch = fs_watch,
     .write = fs_write,
     .will_write = fs_will_write,
     .write_back = fs_write_back,

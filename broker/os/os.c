@@ -94,6 +94,7 @@ static const struct env_ops os_ops = {
     .conn_pause = os_conn_pause,
     .conn_set_max_frame = os_conn_set_max_frame,
     .close = os_close,
+    .file_stayed_watched = os_file_stayed_watched,
     .file_stayed_cached = os_file_stayed_cached,
     .object_store_open = open_object_store,
     .tls = &os_tls_ops,
@@ -270,6 +271,7 @@ struct os *os_open(struct logger *logger, struct err_text *text)
     os->env.thread_cpu_us = thread_cpu_us;
     os->fs.ops = &os_fs_ops;
     os_syncs_init(os);
+    open_watches_init(&os->watches);
     os->inline_jobs = true;
     os->loop_thread = pthread_self();
     os->env.open_files_max = os_raise_open_files(logger);
@@ -363,6 +365,7 @@ void os_free(struct os *os)
     os_syncs_fini(os);
     os_network_free(os);
     ASSERT(atomic_load(&os->open_files) == 0);
+    open_watches_fini(&os->watches);
     uv_walk(&os->loop, close_each, NULL);
     uv_run(&os->loop, UV_RUN_DEFAULT);
     close(os->finished_fd);

@@ -10,6 +10,7 @@
 #include "broker/env/offload.h"
 #include "broker/env/tls.h"
 #include "broker/metrics/timing.h"
+#include "broker/os/open_watch.h"
 #include "common/net/net.h"
 #include "common/net/tls.h"
 
@@ -163,6 +164,7 @@ struct os {
     _Atomic pthread_t loop_thread;
     _Atomic size_t open_files;
     struct os_page_loads page_loads[OS_PAGE_LOAD_SLOTS];
+    struct open_watches watches;
 
     struct net *net;
     struct network_threads *network_threads;
@@ -215,6 +217,9 @@ const char *os_file_path(const struct env_file *file);
 int os_file_fd(const struct env_file *file);
 struct os *os_of_file(const struct env_file *file);
 struct os_page_loads *os_file_page_loads(const struct env_file *file);
+struct open_watch *os_file_watch(const struct env_file *file);
+/* Returns 0 if the size is unknown. Does not wait for a disk. */
+int64_t os_file_size(const struct env_file *file);
 
 void os_syncs_init(struct os *os);
 void os_syncs_fini(struct os *os);
@@ -229,17 +234,31 @@ void os_write_back(struct env_fs *fs, int fd, const char *path, int64_t at, int6
  * new directory. */
 void os_sync_forget(struct env_fs *fs, const struct stat *st);
 
-/* Returns true if the range is known to be in the page cache. These five are thread-safe. */
+/* Returns true if the range is known to be in the page cache. These and the functions
+ * for loads are thread-safe. */
 bool os_file_resident(const struct env_file *file, int64_t at, size_t size);
 bool os_file_stayed_cached(const struct env_file *file, int64_t at, size_t size, int64_t since_ms);
+bool os_file_stayed_watched(const struct env_file *file, int64_t at, size_t size, int64_t since_ms);
 /* Returns true if the range is resident, and no readahead of it is still in progress. */
 bool os_file_loaded(const struct env_file *file, int64_t at, size_t size);
-/* Call these around a system call that reads the range through the page cache. The first returns
- * NULL if the range is cached, and the second accepts NULL. */
-struct os_page_loads *os_page_load_begin(const struct env_file *file, int64_t at, size_t size);
-void os_page_load_end(struct os_page_loads *loads);
-/* Like os_page_load_begin, whatever is cached. */
-struct os_page_loads *os_page_load_assume(const struct env_file *file);
+
+/* A system call that is loading the file positions [from, until). `file` is NULL if it is not. */
+struct os_page_load {
+    const struct env_file *file;
+    int64_t from;
+    int64_t until;
+};
+
+/* Call these around a system call that reads the range through the page cache. */
+struct os_page_load os_page_load_begin(const struct env_file *file, int64_t at, size_t size);
+void os_page_load_end(struct os_page_load load);
+/* Like os_page_load_begin, for the whole file and whatever is cached. */
+struct os_page_load os_page_load_assume(const struct env_file *file);
+/* Call these around system calls that read the range, even if it seems cached. If the thread has
+ * read the disk in between, the second reports a load to the file's watch. It keeps errno. */
+int64_t os_readahead_check_begin(const struct env_file *file);
+void os_readahead_check_end(const struct env_file *file, int64_t at, size_t size,
+                            int64_t blocks_before);
 
 /* Switches `fd` to O_DIRECT if possible. Free the result with mem_free(). */
 struct os_direct_reader *os_direct_reader_new(int fd);

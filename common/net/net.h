@@ -74,6 +74,9 @@ struct net_piece {
      * prefetch, and must then call net_prefetch_done later. It runs again for the unsent bytes
      * after the peer has been slow to read. */
     bool (*prefetch)(void *owner, int64_t at, size_t size, struct net_wait *wait);
+    /* An optional callback that runs before and after each attempt to send from the file. It must
+     * keep errno. */
+    void (*around_read)(void *owner, bool is_before);
 };
 
 size_t net_piece_size(const struct net_piece *p);

@@ -248,6 +248,21 @@ static ssize_t send_encrypted(struct net_conn *c, struct err_text *why)
     return staged;
 }
 
+static ssize_t send_first_pieces(struct net_conn *c, size_t budget, struct err_text *why)
+{
+    const struct net_piece *first = piece_at(c, 0);
+    if (first->around_read != NULL) {
+        first->around_read(first->owner, true);
+    }
+    ssize_t n = c->stream != NULL ? send_encrypted(c, why)
+                : is_file(first)  ? send_range(c, budget)
+                                  : send_bytes(c, budget);
+    if (first->around_read != NULL) {
+        first->around_read(first->owner, false);
+    }
+    return n;
+}
+
 static void consume_output(struct net_conn *c, size_t size)
 {
     ASSERT(size <= c->queued);
@@ -337,9 +352,7 @@ void net_output_flush(struct net_conn *c)
         }
         struct err_text why;
         why.text[0] = '\0';
-        ssize_t n = c->stream != NULL ? send_encrypted(c, &why)
-                    : range           ? send_range(c, budget)
-                                      : send_bytes(c, budget);
+        ssize_t n = send_first_pieces(c, budget, &why);
         if (n < 0 && errno == EINTR) {
             continue;
         }

@@ -1,6 +1,7 @@
 """Damages the newest batches of running brokers. A fetch must never return them unchecked, and the scrubber must repair
 them on followers, where nothing reads them.
 """
+import time
 import unittest
 
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
@@ -45,6 +46,15 @@ class RunningBrokers(unittest.TestCase):
             elif reader == 'earlier fetch':
                 self.conn.fetch('t', 0, offset - 1, 1)
             self.assertEqual(wait_for('the batch', lambda: self.conn.fetch('t', 0, offset, len(intact))), intact, reader)
+
+    def test_old_batch_is_checked_after_another_process_has_reloaded_it(self):
+        """The segment is large enough for a watch. The damaged page is cached, and the broker has not loaded it."""
+        for _ in range(20):
+            self.assertEqual(self.conn.produce('t', {0: RECORDS})[0][0], 0)
+        time.sleep(2.1)  # Until then, an append is trusted without a watch.
+        offset, intact = self.damage(self.leader, -2)
+        read_file(files_of(self.leader, 't-0')[-1])
+        self.assertEqual(wait_for('the batch', lambda: self.conn.fetch('t', 0, offset, len(intact))), intact)
 
     def test_scrubber_repairs_every_replica(self):
         for _ in self.cluster.brokers:

@@ -141,6 +141,9 @@ void server_init(struct server *server, struct simulation *run, int32_t id, bool
     snprintf(name, sizeof name, "server%d", id);
     snprintf(server->host, sizeof server->host, "10.0.0.%d", id);
     server->node = sim_node_new(run->sim, name, server->host);
+    if ((run->seed + (uint64_t)id) % 4 != 0) {
+        sim_disk_enable_watches(server->node);
+    }
     if (run->healing != NULL && run->seed % 3 != 0) {
         sim_disk_set_subvolume(server->node, "/data/b"); /* Only separate disks defer a move. */
     }

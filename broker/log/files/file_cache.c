@@ -50,6 +50,7 @@ void file_cache_wake_logs(struct log_dir *dir)
 void file_cache_evict(struct segment *segment)
 {
     struct log_dir *dir = segment->dir;
+    checked_spans_clear(&segment->checked);
     if (segment->file == NULL) {
         return;
     }
@@ -95,7 +96,9 @@ void file_cache_put(struct log *log, struct segment *segment, struct env_file *f
     if (segment->file == file) {
         env_file_unref(file);
     } else {
-        file_cache_evict(segment);
+        if (segment->file != NULL) { /* The spans of a first write are older than its file. */
+            file_cache_evict(segment);
+        }
         segment->file = file;
         segment->dir = dir;
         dir->files.open_count++;

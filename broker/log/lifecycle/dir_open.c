@@ -741,6 +741,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     list_init(&dir->tasks);
     list_init(&dir->files.idle);
     list_init(&dir->files.pinned);
+    checked_span_budget_init(&dir->files.checked_spans);
     list_init(&dir->files.waiting_reads);
     dir->files.pins_swept_ms = -1;
     list_init(&dir->files.waiting_logs);

@@ -1,6 +1,7 @@
-/* The part of a read that needs no disk job: locating batches in the log's position cache, and
- * either copying them from the broker's batch cache or confirming that their pages have stayed in
- * memory since the append. Bytes that may have come from the disk are left to a job to check. */
+/* The part of a read that needs no disk job: locating batches in the log's position cache or the
+ * segment's checked spans, and either copying them from the broker's batch cache or confirming that
+ * their pages have stayed in memory since they were appended or checked. Bytes that may have come
+ * from the disk since then are left to a job to check. */
 #include "broker/env/offload.h"
 #include "broker/log/state/batch_cache.h"
 #include "broker/log/log_internal.h"
@@ -44,6 +45,15 @@ static struct buf *copy_from_batch_cache(struct log *log, size_t first, size_t e
     return bytes;
 }
 
+/* TLS copies a file range on the thread of the connection. Unless that is a network thread, old
+ * batches are left to a job, whose checked copy spares the event loop a fifth of its work. */
+static bool prefers_job(const struct log *log, const struct log_read *read, bool was_appended,
+                        int64_t checked_ms)
+{
+    bool is_recent = was_appended && env_now_ms(log->env) - checked_ms < ENV_CACHE_TRUST_MS;
+    return read->keep_checked && !is_recent && !env_is_offloading(log->env);
+}
+
 /* Copies the entries [first, end) to read->bytes, or confirms that they can be sent from `file`,
  * which may be NULL. Returns false if neither is possible. */
 static bool choose_source(struct log *log, struct log_read *read, const struct env_file *file,
@@ -51,6 +61,7 @@ static bool choose_source(struct log *log, struct log_read *read, const struct e
 {
     const struct batch_position *start = position_cache_at(&log->positions, first);
     ASSERT(start != NULL);
+    file = prefers_job(log, read, true, start->appended_ms) ? NULL : file;
     bool prefers_file = file != NULL && size > BUSY_COPY_MAX_BYTES && env_is_offloading(log->env);
     if (prefers_file && env_now_ms(log->env) - start->appended_ms < SENDER_TESTS_ALONE_MS) {
         read->untested_since_ms = start->appended_ms;
@@ -68,8 +79,9 @@ static bool choose_source(struct log *log, struct log_read *read, const struct e
             env_file_stayed_cached(log->env, file, start->position, size, start->appended_ms));
 }
 
-bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
-                     bool may_send_file, int64_t *limit_offset)
+static bool read_recent_batches(struct log *log, struct log_read *read,
+                                const struct segment *segment, const struct env_file *file,
+                                int64_t limit_offset)
 {
     size_t first = 0;
     const struct batch_position *start = position_cache_find(&log->positions, read->offset, &first);
@@ -81,21 +93,16 @@ bool log_read_cached(struct log *log, struct log_read *read, const struct segmen
     size_t end = first;
     for (const struct batch_position *entry = start; entry != NULL;
          entry = position_cache_at(&log->positions, ++end)) {
-        bool fits = size + entry->size <= read->max_bytes ||
-                    (entry == start && !entry->merged && read->min_one_batch);
-        if (entry->segment_base != start->segment_base || entry->last_offset >= *limit_offset ||
+        bool fits =
+            size + entry->size <= read->max_bytes || (entry == start && read->min_one_batch);
+        if (entry->segment_base != start->segment_base || entry->last_offset >= limit_offset ||
             !fits) {
             break;
         }
         size += entry->size;
         next_offset = entry->last_offset + 1;
     }
-    if (start->merged && (size == 0 || read->offset > start->base_offset)) {
-        *limit_offset = size > 0 ? next_offset : *limit_offset;
-        return false;
-    }
-    if (size > 0 && !read->size_only &&
-        !choose_source(log, read, may_send_file ? segment->file : NULL, first, end, size)) {
+    if (size > 0 && !read->size_only && !choose_source(log, read, file, first, end, size)) {
         return false;
     }
     read->at = start->position;
@@ -104,24 +111,127 @@ bool log_read_cached(struct log *log, struct log_read *read, const struct segmen
     return true;
 }
 
-/* Returns the position of `offset`, which is in the entry or just after it. */
-static int64_t estimate_position(const struct batch_position *entry, int64_t offset)
+/* Merges the adjacent spans from `first` on that fit the read into *range. Returns their number. */
+static size_t join_spans(const struct checked_span_list *spans, size_t first, uint32_t max_bytes,
+                         int64_t limit_offset, struct checked_span *range)
 {
-    double share = (double)(offset - entry->base_offset) /
-                   (double)(entry->last_offset + 1 - entry->base_offset);
-    return entry->position + (int64_t)(MAX(share, 0.0) * entry->size);
+    *range = spans->items[first];
+    range->size = 0;
+    size_t end = first;
+    for (; end < spans->count; end++) {
+        const struct checked_span *span = &spans->items[end];
+        int64_t size = (int64_t)range->size + span->size;
+        if (span->position != range->position + range->size || size > max_bytes ||
+            span->next_offset > limit_offset) {
+            break;
+        }
+        range->next_offset = span->next_offset;
+        range->checked_ms = MIN(range->checked_ms, span->checked_ms);
+        range->size = (uint32_t)size & INT32_MAX;
+        range->was_appended = range->was_appended && span->was_appended;
+    }
+    return end - first;
+}
+
+/* Without a watch, only the batches of recent appends are trusted, and not those of recent checks:
+ * a file that is being read for its old records may be one that a backup tool is reading too. */
+static bool is_trusted(const struct log *log, const struct env_file *file,
+                       const struct checked_span *range)
+{
+    return (range->was_appended ? env_file_stayed_cached : env_file_stayed_watched)(
+        log->env, file, range->position, range->size, range->checked_ms);
+}
+
+/* Returns the file position at which the batch that holds `offset` begins, or with `is_end` ends.
+ * Inside a span, that is interpolated. Returns -1 if it is unknown. */
+static int64_t estimate_position(const struct log *log, const struct segment *segment,
+                                 int64_t offset, bool is_end)
+{
+    size_t slot = 0;
+    const struct batch_position *batch = position_cache_find(&log->positions, offset, &slot);
+    if (batch != NULL) {
+        int64_t position = (int64_t)batch->position + (is_end ? batch->size : 0);
+        return batch->segment_base == segment->base_offset ? position : -1;
+    }
+    const struct checked_spans *spans = segment->checked;
+    slot = spans != NULL ? checked_spans_find(spans, offset) : 0;
+    if (spans == NULL || slot == spans->list.count || offset < spans->list.items[slot].offset) {
+        return -1;
+    }
+    const struct checked_span *span = &spans->list.items[slot];
+    double share = (double)(offset + (is_end ? 1 : 0) - span->offset) /
+                   (double)(span->next_offset - span->offset);
+    return span->position + (int64_t)(share * span->size);
+}
+
+/* A fetch takes a result that ends before the limit offset for a full one. With 700 bytes left and
+ * a span that ends after 200, it would respond although its min_bytes is 1,000. A read may thus end
+ * at a span only if more than its max_bytes follow `position`. */
+static bool may_end_early(const struct log *log, const struct log_read *read,
+                          const struct segment *segment, int64_t position, int64_t limit_offset)
+{
+    int64_t end = limit_offset >= MIN(segment->end_offset, log->written)
+                      ? segment->written
+                      : estimate_position(log, segment, limit_offset - 1, true);
+    return end - position > read->max_bytes;
+}
+
+static bool read_checked_spans(struct log *log, struct log_read *read,
+                               const struct segment *segment, const struct env_file *file,
+                               int64_t limit_offset, int64_t *stop_offset)
+{
+    struct checked_spans *spans = segment->checked;
+    size_t first = checked_spans_find(spans, read->offset);
+    if (first == spans->list.count) {
+        return false;
+    }
+    struct checked_span range;
+    size_t count = join_spans(&spans->list, first, read->max_bytes, limit_offset, &range);
+    if (!read->size_only && prefers_job(log, read, range.was_appended, range.checked_ms)) {
+        return false;
+    }
+    bool is_in_hole = read->offset < range.offset;
+    bool is_inside_span = read->offset > range.offset;
+    int64_t latest_start = range.position + (is_inside_span ? spans->list.items[first].size : 0);
+    bool may_stop = may_end_early(log, read, segment, latest_start, limit_offset);
+    if (may_stop && (is_in_hole || count > 0)) {
+        *stop_offset = is_in_hole ? range.offset : range.next_offset;
+    }
+    bool is_complete = range.next_offset >= MIN(limit_offset, segment->end_offset);
+    if (is_in_hole || is_inside_span || count == 0 || !(may_stop || is_complete)) {
+        return false;
+    }
+    if (!read->size_only && !is_trusted(log, file, &range)) {
+        checked_spans_remove(spans, first, count); /* The job's check replaces them. */
+        return false;
+    }
+    read->at = range.position;
+    read->size = range.size;
+    read->next_offset = range.next_offset;
+    return true;
+}
+
+bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
+                     bool may_send_file, int64_t limit_offset, int64_t *stop_offset)
+{
+    const struct env_file *file = may_send_file ? segment->file : NULL;
+    if (read_recent_batches(log, read, segment, file, limit_offset)) {
+        return true;
+    }
+    /* A job that would have to wait may be waiting for these batches to be replaced. */
+    return (file != NULL || read->size_only) && segment->checked != NULL &&
+           arbiter_admits(log, ACCESS_READ, segment) &&
+           read_checked_spans(log, read, segment, file, limit_offset, stop_offset);
 }
 
 int64_t log_estimate_bytes(const struct log *log, int64_t offset, int64_t end_offset)
 {
-    size_t slot = 0;
     ASSERT(offset < end_offset);
-    const struct batch_position *first = position_cache_find(&log->positions, offset, &slot);
-    const struct batch_position *last = position_cache_find(&log->positions, end_offset - 1, &slot);
-    if (first == NULL || last == NULL || first->segment_base != last->segment_base) {
+    size_t at = log_segment_index(log, offset);
+    if (at >= log->segment_count) {
         return -1;
     }
-    int64_t start = first->merged ? estimate_position(first, offset) : first->position;
-    int64_t end = estimate_position(last, last->merged ? end_offset : last->last_offset + 1);
-    return MAX(end - start, 1);
+    int64_t start = estimate_position(log, log->segments[at], offset, false);
+    int64_t end = estimate_position(log, log->segments[at], end_offset - 1, true);
+    return start < 0 || end < 0 ? -1 : MAX(end - start, 1);
 }

@@ -1,9 +1,9 @@
 /* Reads a range of whole batches from one segment.
  *
- * Happy path: the batch position cache covers the offset, and the batches are in the batch cache or
- * have stayed in the page cache, so the read completes immediately. Otherwise a job seeks with the
- * offset index and checks each batch, which also loads the range into the page cache. A
- * job that continues where a recent one ended needs no seek.
+ * Happy path: the batch position cache or a checked span covers the offset, and the batches are in
+ * the batch cache or have stayed in the page cache, so the read completes immediately. Otherwise a
+ * job seeks with the offset index and checks each batch, which also loads the range into the page
+ * cache and adds checked spans. A job that continues where a recent one ended needs no seek.
  *
  * A job for an open file first runs on threads that read only from the page cache. After a miss,
  * the read starts again on the threads that wait for the disk.
@@ -50,6 +50,7 @@ struct read_task {
     int64_t offset;
     int64_t limit_offset;
     int64_t read_limit_offset; /* the caller's limit, which may be higher */
+    int64_t stop_offset;       /* The range takes no further batch once it has reached this. */
     uint32_t max_bytes;
     bool whole_first;
     bool want_bytes;
@@ -62,6 +63,9 @@ struct read_task {
     int64_t next_offset;
     bool past_end; /* the requested offset is past this segment's last batch */
     struct buf *bytes;
+    int64_t started_ms;
+    struct checked_span_list checked;
+    bool may_hide_batch; /* `checked` is then of no use. */
 };
 
 static void read_release(struct task *task)
@@ -70,14 +74,18 @@ static void read_release(struct task *task)
     list_remove(&t->waiting);
     env_file_unref(t->file);
     buf_unref(t->bytes);
+    mem_free(t->checked.items);
     segment_reader_free(&t->reader);
 }
 
-/* Returns true if the header of the next batch shows that the read ends before it. The batch then
- * need not be checked. */
+/* Returns true if the stop offset or the header of the next batch shows that the read ends before
+ * that batch. It then need not be checked. */
 static bool ends_before_next(struct read_task *t)
 {
     struct batch batch;
+    if (t->size > 0 && t->next_offset >= t->stop_offset) {
+        return true;
+    }
     if (!segment_checker_peek(&t->reader.checker, &batch)) {
         return false;
     }
@@ -101,8 +109,20 @@ static void begin_copy(struct read_task *t, struct scanned_batch *first)
     }
 }
 
+static void add_checked_span(struct read_task *t, const struct scanned_batch *found)
+{
+    struct checked_span span = {.offset = MIN(t->next_offset, found->batch.base_offset),
+                                .next_offset = batch_next_offset(&found->batch),
+                                .checked_ms = t->started_ms,
+                                .position = (int32_t)found->position,
+                                .size = found->batch.size & INT32_MAX};
+    checked_span_list_add(&t->checked, &span);
+    t->may_hide_batch |= batch_may_be_hidden(&found->batch);
+}
+
 static void extend_range(struct read_task *t, struct scanned_batch *found)
 {
+    add_checked_span(t, found);
     t->at = t->size == 0 ? found->position : t->at;
     t->size += (int64_t)found->batch.size;
     t->next_offset = batch_next_offset(&found->batch);
@@ -177,6 +197,7 @@ static void read_run(struct task *task, struct env_fs *fs)
     t->opened = t->file == NULL;
     enum err e = segment_reader_open(&t->reader, fs, task->path, &t->file, &task->text);
     if (e == ERR_NONE) {
+        env_fs_watch(fs, t->file);
         e = seek_and_locate(t, fs);
         segment_checker_free(&t->reader.checker);
     }
@@ -248,6 +269,18 @@ static void save_cursor(const struct read_task *t, struct segment *segment)
         cursors[i] = cursors[i - 1];
     }
     cursors[0] = t->cursor;
+}
+
+/* Lets later reads rely on the job's check. That needs a watch that began before the job. */
+static void save_checked_spans(const struct read_task *t, struct segment *segment)
+{
+    struct log *log = t->task.log;
+    if (t->checked.count > 0 && !t->may_hide_batch && segment->file == t->file &&
+        !log_is_truncating(log) && log_damage_count(log) == 0 &&
+        env_file_stayed_watched(log->env, t->file, t->at, (size_t)t->size, t->started_ms)) {
+        checked_spans_insert(&segment->checked, &log->dir->files.checked_spans, t->checked.items,
+                             t->checked.count);
+    }
 }
 
 /* The job also waits while too many other reads are opening files. */
@@ -360,6 +393,9 @@ static void read_finished(struct task *task)
         t->cursor.position < segment->written) {
         save_cursor(t, segment);
     }
+    if (segment != NULL) {
+        save_checked_spans(t, segment);
+    }
     read->at = t->at;
     read->size = (uint32_t)t->size;
     read->next_offset = t->next_offset;
@@ -391,6 +427,7 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     if (cursor != NULL && !read->recheck) {
         task->cursor = *cursor;
     }
+    task->started_ms = env_now_ms(log->env);
     task->offset = read->offset;
     task->max_bytes = read->max_bytes;
     task->whole_first = read->min_one_batch;
@@ -426,8 +463,10 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
     if (copies && read->copy_max_bytes > 0 && wanted > read->copy_max_bytes) {
         read->max_bytes = read->copy_max_bytes;
     }
-    bool completed = !read->recheck &&
-                     log_read_cached(log, read, segment, segment->file != NULL && !copies, &limit);
+    int64_t stop_offset = INT64_MAX;
+    bool completed =
+        !read->recheck &&
+        log_read_cached(log, read, segment, segment->file != NULL && !copies, limit, &stop_offset);
     if (completed && read->size > 0 && read->bytes == NULL && !read->size_only) {
         bool pinned = read->copy_max_bytes == 0 || sendfile_tracker_add(log, segment);
         ASSERT(pinned);
@@ -438,6 +477,7 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
         task->want_bytes = copies;
         task->next_offset = read->next_offset;
         task->limit_offset = limit;
+        task->stop_offset = stop_offset;
         submit_read(log, task, segment);
     }
     read->max_bytes = wanted;

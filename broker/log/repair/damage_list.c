@@ -367,6 +367,7 @@ static void add_entry(struct log *log, const struct damage_entry *found)
     size_t at = log_segment_index(log, entry.range.first_offset);
     ASSERT(at < log->segment_count);
     position_cache_drop_before(&log->positions, log->segments[at]->end_offset);
+    checked_spans_clear(&log->segments[at]->checked);
     arbiter_cancel_yielding(log, ACCESS_PATCH); /* A compaction must not read the range. */
     log_notify_owner(log, LOG_EVENT_DAMAGED);
 }

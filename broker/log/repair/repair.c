@@ -301,6 +301,7 @@ static void submit(struct log *log, struct repair_task *t, struct segment *segme
     log->entry->clean = false;
     if (t->reindexes) {
         position_cache_drop_before(&log->positions, segment->end_offset);
+        checked_spans_clear(&segment->checked);
     }
     arbiter_submit(&t->task, t->access, segment, log_queue(log, LOG_QUEUE_BULK));
 }

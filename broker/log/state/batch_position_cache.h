@@ -1,45 +1,35 @@
 /* Caches the file positions of the batches that a log has appended lately, so that a fetch can
  * locate its data without a disk job.
  *
- * Each of the newest batches has its own entry. Older neighbours in a segment are merged into
- * spans for as long as their pages may be trusted (ENV_CACHE_TRUST_MS). That is enough for a
- * sequential reader, whose reads begin and end between spans. The
- * entries are sorted by offset, and omit no batch between the first and the last one. */
+ * The entries are sorted by offset, and omit no batch between the first and the last one.
+ * checked_spans.h covers older batches. */
 #pragma once
 
 #include "common/base/prelude.h"
 
 enum {
     POSITION_CACHE_BATCHES_MAX = 1024,
-    POSITION_CACHE_SPANS_MAX = 32768,
-    POSITION_CACHE_SPAN_BYTES = 128 << 10,
     /* Entries expire after one to two times this interval. That frees the memory of an idle log. */
     POSITION_CACHE_EXPIRY_MS = 15 * 60 * 1000
 };
 
-/* The location of one batch, or of a span of consecutive batches. */
+/* The location of one batch. */
 struct batch_position {
     int64_t base_offset;
     int64_t last_offset;
     int64_t segment_base;
     int64_t cache_address; /* the address in the batch cache, or BATCH_NOT_CACHED */
-    int64_t appended_ms;   /* the monotonic time at which the first batch was appended */
+    int64_t appended_ms;   /* the monotonic time at which the batch was appended */
     int32_t position;
-    uint32_t size : 31;
-    bool merged : 1; /* The entry covers more than one batch. */
-};
-
-struct position_ring {
-    struct batch_position *items;
-    uint16_t capacity; /* 0 or a power of two */
-    uint16_t first;
-    uint16_t count;
+    uint32_t size;
 };
 
 /* A zeroed struct is empty. */
 struct position_cache {
-    struct position_ring spans;
-    struct position_ring batches;
+    struct batch_position *items;
+    uint16_t capacity; /* 0 or a power of two */
+    uint16_t first;
+    uint16_t count;
     int64_t expiry_ms;
     int64_t expiring_offset; /* The entries below this offset are removed at expiry_ms. */
 };

@@ -99,6 +99,7 @@ struct file_cache {
     int reads_opening;         /* number of running reads that have to open a segment file */
     struct list waiting_reads; /* reads delayed because too many others are opening files */
     struct list waiting_logs;  /* logs whose next write waits for a cache slot */
+    struct checked_span_budget checked_spans;
     struct env_timer idle_timer;
     /* Periodically checks for a free cache slot while a log is waiting to open a file. */
     struct env_timer retry_timer;

@@ -81,6 +81,8 @@ void log_prefetch(const struct log_prefetch *prefetch)
         if (entry->size > 0) {
             cpu_cache_load(entry->log->producers->table.pages, 1);
             position_cache_prefetch(&entry->log->positions);
+            cpu_cache_load(active != NULL ? active->checked : NULL,
+                           sizeof(struct checked_span_list));
             add_lookups(&lookups, entry);
         }
         if (active == NULL) {
@@ -89,6 +91,12 @@ void log_prefetch(const struct log_prefetch *prefetch)
         cpu_cache_load(active->file, 1);
         if (entry->size > entry->log->config->index_interval_bytes - active->unindexed_bytes) {
             load_index_ends(&active->index);
+        }
+    }
+    FOR_EACH(entry, prefetch->entries, prefetch->count) {
+        const struct segment *active = log_active_segment(entry->log);
+        if (entry->size > 0 && active != NULL) {
+            checked_spans_prefetch(active->checked);
         }
     }
     for (int step = 0; step <= PRODUCER_PREFETCH_ITEM; step++) {

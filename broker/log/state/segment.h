@@ -3,6 +3,7 @@
 
 #include "broker/log/files/arbiter.h"
 #include "broker/log/format/segment_checkpoint.h"
+#include "broker/log/state/checked_spans.h"
 
 /* The producer snapshot at the end offset of a rolled segment. */
 enum snapshot_state {
@@ -60,6 +61,7 @@ struct segment {
     struct list lru;       /* links the segment into the file cache's LRU list of evictable files */
     struct log_dir *dir;   /* the log directory whose open file cache holds `file` */
     struct read_cursor *read_cursors; /* an array (read.c), or NULL; freed when `file` is closed */
+    struct checked_spans *checked;    /* may be NULL; cleared when `file` is closed */
     /* Links the segment into file_cache.pinned while a fetch response may be sending its file. */
     struct list pin_node;
     struct log *log; /* the segment's log; set only while its file is pinned for a fetch */
@@ -85,4 +87,10 @@ void snapshot_end(struct segment *segment, enum snapshot_state state);
 static inline bool batch_is_placeholder(const struct batch *batch)
 {
     return batch->records_count == 0 && batch->producer_id < 0;
+}
+
+/* Returns true if consumers may receive less than the batch, now or later (consumer_view.h). */
+static inline bool batch_may_be_hidden(const struct batch *batch)
+{
+    return batch_is_placeholder(batch) || (batch->attributes & BATCH_DELETE_HORIZON) != 0;
 }

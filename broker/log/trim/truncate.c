@@ -648,7 +648,7 @@ static int64_t batch_start(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
     const struct batch_position *cached = position_cache_find(&log->positions, offset, &slot);
-    if (cached != NULL && !cached->merged && cached->base_offset < offset) {
+    if (cached != NULL && cached->base_offset < offset) {
         return cached->base_offset;
     }
     const struct list *lists[2] = {&log->activity->writer.batches, &log->truncation->deferred};
@@ -731,6 +731,10 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
          * crash recovery must still expect compaction gaps in them. */
         log->entry->first_dirty_offset = fully ? 0 : offset;
         dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
+    }
+    for (size_t i = log->segment_count;
+         i > 0 && (fully || log->segments[i - 1]->end_offset > offset); i--) {
+        checked_spans_clear(&log->segments[i - 1]->checked);
     }
     write_queue_drop(log, fully ? -1 : offset);
     if (log->truncation->state == TRUNCATION_FULL) {

@@ -197,6 +197,7 @@ static enum err write_batches(struct segment_write *write, struct env_fs *fs, st
     if (write->preallocate_bytes > 0) {
         env_fs_will_write(fs, write->file, write->position, write->preallocate_bytes);
     }
+    env_fs_watch(fs, write->file);
     enum err e = write_and_relink(write, fs, text);
     if (e == ERR_NO_SPACE) {
         /* Leave the space of the partial write to the metadata log. An error is harmless, because

@@ -39,6 +39,7 @@ struct write_task {
     struct task task;
     struct captured_checkpoint *captured;
     struct segment *segment; /* The job's claim keeps it in the log. */
+    struct env_file *file;   /* NULL if it is closed. A second handle would end its watch. */
     struct segment_checkpoint_owner owner;
     int64_t obsolete_below; /* Recovery scans no segment with a lower base offset. */
 };
@@ -57,16 +58,16 @@ static void free_captured(struct log_dir *dir, struct captured_checkpoint *captu
     mem_free(captured);
 }
 
-static bool find_last_batch(struct captured_checkpoint *captured, struct env_fs *fs,
-                            const char *log_path)
+static bool find_last_batch(struct write_task *t, struct env_fs *fs)
 {
+    struct captured_checkpoint *captured = t->captured;
     struct segment_checkpoint *content = &captured->content;
     struct batch_scanner scan;
     struct scanned_batch found;
-    LOCAL_FILE(file);
-    enum err e = segment_open_file(fs, log_path, content->summary.base_offset, ".log",
-                                   ENV_OPEN_READ, &file, NULL);
-    batch_scanner_init(&scan, fs, file, captured->search_position, content->summary.size);
+    enum err e = t->file != NULL ? ERR_NONE
+                                 : segment_open_file(fs, t->task.path, content->summary.base_offset,
+                                                     ".log", ENV_OPEN_READ, &t->file, NULL);
+    batch_scanner_init(&scan, fs, t->file, captured->search_position, content->summary.size);
     while (e == ERR_NONE && (e = batch_scanner_next(&scan, false, &found, NULL)) == ERR_NONE) {
         content->last_batch = found.batch;
     }
@@ -91,7 +92,7 @@ static enum err remove_obsolete(struct write_task *t, struct env_fs *fs)
 static enum err write_checkpoint(struct write_task *t, struct env_fs *fs)
 {
     struct captured_checkpoint *captured = t->captured;
-    if (!find_last_batch(captured, fs, t->task.path)) {
+    if (!find_last_batch(t, fs)) {
         return ERR_CORRUPT;
     }
     if (captured->progress.file.size == 0) {
@@ -123,7 +124,9 @@ static void write_finished(struct task *task)
 
 static void write_release(struct task *task)
 {
-    free_captured(task->dir, CONTAINER_OF(task, struct write_task, task)->captured);
+    struct write_task *t = CONTAINER_OF(task, struct write_task, task);
+    env_file_unref(t->file);
+    free_captured(task->dir, t->captured);
 }
 
 /* Returns the approximate size of a checkpoint that follows `from`. */
@@ -176,6 +179,7 @@ static void submit_write(struct log *log, struct segment *segment)
     log_activate(log)->checkpointer.captured = NULL;
     add_new_entries(t->captured, log, segment);
     t->segment = segment;
+    t->file = segment->file != NULL ? env_file_ref(segment->file) : NULL;
     t->owner = log_segment_checkpoint_owner(log);
     t->obsolete_below = log->segments[MIN(first_scanned, log->segment_count - 1)]->base_offset;
     arbiter_submit(&t->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));

@@ -137,6 +137,23 @@ static bool admit_roll(struct log *log, const struct segment *active, const stru
     return false;
 }
 
+static void add_checked_span(struct log *log, const struct pending_batch *pending)
+{
+    struct segment *segment = pending->segment;
+    if (batch_may_be_hidden(&pending->batch)) {
+        /* A hole for each such batch would cut the reads of a compacted log into small pieces. */
+        checked_spans_clear(&segment->checked);
+        return;
+    }
+    struct checked_span span = {.offset = pending->previous_end,
+                                .next_offset = batch_next_offset(&pending->batch),
+                                .checked_ms = env_now_ms(log->env),
+                                .position = (int32_t)pending->position,
+                                .size = pending->batch.size & INT32_MAX,
+                                .was_appended = true};
+    checked_spans_insert(&segment->checked, &log->dir->files.checked_spans, &span, 1);
+}
+
 /* Caches the file position that a batch has just been given, and its bytes if the log has a tailing
  * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */
 static void remember_batch(struct log *log, const struct pending_batch *pending)
@@ -153,7 +170,7 @@ static void remember_batch(struct log *log, const struct pending_batch *pending)
                                    .cache_address = BATCH_NOT_CACHED,
                                    .appended_ms = env_now_ms(log->env),
                                    .position = (int32_t)pending->position,
-                                   .size = batch->size & INT32_MAX};
+                                   .size = batch->size};
     if (log->cache_credit_bytes > 0) {
         log->cache_credit_bytes -= (int32_t)batch->size;
         entry.cache_address =
@@ -186,6 +203,7 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     log->idle.end_offset = active->end_offset;
     log->idle.since_ms = active->modified_ms;
     remember_batch(log, pending);
+    add_checked_span(log, pending);
     log->bytes += (int64_t)batch->size;
     list_push(&log_activate(log)->writer.batches, &pending->node);
 }

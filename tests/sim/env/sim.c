@@ -409,6 +409,7 @@ static const struct env_ops ops = {
     .conn_pause = sim_conn_pause,
     .conn_set_max_frame = sim_conn_set_max_frame,
     .close = sim_close,
+    .file_stayed_watched = sim_file_stayed_watched,
     .file_stayed_cached = sim_file_stayed_cached,
     .object_store_open = sim_store_open,
 };

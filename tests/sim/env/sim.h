@@ -206,6 +206,10 @@ bool sim_disk_flip_bit(struct sim_node *node, const char *path, int64_t at, uint
 int sim_disk_stored_byte(const struct sim_node *node, const char *path, int64_t at);
 /* Evicts the synced part of a file from the page cache. Returns false if there is no such file. */
 bool sim_disk_evict(struct sim_node *node, const char *path);
+/* Lets env_fs_watch() succeed on the node, as on ext4 and XFS. By default it does not. */
+void sim_disk_enable_watches(struct sim_node *node);
+/* Another process reads the whole file, which loads its evicted pages. */
+void sim_disk_read_externally(struct sim_node *node, const char *path);
 /* Makes reads of a synced range fail with ERR_IO, like bad sectors, until the range is overwritten
  * or truncated. A file has at most one such range. */
 void sim_disk_make_unreadable(struct sim_node *node, const char *path, int64_t at, int64_t size);

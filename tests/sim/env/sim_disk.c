@@ -532,6 +532,7 @@ void sim_disk_put(struct sim_node *node, const char *path, const void *data, siz
         sim_disk_move(&node->disk, NULL, NULL, dir, name, inode);
         sim_inode_unref(inode);
     }
+    inode->is_watched = false;
     sim_inode_truncate(inode, 0);
     sim_inode_write(inode, data, (int64_t)size, 0);
     sim_inode_sync(inode, UINT64_MAX);
@@ -555,6 +556,7 @@ bool sim_disk_flip(struct sim_node *node, const char *path, int64_t at, uint8_t 
     if (inode == NULL || at < 0 || at >= inode->seen.size) {
         return false;
     }
+    inode->is_watched = false; /* Only a program that opens the file can change cached bytes. */
     inode->seen.data[at] ^= mask;
     if (at < inode->durable.size) {
         inode->durable.data[at] ^= mask;

@@ -194,6 +194,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
                               .fs_error_cursor = sim_errors_sample(&dir->fs_errors),
                               .fs_errors_at_open = dir->fs_errors.count};
     inode->open_count++;
+    inode->is_watched = false;
     atomic_init(&file->base.refs, 1);
     file->base.close = file_close;
     disk->open_files++;
@@ -599,6 +600,7 @@ const struct env_fs_ops sim_fs_ops = {
     .read_cached = fs_read_cached,
     .write = fs_write,
     .evict = fs_evict,
+    .watch = sim_file_watch,
     .sync_data = sim_sync_data,
     .truncate = fs_truncate,
     .size = fs_size,

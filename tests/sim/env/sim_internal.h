@@ -88,6 +88,8 @@ struct sim_inode {
     int64_t modified_ms;
     int64_t evicted_end; /* The bytes before this position are not in the page cache. */
     int64_t loaded_ms;   /* The node's time when it last read evicted bytes of the file. */
+    bool is_watched;     /* Nobody has opened the file since `watched_ms`. */
+    int64_t watched_ms;
     int64_t unreadable_at;
     int64_t unreadable_end;  /* 0 if the whole file is readable. */
     bool is_removed;         /* The file has lost its name. */
@@ -136,6 +138,7 @@ struct sim_disk {
     uint64_t refused_ops;
     uint64_t segment_reads;
     int open_files; /* Files open in the running process. */
+    bool has_watches;
     const char *subvolume;
     int64_t used_bytes;
     int64_t total_bytes;
@@ -229,6 +232,9 @@ void sim_inode_evict(struct sim_inode *inode);
 void sim_inode_load(struct sim_inode *inode, int64_t at);
 /* Replaces the synced bytes in `data`, which was read from the cache, with those on the disk. */
 void sim_inode_bypass_cache(const struct sim_inode *inode, uint8_t *data, size_t size, int64_t at);
+void sim_file_watch(struct env_file *file);
+bool sim_file_stayed_watched(const struct env_file *file, int64_t at, size_t size,
+                             int64_t since_ms);
 bool sim_file_stayed_cached(const struct env_file *file, int64_t at, size_t size, int64_t since_ms);
 /* Returns ERR_IO if the range includes unreadable bytes. */
 enum err sim_file_check_sectors(const struct env_file *file, int64_t at, size_t size,

@@ -43,12 +43,49 @@ void sim_inode_bypass_cache(const struct sim_inode *inode, uint8_t *data, size_t
     }
 }
 
+void sim_disk_enable_watches(struct sim_node *node)
+{
+    node->disk.has_watches = true;
+}
+
+void sim_disk_read_externally(struct sim_node *node, const char *path)
+{
+    struct sim_inode *inode = sim_disk_find(&node->disk, path);
+    ASSERT(inode != NULL);
+    inode->is_watched = false;
+    inode->evicted_end = 0;
+}
+
+void sim_file_watch(struct env_file *file)
+{
+    struct sim_inode *inode = ((struct sim_file *)file)->inode;
+    if (inode->disk->has_watches && !inode->is_watched && inode->open_count == 1) {
+        inode->is_watched = true;
+        inode->watched_ms = CONTAINER_OF(inode->disk, struct sim_node, disk)->env.now_ms;
+    }
+}
+
+static bool is_cached_since(const struct sim_inode *inode, int64_t at, size_t size,
+                            int64_t since_ms)
+{
+    return at >= inode->evicted_end && at + (int64_t)size <= inode->seen.size &&
+           inode->loaded_ms < since_ms;
+}
+
+bool sim_file_stayed_watched(const struct env_file *file, int64_t at, size_t size, int64_t since_ms)
+{
+    const struct sim_inode *inode = ((const struct sim_file *)file)->inode;
+    return inode->is_watched && inode->watched_ms < since_ms &&
+           is_cached_since(inode, at, size, since_ms);
+}
+
 bool sim_file_stayed_cached(const struct env_file *file, int64_t at, size_t size, int64_t since_ms)
 {
     const struct sim_inode *inode = ((const struct sim_file *)file)->inode;
     int64_t now_ms = CONTAINER_OF(inode->disk, struct sim_node, disk)->env.now_ms;
-    return now_ms - since_ms < ENV_CACHE_TRUST_MS && at >= inode->evicted_end &&
-           at + (int64_t)size <= inode->seen.size && inode->loaded_ms < since_ms;
+    return now_ms - since_ms < ENV_CACHE_TRUST_MS
+               ? is_cached_since(inode, at, size, since_ms)
+               : sim_file_stayed_watched(file, at, size, since_ms);
 }
 
 static enum err read_at_once(struct env_fs *fs, struct env_file *file, void *to, size_t size,

@@ -144,11 +144,11 @@ static void test_positions_expire(void **state)
     struct log_fixture *fx = open_log();
     append(fx, POSITION_CACHE_BATCHES_MAX + 10);
     log_apply_retention(fx->log, 0);
-    assert_non_null(fx->log->positions.spans.items);
+    assert_non_null(fx->log->positions.items);
     fixture_run(fx, POSITION_CACHE_EXPIRY_MS + 1);
     log_apply_retention(fx->log, 0);
-    assert_null(fx->log->positions.spans.items);
-    assert_null(fx->log->positions.batches.items);
+    assert_null(fx->log->positions.items);
+    assert_int_equal(fx->log->dir->files.checked_spans.capacity, 0);
     assert_true(count_jobs_to_end(fx, 0, READ_BYTES) > 0);
     fixture_free(fx);
 }
@@ -177,6 +177,85 @@ static void test_only_pages_that_stayed_in_memory_are_trusted(void **state)
     assert_int_equal(source_at(fx, 15), FROM_FILE);
     fixture_run(fx, ENV_CACHE_TRUST_MS);
     assert_int_equal(source_at(fx, 15), FROM_JOB);
+    fixture_free(fx);
+}
+
+enum { BACKLOG_BATCHES = 3 * POSITION_CACHE_BATCHES_MAX };
+
+/* Returns a log of one watched segment, whose batches are too old to be trusted without the watch.
+ * One read has checked those that were appended before the watch began. */
+static struct log_fixture *open_backlog(void)
+{
+    struct log_fixture *fx = fixture_new(1);
+    fx->config = log_config_default();
+    sim_disk_enable_watches(fx->node);
+    assert_true(fixture_open(fx));
+    append(fx, 400);
+    fixture_run(fx, 2);
+    append(fx, BACKLOG_BATCHES - 400);
+    fixture_run(fx, ENV_CACHE_TRUST_MS);
+    assert_in_range(count_jobs_to_end(fx, 0, READ_BYTES), 1, 2);
+    return fx;
+}
+
+static void test_watched_backlog_is_not_checked_again(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_backlog();
+    fixture_run(fx, 10 * ENV_CACHE_TRUST_MS);
+    assert_int_equal(count_jobs_to_end(fx, 0, READ_BYTES), 0);
+    assert_int_equal(count_jobs_to_end(fx, 7, READ_BYTES), 1);
+    assert_int_equal(count_jobs_to_end(fx, 0, READ_BYTES), 0);
+
+    /* New batches replace truncated ones at the same offsets. */
+    fixture_truncate(fx, 700);
+    append(fx, BACKLOG_BATCHES);
+    assert_true(count_jobs_to_end(fx, 0, READ_BYTES) > 0);
+    fixture_free(fx);
+}
+
+static void test_backlog_is_checked_after_each_load(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_backlog();
+    for (int is_external = 0; is_external < 2; is_external++) {
+        assert_true(sim_disk_evict(fx->node, FIRST_SEGMENT));
+        if (is_external) {
+            sim_disk_read_externally(fx->node, FIRST_SEGMENT);
+        }
+        for (int64_t offset = 0; offset < BACKLOG_BATCHES;) {
+            assert_int_equal(read_next(fx, &offset, READ_BYTES), FROM_JOB);
+            fixture_run(fx, 2);
+        }
+        /* The first job has begun before the load, or before the new watch. */
+        assert_int_equal(count_jobs_to_end(fx, 0, READ_BYTES), 1);
+        assert_int_equal(count_jobs_to_end(fx, 0, READ_BYTES), 0);
+    }
+    fixture_free(fx);
+}
+
+/* Each reader begins elsewhere and has another size, so the spans get holes and uneven ends. */
+static void test_readers_of_any_size_share_the_spans(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_backlog();
+    struct checked_span_budget *budget = &fx->log->dir->files.checked_spans;
+    for (int round = 0; round < 300; round++) {
+        if (round % 50 == 0) {
+            sim_disk_read_externally(fx->node, FIRST_SEGMENT);
+        }
+        budget->max_capacity = round < 200 ? CHECKED_SPANS_MAX : 8;
+        int64_t offset = (int64_t)rng_below(&fx->rng, BACKLOG_BATCHES);
+        uint32_t max_bytes = 2000 + (uint32_t)rng_below(&fx->rng, READ_BYTES);
+        for (int i = 0; i < 3 && offset < BACKLOG_BATCHES; i++) {
+            (void)read_next(fx, &offset, max_bytes);
+        }
+        fixture_run(fx, 2);
+    }
+    assert_true(budget->capacity <= 8);
+    budget->max_capacity = CHECKED_SPANS_MAX;
+    (void)count_jobs_to_end(fx, 0, READ_BYTES);
+    assert_in_range(count_jobs_to_end(fx, 0, READ_BYTES), 0, 1);
     fixture_free(fx);
 }
 
@@ -443,6 +522,9 @@ TEST_MAIN()
         cmocka_unit_test(test_checked_copy_has_exactly_the_requested_batches),
         cmocka_unit_test(test_checked_copy_ends_before_damage),
         cmocka_unit_test(test_only_pages_that_stayed_in_memory_are_trusted),
+        cmocka_unit_test(test_watched_backlog_is_not_checked_again),
+        cmocka_unit_test(test_backlog_is_checked_after_each_load),
+        cmocka_unit_test(test_readers_of_any_size_share_the_spans),
         cmocka_unit_test(test_range_is_rechecked_before_it_is_sent),
         cmocka_unit_test(test_busy_loop_leaves_the_test_of_new_batches_to_the_sender),
         cmocka_unit_test(test_sequential_readers_of_old_data_check_each_batch_once),

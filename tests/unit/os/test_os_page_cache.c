@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -256,6 +257,119 @@ static void test_any_load_ends_trust(void **state)
     close_file();
 }
 
+/* Starts a watch that seems to be old and to have seen no load. Returns false if the file gets
+ * none. */
+static bool start_old_watch(void)
+{
+    struct open_watch *watch = os_file_watch(file);
+    watch->next_try_ms = 0;
+    env_fs_watch(os_fs(os), file);
+    watch->since_ms = INT64_MIN;
+    watch->load_count = 0;
+    return open_watch_may_be_active(watch);
+}
+
+static bool is_trusted_for_long(int64_t at)
+{
+    return os_file_stayed_cached(file, at, 1, -ENV_CACHE_TRUST_MS);
+}
+
+static void read_byte(int64_t at)
+{
+    uint8_t byte = 0;
+    size_t got = 0;
+    assert_int_equal(env_fs_read(os_fs(os), file, &byte, 1, at, &got, NULL), ERR_NONE);
+}
+
+/* Skips the test on a file system without watches. */
+static void open_watched_file(void)
+{
+    if (!open_evicted_file() || !start_old_watch()) {
+        close_file();
+        skip();
+    }
+}
+
+static void test_any_other_handle_ends_long_trust(void **state)
+{
+    (void)state;
+    open_watched_file();
+    read_byte(FROM);
+    assert_false(is_trusted_for_long(FROM));
+    assert_true(start_old_watch());
+    assert_true(is_trusted_for_long(FROM));
+
+    int fd = open(path, O_RDONLY | O_NONBLOCK);
+    assert_true(fd >= 0);
+    assert_false(is_trusted_for_long(FROM));
+    assert_false(start_old_watch());
+    void *map = mmap(NULL, 1, PROT_READ, MAP_SHARED, fd, 0);
+    assert_true(map != MAP_FAILED);
+    close(fd);
+    assert_false(start_old_watch());
+    munmap(map, 1);
+    assert_true(start_old_watch());
+    assert_true(is_trusted_for_long(FROM));
+
+    assert_int_equal(truncate(path, FROM), 0);
+    assert_false(is_trusted_for_long(FROM));
+    close_file();
+}
+
+/* Most of these loads are started by the read of a page that is cached already. */
+static void test_readahead_ends_trust_in_the_pages_that_it_loads(void **state)
+{
+    (void)state;
+    open_watched_file();
+    int64_t cached_end = 0;
+    for (int64_t at = 0; at < SIZE; at += 4096) {
+        read_byte(at);
+        for (; cached_end < SIZE && os_file_resident(file, cached_end, 1); cached_end += 4096) {
+            assert_false(is_trusted_for_long(cached_end));
+        }
+    }
+    close_file();
+}
+
+static void test_load_keeps_trust_in_distant_pages(void **state)
+{
+    (void)state;
+    enum { LOADS = 2 * OPEN_WATCH_LOADS_MAX, STRIDE = 32 << 20, WINDOW = 128 << 10 };
+    open_watched_file();
+    struct open_watch *watch = os_file_watch(file);
+    watch->readahead_bytes = WINDOW;
+    for (int64_t count = 1; count <= LOADS; count++) {
+        open_watch_report_load(&os->watches, watch, count * STRIDE, count * STRIDE + 1);
+        for (int64_t at = STRIDE; at <= count * STRIDE; at += STRIDE) {
+            int64_t ahead = at + 2 * (int64_t)WINDOW;
+            assert_false(open_watch_is_unchanged(&os->watches, watch, at, at + 1, 0));
+            assert_false(open_watch_is_unchanged(&os->watches, watch, ahead, ahead + 1, 0));
+            assert_true(open_watch_is_unchanged(&os->watches, watch, at, at + 1, now_ms() + 1));
+        }
+        assert_true(open_watch_is_unchanged(&os->watches, watch, 0, STRIDE / 2, 0));
+        assert_true(
+            open_watch_is_unchanged(&os->watches, watch, (count + 1) * STRIDE, INT64_MAX, 0));
+    }
+    close_file();
+}
+
+/* The piece is sent as if its pages had been evicted just after their test. */
+static void test_send_that_reads_the_disk_ends_trust(void **state)
+{
+    (void)state;
+    open_watched_file();
+    struct env_send_part part = {.file = env_file_ref(file), .size = 1};
+    struct net_piece piece = os_net_piece(&part);
+    piece.around_read(piece.owner, true);
+    uint8_t byte = 0;
+    assert_int_equal(pread(piece.fd, &byte, 1, FROM), 1);
+    assert_true(is_trusted_for_long(FROM));
+    piece.around_read(piece.owner, false);
+    assert_false(is_trusted_for_long(FROM));
+    net_piece_free(&piece);
+    close_file();
+}
+
 static void test_direct_reads_need_no_alignment_and_cache_nothing(void **state)
 {
     (void)state;
@@ -291,6 +405,10 @@ TEST_MAIN()
         cmocka_unit_test_prestate(test_reloaded_range_is_rechecked, &one_thread),
         cmocka_unit_test(test_reloaded_range_is_rechecked),
         cmocka_unit_test(test_any_load_ends_trust),
+        cmocka_unit_test(test_any_other_handle_ends_long_trust),
+        cmocka_unit_test(test_readahead_ends_trust_in_the_pages_that_it_loads),
+        cmocka_unit_test(test_load_keeps_trust_in_distant_pages),
+        cmocka_unit_test(test_send_that_reads_the_disk_ends_trust),
         cmocka_unit_test(test_direct_reads_need_no_alignment_and_cache_nothing)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
