@@ -33,11 +33,6 @@ static int64_t thread_cpu_us(void)
     return os_clock_us(CLOCK_THREAD_CPUTIME_ID);
 }
 
-int64_t os_monotonic_us(void)
-{
-    return os_clock_us(CLOCK_MONOTONIC);
-}
-
 void os_update_clock(struct os *os)
 {
     enum { SLEEP_MIN_MS = 100 };

@@ -134,7 +134,7 @@ static size_t join_spans(const struct checked_span_list *spans, size_t first, ui
 }
 
 /* Without a watch, only the batches of recent appends are trusted, and not those of recent checks:
- * a file that is being read for its old records may be one that a backup tool is reading too. */
+ * a file that is being read for its old records may be one that rsync is reading too. */
 static bool is_trusted(const struct log *log, const struct env_file *file,
                        const struct checked_span *range)
 {

@@ -275,12 +275,25 @@ static void save_cursor(const struct read_task *t, struct segment *segment)
 static void save_checked_spans(const struct read_task *t, struct segment *segment)
 {
     struct log *log = t->task.log;
-    if (t->checked.count > 0 && !t->may_hide_batch && segment->file == t->file &&
-        !log_is_truncating(log) && log_damage_count(log) == 0 &&
+    if (!t->may_hide_batch && segment->file == t->file && !log_is_truncating(log) &&
+        log_damage_count(log) == 0 &&
         env_file_stayed_watched(log->env, t->file, t->at, (size_t)t->size, t->started_ms)) {
         checked_spans_insert(&segment->checked, &log->dir->files.checked_spans, t->checked.items,
                              t->checked.count);
     }
+}
+
+/* `segment` is NULL if it has changed. */
+static void save_for_later_reads(const struct read_task *t, struct segment *segment)
+{
+    if (t->size == 0 || segment == NULL || segment->file == NULL) {
+        return;
+    }
+    /* A reader that has caught up continues through the batch position cache. */
+    if (t->cursor.position < segment->written) {
+        save_cursor(t, segment);
+    }
+    save_checked_spans(t, segment);
 }
 
 /* The job also waits while too many other reads are opening files. */
@@ -388,14 +401,7 @@ static void read_finished(struct task *task)
         complete_read(read, task->error);
         return;
     }
-    /* A reader that has caught up continues through the batch position cache. */
-    if (t->size > 0 && segment != NULL && segment->file != NULL &&
-        t->cursor.position < segment->written) {
-        save_cursor(t, segment);
-    }
-    if (segment != NULL) {
-        save_checked_spans(t, segment);
-    }
+    save_for_later_reads(t, segment);
     read->at = t->at;
     read->size = (uint32_t)t->size;
     read->next_offset = t->next_offset;

@@ -707,6 +707,16 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
     return last_base_below(log, offset);
 }
 
+/* Drops the queued batches from `offset` on, and the spans of each segment that has such offsets.
+ */
+static void drop_batches_in_memory(struct log *log, int64_t offset)
+{
+    for (size_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
+        checked_spans_clear(&log->segments[i]->checked);
+    }
+    write_queue_drop(log, offset); /* This lowers the end offsets of the segments. */
+}
+
 static void request_truncation(struct log *log, int64_t offset, bool fully)
 {
     if (!log_is_truncating(log)) {
@@ -732,11 +742,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
         log->entry->first_dirty_offset = fully ? 0 : offset;
         dir_request_offset_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
-    for (size_t i = log->segment_count;
-         i > 0 && (fully || log->segments[i - 1]->end_offset > offset); i--) {
-        checked_spans_clear(&log->segments[i - 1]->checked);
-    }
-    write_queue_drop(log, fully ? -1 : offset);
+    drop_batches_in_memory(log, fully ? -1 : offset);
     if (log->truncation->state == TRUNCATION_FULL) {
         /* The whole log is already about to be discarded, so just update the offset at which it
          * will restart. */
