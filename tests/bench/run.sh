@@ -18,8 +18,9 @@ programs='bench_client bench_floor' packages=python3-matplotlib
 if [ "${1:-}" = scale ]; then
     shift
     package=scale targets='barnabasd barnabas' baselines='--baseline=62735d98' output=build/bench/scale
-elif [ "${1:-}" = cloud ] || [ "${1:-}" = secured ]; then
+elif [ "${1:-}" = cloud ] || [ "${1:-}" = secured ] || [ "${1:-}" = capacity ]; then
     package=$1 baselines='' output=build/bench/$1
+    [ "$package" != capacity ] || targets='barnabasd barnabas'
     shift
     programs='bench_load bench_delay_proxy bench_device_model network_fault_injector' packages=libfuse3-dev
 fi

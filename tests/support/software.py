@@ -75,7 +75,7 @@ class Kafka:
 THIS_BUILD, KAFKA = Barnabas(), Kafka()
 
 
-def older_release(name=None):
+def older_release(name=None, targets=('barnabasd',)):
     """Returns the software for a barnabasd program, or for a commit, which is built in build/upgrade. The default is $UPGRADE_FROM."""
     name = name or os.environ.get('UPGRADE_FROM') or 'c1f40e62c'
     if os.path.isfile(name):
@@ -89,5 +89,5 @@ def older_release(name=None):
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(['tar', '-x'], input=subprocess.check_output(['git', 'archive', source.name], cwd=ROOT), cwd=source, check=True)
         subprocess.run(['cmake', '--preset', 'release'], cwd=source, check=True)
-        subprocess.run(['cmake', '--build', 'build/release', '--target', 'barnabasd'], cwd=source, check=True)
+        subprocess.run(['cmake', '--build', 'build/release', '--target', *targets], cwd=source, check=True)
     return Barnabas(str(source / 'build/release/broker/barnabasd'))

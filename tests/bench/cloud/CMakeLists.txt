@@ -1,4 +1,4 @@
-# The programs that `tests/bench/run.sh cloud` and `secured` use. They are built with the tests, but ctest does not run them.
+# The programs that `tests/bench/run.sh cloud`, `secured` and `capacity` use. They are built with the tests, but ctest does not run them.
 program(bench_load SOURCES load.c load_connection.c load_requests.c USES test_rng sasl_client wire base LINKS PkgConfig::OPENSSL)
 program(bench_delay_proxy SOURCES delay_proxy.c USES base)
 # Only the benchmark needs libfuse, so only its script installs it.

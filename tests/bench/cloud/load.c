@@ -1,10 +1,13 @@
 /* Runs hundreds of clients on one thread, at little cost to the brokers that share its cores.
  *
- *   bench_load produce|fetch|commit|metadata TOPIC [OPTION=NUMBER...]
+ *   bench_load produce|transact|fetch|share|commit|metadata TOPIC [OPTION=NUMBER...]
  *
  * The options are the fields that set_option lists. Stdin first has a line for each client:
  *
  *   HOST PORT GROUP PRODUCER_ID PARTITION_COUNT [PARTITION POSITION]...
+ *
+ * For `transact`, GROUP is the transactional id. For `share`, TOPIC is the topic's id in base64,
+ * and PRODUCER_ID is the member's number. Both need one request in flight, as does a fetch session.
  *
  * The program prints "ready" once all are connected. Each further line gives the seconds of a
  * round, which ends when every request has its response. The round's result is a line of JSON.
@@ -76,7 +79,7 @@ static void flush_output(struct client *client)
 
 static void send_request(struct load *load, struct client *client, int batches, double started_s)
 {
-    const struct load_api *api = load->api;
+    const struct load_api *api = client->session.api;
     const struct wire_message *schema = wire_api_of(api->key)->request;
     LOCAL_ARENA(arena);
     void *request = arena_alloc(&arena, wire_message_size(schema));
@@ -135,7 +138,7 @@ static void send_due_requests(struct load *load, struct client *client)
 
 static void handle_response(struct load *load, struct client *client, const struct buf *frame)
 {
-    const struct load_api *api = load->api;
+    const struct load_api *api = client->session.api;
     LOCAL_ARENA(arena);
     int32_t id = client->answered;
     void *response = load_connection_decode(api->key, api->version, id,
@@ -259,6 +262,7 @@ static void connect_client(struct load *load, struct client *client)
         errx(2, "expected HOST PORT GROUP PRODUCER_ID PARTITION_COUNT on stdin");
     }
     session->workload = &load->workload;
+    session->api = load->api;
     session->partitions = mem_array((size_t)session->partition_count, sizeof *session->partitions);
     for (int i = 0; i < session->partition_count; i++) {
         struct load_partition *partition = &session->partitions[i];
@@ -294,6 +298,8 @@ static void set_option(struct load *load, const char *argument)
         {"stops_at_end", &load->workload.stops_at_end, 0, 1},
         {"rewinds_at_end", &load->workload.rewinds_at_end, 0, 1},
         {"max_wait_ms", &load->workload.max_wait_ms, 0, INT32_MAX},
+        {"min_bytes", &load->workload.min_bytes, 1, INT32_MAX},
+        {"uses_session", &load->workload.uses_session, 0, 1},
     };
     char name[32];
     int value;
@@ -312,13 +318,17 @@ static void set_option(struct load *load, const char *argument)
 
 int main(int argc, char **argv)
 {
-    static struct load load = {
-        .workload = {.records = 1, .record_bytes = 100, .max_batches = 1, .max_wait_ms = 200},
-        .client_count = 1,
-        .max_in_flight = 1};
+    static struct load load = {.workload = {.records = 1,
+                                            .record_bytes = 100,
+                                            .max_batches = 1,
+                                            .max_wait_ms = 200,
+                                            .min_bytes = 1},
+                               .client_count = 1,
+                               .max_in_flight = 1};
     load.api = argc >= 3 ? load_find_api(argv[1]) : NULL;
     if (load.api == NULL) {
-        errx(2, "usage: bench_load produce|fetch|commit|metadata TOPIC [OPTION=NUMBER...]");
+        errx(2, "usage: bench_load produce|transact|fetch|share|commit|metadata TOPIC "
+                "[OPTION=NUMBER...]");
     }
     load.workload.topic = argv[2];
     for (int i = 3; i < argc; i++) {

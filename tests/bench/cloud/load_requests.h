@@ -12,6 +12,8 @@ struct load_workload {
     int stops_at_end;   /* If not 0, a consumer finishes at the high watermark. */
     int rewinds_at_end; /* If not 0, a consumer returns from there to offset 0. */
     int max_wait_ms;    /* of a Fetch request */
+    int min_bytes;      /* of a Fetch request */
+    int uses_session;   /* If not 0, Fetch requests are incremental (KIP-227). */
     struct batch header;
     struct bytes batches; /* `max_batches` copies of one batch */
 };
@@ -19,13 +21,20 @@ struct load_workload {
 struct load_partition {
     int32_t index;
     int64_t position; /* the next sequence number, the fetch offset or the committed offset */
+    bool has_moved;   /* The fetch session does not have this position yet. */
 };
 
 /* The protocol state of one client. */
 struct load_session {
     struct load_workload *workload;
+    const struct load_api *api; /* of the next request, and of those in flight */
     char group[64];
     int64_t producer_id;
+    int32_t epoch; /* of the producer, the fetch session or the share session */
+    int32_t fetch_session_id;
+    /* The offsets [first_acquired, first_acquired + acquired_count) await their acknowledgement. */
+    int64_t first_acquired;
+    int64_t acquired_count;
     struct load_partition *partitions;
     int partition_count;
     int next_partition;
@@ -42,7 +51,7 @@ struct load_api {
     enum kafka_error (*read)(struct load_session *session, const void *response, int64_t *bytes);
 };
 
-/* Returns the API for "produce", "fetch", "commit" or "metadata", or else NULL. */
+/* Returns the API with that name in load.c's usage, or else NULL. */
 const struct load_api *load_find_api(const char *name);
 /* Sets `header` and `batches` from the other fields. */
 void load_prepare_batches(struct load_workload *workload);

@@ -6,7 +6,8 @@ import statistics
 
 from tests.bench.suite.report import format_median, format_ratios, markdown, paired_ratios
 
-TITLES = {'baseline': 'Baseline', 'barnabas': 'Barnabas', 'kafka': 'Kafka', 'kafka-autotuned': 'Kafka, autotuned', 'kafka-sync': 'Kafka, syncing'}
+TITLES = {'baseline': 'Baseline', 'barnabas': 'Barnabas', 'barnabas-nosync': 'Barnabas, no syncs',
+          'kafka': 'Kafka', 'kafka-autotuned': 'Kafka, autotuned', 'kafka-sync': 'Kafka, syncing'}
 COLUMNS = ('Measure', 'File system', 'Unit', *TITLES.values(), 'Barnabas / baseline', 'Target',
            *('Barnabas / ' + title for system, title in TITLES.items() if system.startswith('kafka')))
 
@@ -84,7 +85,8 @@ class Results:
         for name, row in self.rows.items():
             for file_system, systems in self.series.get(name, {}).items():
                 for key, figure in row.figures.items():
-                    values = {system: [sample[key] for sample in samples] for system, samples in systems.items()}
-                    lines.append(figure_cells(figure, file_system, values))
+                    values = {system: [sample[key] for sample in samples] for system, samples in systems.items() if key in samples[0]}
+                    if values:  # Kafka lacks the figures of an event loop.
+                        lines.append(figure_cells(figure, file_system, values))
         columns = [column for column in COLUMNS if any(column in line for line in lines)]
         return markdown([{column: line.get(column, '') for column in columns} for line in lines]) if lines else ''

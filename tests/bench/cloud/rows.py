@@ -49,11 +49,11 @@ def device_waits(system, runs):
 
 
 def produce_to_cloud_disk(bed, topic, mb_per_s):
-    """Kafka's writes include the write-back of the round's records, which the kernel would start only after the round."""
+    """Without syncs, the writes include the write-back of the round's records, which the kernel would start only after the round."""
     disk = bed.disks[0]
 
     def count_writes():
-        if bed.is_kafka:
+        if not bed.system.syncs:
             disk.write_back()
         return disk.count('writes')
 

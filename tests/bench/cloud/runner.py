@@ -1,4 +1,4 @@
-"""Parses the options of `cloud` and `secured`, and runs their rows on each system."""
+"""Parses the options of `cloud`, `secured` and `capacity`, and runs their rows on each system."""
 import argparse
 import os
 import platform
@@ -25,18 +25,22 @@ KAFKA_SETTINGS = {
     'kafka-autotuned': ('socket.send.buffer.bytes=-1', 'socket.receive.buffer.bytes=-1', 'replica.socket.receive.buffer.bytes=-1'),
     'kafka-sync': ('log.flush.interval.messages=1',),
 }
+NO_SYNC = 'log.flush.interval.messages=%d' % (2 ** 63 - 1)  # Kafka's default.
+# These systems run after the pairs, and --no-kafka leaves them out.
+REFERENCES = (*KAFKA_SETTINGS, 'barnabas-nosync')
 
 
-def make_parser(name, description, rows, baseline):
+def make_parser(name, description, rows, baseline, warm_up_s=45):
     parser = argparse.ArgumentParser(prog='tests/bench/run.sh ' + name, description=description)
     optional = ', '.join(key for key, row in rows.items() if not row.is_default)
     parser.add_argument('rows', nargs='*', metavar='ROW', help='the rows to run (default: all but %s): %s' % (optional, ', '.join(rows)))
-    parser.add_argument('--systems', default='baseline,barnabas,kafka', metavar='LIST', type=lambda text: text.split(','),
+    parser.add_argument('--systems', default='baseline,barnabas,barnabas-nosync,kafka', metavar='LIST', type=lambda text: text.split(','),
                         help='some of %s (default: %%(default)s)' % ', '.join(TITLES))
-    parser.add_argument('--no-kafka', action='store_true', help='leave Kafka out of the systems')
+    parser.add_argument('--no-kafka', action='store_true', help='leave Kafka and barnabas-nosync out of the systems')
     parser.add_argument('--pairs', type=int, default=3, metavar='N', help='the runs of Barnabas and of the baseline (default: 3)')
-    parser.add_argument('--kafka-runs', type=int, default=1, metavar='N', help="Kafka's runs, which share one warm cluster (default: 1)")
-    parser.add_argument('--warm-up', type=float, default=45, metavar='SECONDS', help="the limit on each of Kafka's warm-ups (default: 45)")
+    parser.add_argument('--kafka-runs', type=int, default=1, metavar='N',
+                        help='the runs of Kafka and of barnabas-nosync, which share one warm cluster each (default: 1)')
+    parser.add_argument('--warm-up', type=float, default=warm_up_s, metavar='SECONDS', help="the limit on each of Kafka's warm-ups (default: %(default)s)")
     parser.add_argument('--barnabasd', default=BARNABASD, metavar='FILE', help='the broker to measure')
     parser.add_argument('--baseline', default=baseline, metavar='FILE', help='the earlier barnabasd (default: a build of commit %(default)s)')
     parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for Barnabas, but not for the baseline')
@@ -44,8 +48,12 @@ def make_parser(name, description, rows, baseline):
     parser.add_argument('--output', type=Path, default=ROOT / 'build/bench' / name, metavar='DIR',
                         help='where to write results.json and results.md (default: build/bench/%s)' % name)
     parser.add_argument('--keep', action='store_true', help='keep the stored results of the rows and systems that do not run now')
-    parser.set_defaults(scale=1)
+    parser.set_defaults(scale=1, baseline_targets=('barnabasd',))
     return parser
+
+
+def add_scale_option(parser):
+    parser.add_argument('--scale', type=float, metavar='FACTOR', help='shrinks the rows for a trial, to which the targets do not apply (default: 1)')
 
 
 def parse_options(parser, rows):
@@ -62,28 +70,31 @@ def parse_options(parser, rows):
 def make_system(options, name):
     if name == 'barnabas':
         software, settings = Barnabas(os.path.abspath(options.barnabasd)), options.set
+    elif name == 'barnabas-nosync':
+        software, settings = Barnabas(os.path.abspath(options.barnabasd)), (*options.set, NO_SYNC)
     elif name == 'baseline':
-        software, settings = older_release(options.baseline), ()
+        software, settings = older_release(options.baseline, options.baseline_targets), ()
     else:
         software, settings = BENCHMARK_KAFKA, KAFKA_SETTINGS[name]
-    return System(software, settings, options.file_system, options.warm_up, options.scale)
+    syncs = name not in REFERENCES or name == 'kafka-sync'
+    return System(software, settings, syncs, options.file_system, options.warm_up, options.scale)
 
 
 def plan(options, rows):
-    """Returns the steps, each a row and the system of each of its runs. The order within a pair alternates, and Kafka comes last."""
-    paired = [name for name in options.systems if name not in KAFKA_SETTINGS]
-    kafkas = [name for name in options.systems if name in KAFKA_SETTINGS and not options.no_kafka]
+    """Returns the steps, each a row and the system of each of its runs. The order within a pair alternates, and the references come last."""
+    paired = [name for name in options.systems if name not in REFERENCES]
+    references = [name for name in options.systems if name in REFERENCES and not options.no_kafka]
     turns = [name for pair in range(options.pairs) for name in (reversed(paired) if pair % 2 else paired)]
-    steps, kafka_steps = [], []
+    steps, reference_steps = [], []
     for row in options.rows:
         if rows[row].schedule is Schedule.CONCURRENT:
-            steps.append((row, kafkas * options.kafka_runs + turns))
+            steps.append((row, references * options.kafka_runs + turns))
         elif rows[row].schedule is Schedule.ONE_CLUSTER:
-            steps += [(row, [name] * options.pairs) for name in paired + kafkas]
+            steps += [(row, [name] * options.pairs) for name in paired + references]
         else:
             steps += [(row, [name]) for name in turns]
-            kafka_steps += [(row, [name] * options.kafka_runs) for name in kafkas]
-    return steps + kafka_steps
+            reference_steps += [(row, [name] * options.kafka_runs) for name in references]
+    return steps + reference_steps
 
 
 def measure(row, systems):

@@ -24,9 +24,10 @@ WARM_COMPILER_SHARE = 0.1  # A JVM is warm once its compilers take less than thi
 class System:
     software: object
     settings: tuple
+    syncs: bool  # Whether it syncs each write before it acknowledges it.
     file_system: str  # For modelled disks.
     max_warm_up_s: float  # For each workload of a JVM.
-    scale: float = 1  # Multiplies the sizes in the rows of `secured`.
+    scale: float = 1  # Multiplies the sizes in the rows of `secured` and `capacity`.
 
     def scaled(self, count):
         return max(1, round(count * self.scale))
@@ -56,7 +57,7 @@ class Load(Program):
         """Each client is (address, group, producer id, {partition: position})."""
         super().__init__('bench_load', api, topic.name, 'client_count=%d' % len(clients), *('%s=%d' % pair for pair in options.items()))
         # A coordinator returns retriable errors when it is overloaded.
-        self.may_fail = api == 'commit'
+        self.may_fail = api in ('commit', 'transact')
         for address, group, producer_id, positions in clients:
             self.send(*address.split(':'), group, producer_id, len(positions), *('%d %d' % pair for pair in positions.items()))
         self.receive()
@@ -81,6 +82,7 @@ class CpuTimes:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread has exited.
                 kind = self.compilers if 'CompilerThre' in read(task + '/comm') else self.threads
                 kind[int(os.path.basename(task))] = thread_cpu_s(task)
+        self.loop = self.threads[node.process.pid]  # Barnabas runs its event loop on the main thread.
         self.compiling = sum(self.compilers.values())
         self.total = process_cpu_s(node.process.pid) - self.compiling
 
@@ -189,6 +191,7 @@ class Testbed:
         result, *_ = [load.result() for load in loads]
         times = list(zip(before, map(CpuTimes, self.nodes)))
         result.busiest_cpu_s = sum(end.busiest_since(start) for start, end in times)
+        result.loop_cpu_s = sum(end.loop - start.loop for start, end in times)
         result.total_cpu_s = sum(end.total - start.total for start, end in times)
         result.compiler_cpu_s = sum(end.compiling - start.compiling for start, end in times)
         return result

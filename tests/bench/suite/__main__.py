@@ -49,13 +49,15 @@ def measure_rows(options, workload, running):
         if name in running:
             workload.measure(running[name], options.scale)
     alone = [name for name in ('Barnabas', 'Floor') if workload.neighbour]
-    cases = [(workload, system) for system in running.values()]
-    cases += [(dataclasses.replace(workload, neighbour=None), running[name]) for name in alone]
+    compared = {name: (workload, system) for name, system in running.items()}
+    if workload.flush is systems.OWN_DEFAULT and 'Kafka' in running:
+        compared['Barnabas, no syncs'] = dataclasses.replace(workload, flush=systems.NEVER), running['Barnabas']
+    cases = [*compared.values(), *((dataclasses.replace(workload, neighbour=None), running[name]) for name in alone)]
     results = report.alternate(lambda case: case[0].measure(case[1], options.scale), cases, options.pairs)
-    samples = dict(zip(running, results))
+    samples = dict(zip(compared, results))
     kind = dict(kind='latency', percentiles=LATENCY_PERCENTILES) if workload.unit == PERCENTILES else dict(kind='comparison')
     yield dict(kind, title=workload.title, unit=workload.unit, target=workload.target, baseline_target=workload.baseline_target, samples=samples)
-    for name, reference in zip(alone, results[len(running):]):
+    for name, reference in zip(alone, results[len(compared):]):
         yield report.ratio_row('%s, against alone (%s)' % (workload.title, name), workload.unit,
                                workload.neighbour_limit if name == 'Barnabas' else None, samples[name], reference)
 
