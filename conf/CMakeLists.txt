@@ -31,7 +31,7 @@ generate_file(barnabas.bash barnabas completion bash)
 generate_file(barnabas.zsh barnabas completion zsh)
 install_help(barnabas 1 ../console/docs ${CMAKE_CURRENT_BINARY_DIR})
 # The console's advice names these pages, and an operator's machine has no broker.
-foreach(page credentials.md disks.md event-loop.md repair.md runbooks.md setup.md)
+foreach(page credentials.md disks.md event-loop.md repair.md runbooks.md setup.md sizing.md)
   install(FILES ../broker/docs/${page} DESTINATION share/doc/barnabas)
 endforeach()
 
