@@ -457,6 +457,14 @@ static void count_request(struct conn *conn, struct request *request, bool is_fr
     }
 }
 
+/* Nodes send these to each other every few seconds, to test their links. */
+static bool is_login_or_probe(int16_t api_key)
+{
+    return api_key == WIRE_API_VERSIONS || api_key == WIRE_SASL_HANDSHAKE ||
+           api_key == WIRE_SASL_AUTHENTICATE || api_key == WIRE_DESCRIBE_CLUSTER ||
+           api_key == WIRE_DESCRIBE_LINKS;
+}
+
 /* Decodes a request. Returns false, and closes the connection, if it is invalid. */
 static bool prepare_request(struct conn *conn, struct request *request)
 {
@@ -474,6 +482,9 @@ static bool prepare_request(struct conn *conn, struct request *request)
     track_heartbeat(conn, request);
     bool is_from_node = is_node_request(request);
     scheduler_client_set_priority(conn->client, is_from_node);
+    if (!is_from_node && !is_login_or_probe(request->header.api_key)) {
+        scheduler_note_application(conn->client);
+    }
     count_request(conn, request, is_from_node);
     request_metrics_begin_profile(request);
     return true;

@@ -14,7 +14,8 @@ enum {
      * had every turn for SHARED_MS. */
     UNSHARED_ROUND_US = 5000,
     SHARED_MS = 10000,
-    CONTENDED_MS = 100, /* How long a shared round that was used up counts as recent. */
+    RIVALS_MS = 2000,
+    CONTENDED_MS = 100, /* How long a round that was used up counts as recent. */
     /* An idle client saves up this much time. Turns are measured in elapsed time, so a light client
      * would otherwise lose its place whenever the kernel preempts one of its turns. */
     CREDIT_US = 10000,
@@ -175,9 +176,20 @@ void scheduler_begin_turn(struct scheduler_client *client, const char *activity)
     begin_turn(client, activity, callback_start_us(client->tenant->scheduler));
 }
 
-static bool is_shared(const struct scheduler *scheduler)
+void scheduler_note_application(const struct scheduler_client *client)
 {
-    return env_now_ms(scheduler->env) < scheduler->shared_until_ms;
+    struct scheduler *scheduler = client->tenant->scheduler;
+    if (client->tenant->id != scheduler->last_application_id) {
+        if (scheduler->last_application_id != 0) {
+            scheduler->rivals_until_ms = env_now_ms(scheduler->env) + RIVALS_MS;
+        }
+        scheduler->last_application_id = client->tenant->id;
+    }
+}
+
+bool scheduler_has_rivals(const struct env *env)
+{
+    return env_now_ms(env) < env->scheduler->rivals_until_ms;
 }
 
 static void charge_share(struct scheduler_client *client, int64_t duration_us)
@@ -186,10 +198,11 @@ static void charge_share(struct scheduler_client *client, int64_t duration_us)
     client->virtual_us += duration_us;
     client->tenant->virtual_us += duration_us;
     scheduler->round_us += duration_us;
-    if (scheduler->round_us >= (is_shared(scheduler) ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
+    bool is_shared = env_now_ms(scheduler->env) < scheduler->shared_until_ms;
+    if (scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
         scheduler->round_is_over = true;
         scheduler->busy_tenant_id = client->tenant->id;
-        if (is_shared(scheduler)) {
+        if (scheduler_has_rivals(scheduler->env)) {
             scheduler->contended_until_ms = env_now_ms(scheduler->env) + CONTENDED_MS;
         }
     }
@@ -213,7 +226,7 @@ static int64_t end_turn(struct scheduler *scheduler)
         client->measured_us += duration_us;
     }
     if (!client->has_priority) {
-        if (is_shared(scheduler) && !env_is_offloading(scheduler->env)) {
+        if (scheduler_has_rivals(scheduler->env) && !env_is_offloading(scheduler->env)) {
             scheduler->round_us += OUTSIDE_TURN_US;
         }
         charge_share(client, duration_us);

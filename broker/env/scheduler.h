@@ -81,6 +81,12 @@ bool scheduler_may_begin_turn(const struct scheduler_client *client);
 void scheduler_begin_turn(struct scheduler_client *client, const char *activity);
 void scheduler_end_turn(struct env *env);
 
+/* Notes that the client has sent a request of an application, as opposed to a login or a probe. */
+void scheduler_note_application(const struct scheduler_client *client);
+/* Returns true if several tenants have sent such requests in the last two seconds. The node then
+ * gives up some throughput for the latency of the lighter ones. */
+bool scheduler_has_rivals(const struct env *env);
+
 /* The rest of this header is for the server and for implementations of env. */
 
 typedef void scheduler_quota_fn(void *ctx, const char *user, const char *client_id, int64_t cpu_us);

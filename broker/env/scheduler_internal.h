@@ -64,7 +64,9 @@ struct scheduler {
     uint64_t busy_tenant_id; /* The tenant that last used up the time of a round. */
     int64_t shared_until_ms; /* Until this time, several tenants count as active. */
     int64_t last_round_us;
-    int64_t contended_until_ms; /* Until this time, one of them counts as filling the rounds. */
+    uint64_t last_application_id; /* The tenant of the last scheduler_note_application(). */
+    int64_t rivals_until_ms;
+    int64_t contended_until_ms; /* Until this time, a rival counts as filling the rounds. */
     int64_t simulated_us;
     int64_t slow_turn_us;
     struct err_text slow_turn;

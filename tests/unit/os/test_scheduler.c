@@ -165,6 +165,11 @@ static void a_shared_round_counts_the_work_outside_turns(void **state)
     run_rounds(1);
     memset(order, 0, sizeof order);
     run_rounds(1);
+    assert_int_equal(count_of('b'), 100); /* The light tenant may be another node's probe. */
+    scheduler_note_application(actors[0].client);
+    scheduler_note_application(actors[1].client);
+    memset(order, 0, sizeof order);
+    run_rounds(1);
     assert_in_range(count_of('b'), 20, 35);
 }
 
@@ -178,6 +183,8 @@ static void only_competing_tenants_yield_to_a_job(void **state)
     scheduler_on_poll(env);
     scheduler_yield_to_job(env);
     assert_true(scheduler_may_begin_turn(busy->client));
+    scheduler_note_application(busy->client);
+    scheduler_note_application(light->client);
     busy->turns_left = 1;
     start(light);
     start(busy);
