@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "broker/env/scheduler.h"
 #include "broker/os/os_internal.h"
 
 #ifndef MADV_COLLAPSE
@@ -15,10 +16,13 @@
 enum {
     CHECK_INTERVAL_MS = 1000,
     BUSY_CPU_PERCENT = 10,
-    STEP_BUDGET_US = 20000,
+    /* A pause is this many times as long as the collapse before it. With several tenants, the
+     * growth of one must delay well under a hundredth of the others' requests. */
+    PAUSE_FACTOR = 25,
+    SHARED_PAUSE_FACTOR = 250,
+    PAUSE_MIN_MS = 10,
     PASS_MIN_FAULTS = 256,
-    /* A thread that touches a block waits while the kernel copies it. With base pages of 64 KiB, a
-     * huge page has 512 MiB. */
+    /* With base pages of 64 KiB, a huge page has 512 MiB, which takes too long to copy. */
     HUGE_PAGE_MAX_BYTES = 2 << 20,
     BASE_PAGE_MIN_BYTES = 4 << 10
 };
@@ -28,9 +32,9 @@ struct huge_pages {
     size_t size_bytes;
     struct env_timer timer; /* Armed unless the job runs. */
     struct env_job job;
-    int64_t cpu_us;      /* The CPU time of the process when the timer was armed. */
-    long pass_faults;    /* The page faults of the process when the last pass began. */
-    uintptr_t next_step; /* Where the pass continues, or 0 between passes. */
+    int64_t cpu_us;              /* The CPU time of the process when the current interval began. */
+    long pass_faults;            /* The page faults of the process when the last pass began. */
+    struct huge_pages_step step; /* The last one. `next` is 0 between passes. */
 };
 
 /* Returns false if the file cannot be read. */
@@ -59,6 +63,11 @@ size_t huge_pages_size_bytes(void)
     return size_bytes <= HUGE_PAGE_MAX_BYTES ? size_bytes : 0;
 }
 
+static void *pointer_to(uintptr_t address)
+{
+    return (void *)address; /* NOLINT(performance-no-int-to-ptr) */
+}
+
 static bool is_nearly_resident(void *block, size_t size_bytes)
 {
     unsigned char residency[HUGE_PAGE_MAX_BYTES / BASE_PAGE_MIN_BYTES];
@@ -79,36 +88,45 @@ static bool parse_anonymous_mapping(const char *line, uintptr_t *start, uintptr_
     return strncmp(rest, anonymous, sizeof anonymous - 1) == 0;
 }
 
-/* Another thread may unmap a block meanwhile. The calls then fail, and never change its content. */
-uintptr_t huge_pages_collapse(size_t size_bytes, uintptr_t from, int64_t budget_us)
+/* Returns the address of the first block that is worth collapsing, or 0. */
+static uintptr_t find_block(size_t size_bytes, uintptr_t from)
 {
-    int64_t deadline_us = os_monotonic_us() + budget_us;
     FILE *maps = fopen("/proc/self/maps", "re");
     if (maps == NULL) {
         return 0;
     }
     char line[PATH_MAX + 128];
-    uintptr_t next = 0;
-    while (next == 0 && fgets(line, sizeof line, maps) != NULL) {
+    uintptr_t found = 0;
+    while (found == 0 && fgets(line, sizeof line, maps) != NULL) {
         uintptr_t start = 0;
         uintptr_t end = 0;
         if (!parse_anonymous_mapping(line, &start, &end)) {
             continue;
         }
         start = (MAX(start, from) + size_bytes - 1) / size_bytes * size_bytes;
-        for (; next == 0 && start + size_bytes <= end; start += size_bytes) {
-            void *block = (void *)start; /* NOLINT(performance-no-int-to-ptr) */
-            if (is_nearly_resident(block, size_bytes)) {
-                (void)madvise(block, size_bytes, MADV_COLLAPSE); /* The next pass tries again. */
-            }
-            next = os_monotonic_us() >= deadline_us ? start + size_bytes : 0;
+        for (; found == 0 && start + size_bytes <= end; start += size_bytes) {
+            found = is_nearly_resident(pointer_to(start), size_bytes) ? start : 0;
         }
     }
     (void)fclose(maps);
-    return next;
+    return found;
 }
 
-static void arm_timer(struct huge_pages *pages)
+struct huge_pages_step huge_pages_collapse_next(size_t size_bytes, uintptr_t from)
+{
+    uintptr_t block = find_block(size_bytes, from);
+    if (block == 0) {
+        return (struct huge_pages_step){0};
+    }
+    int64_t start_us = os_clock_us(CLOCK_THREAD_CPUTIME_ID);
+    /* The call never changes any content, even if another thread has unmapped the block meanwhile.
+     * After a failure, the next pass tries again. */
+    (void)madvise(pointer_to(block), size_bytes, MADV_COLLAPSE);
+    return (struct huge_pages_step){block + size_bytes,
+                                    os_clock_us(CLOCK_THREAD_CPUTIME_ID) - start_us};
+}
+
+static void begin_interval(struct huge_pages *pages)
 {
     pages->cpu_us = os_clock_us(CLOCK_PROCESS_CPUTIME_ID);
     env_timer_after(pages->env, &pages->timer, CHECK_INTERVAL_MS);
@@ -117,19 +135,29 @@ static void arm_timer(struct huge_pages *pages)
 static void run_step(struct env_job *job, struct env_fs *fs UNUSED)
 {
     struct huge_pages *pages = CONTAINER_OF(job, struct huge_pages, job);
-    pages->next_step = huge_pages_collapse(pages->size_bytes, pages->next_step, STEP_BUDGET_US);
+    pages->step = huge_pages_collapse_next(pages->size_bytes, pages->step.next);
 }
 
 static void on_step_done(struct env_job *job)
 {
-    arm_timer(CONTAINER_OF(job, struct huge_pages, job));
+    struct huge_pages *pages = CONTAINER_OF(job, struct huge_pages, job);
+    if (pages->step.next == 0) {
+        begin_interval(pages);
+        return;
+    }
+    int64_t factor = scheduler_has_rivals(pages->env) ? SHARED_PAUSE_FACTOR : PAUSE_FACTOR;
+    int64_t pause_ms = MAX(pages->step.collapse_us * factor / 1000, PAUSE_MIN_MS);
+    env_timer_after(pages->env, &pages->timer, pause_ms);
 }
 
-/* Returns true, and notes the start of a pass, if enough memory was touched since the last one. */
+/* Returns true, and notes the start of a pass, if the node was busy in the last interval and has
+ * touched enough memory since the last pass. */
 static bool begin_pass(struct huge_pages *pages)
 {
+    int64_t used_ms = (os_clock_us(CLOCK_PROCESS_CPUTIME_ID) - pages->cpu_us) / 1000;
     struct rusage usage;
-    if (getrusage(RUSAGE_SELF, &usage) != 0 ||
+    if (used_ms < CHECK_INTERVAL_MS * BUSY_CPU_PERCENT / 100 ||
+        getrusage(RUSAGE_SELF, &usage) != 0 ||
         usage.ru_minflt - pages->pass_faults < PASS_MIN_FAULTS) {
         return false;
     }
@@ -137,13 +165,11 @@ static bool begin_pass(struct huge_pages *pages)
     return true;
 }
 
-static void on_check_due(struct env_timer *timer)
+static void on_timer(struct env_timer *timer)
 {
     struct huge_pages *pages = CONTAINER_OF(timer, struct huge_pages, timer);
-    int64_t used_ms = (os_clock_us(CLOCK_PROCESS_CPUTIME_ID) - pages->cpu_us) / 1000;
-    bool is_busy = used_ms >= CHECK_INTERVAL_MS * BUSY_CPU_PERCENT / 100;
-    if (!is_busy || (pages->next_step == 0 && !begin_pass(pages))) {
-        arm_timer(pages);
+    if (pages->step.next == 0 && !begin_pass(pages)) {
+        begin_interval(pages);
         return;
     }
     struct env_queue *queue = env_queue_open(pages->env, ENV_WORKER_BULK);
@@ -158,9 +184,9 @@ struct huge_pages *huge_pages_start(struct env *env)
         return NULL;
     }
     struct huge_pages *pages =
-        MEM_NEW(struct huge_pages, .env = env, .size_bytes = size_bytes, .timer.fire = on_check_due,
+        MEM_NEW(struct huge_pages, .env = env, .size_bytes = size_bytes, .timer.fire = on_timer,
                 .job = {.run = run_step, .done = on_step_done});
-    arm_timer(pages);
+    begin_interval(pages);
     return pages;
 }
 

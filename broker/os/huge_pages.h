@@ -1,8 +1,10 @@
 /* Backs the heap of a busy node with transparent huge pages. The event loop touches a few bytes of
  * many objects, so it otherwise spends about a tenth of its time on misses of the TLB.
  *
- * Happy path: in each second in which the node was busy and has touched new memory, a worker thread
- * asks the kernel to collapse (MADV_COLLAPSE) the parts of the heap that are nearly all resident.
+ * Happy path: after a second in which the node was busy and has touched new memory, a worker thread
+ * asks the kernel to collapse (MADV_COLLAPSE) the blocks of the heap that are nearly all resident.
+ * The loop waits if it touches a block that is being copied, which takes 0.5 ms, or 3 ms if a
+ * hypervisor has yet to back the new page. The worker therefore pauses after each block.
  * An idle node gets no huge pages, and malloc_trim() splits them again. MADV_HUGEPAGE is not used,
  * because a page fault of the loop could then wait for the compaction of memory, and one touched
  * byte could cost 2 MiB.
@@ -23,7 +25,12 @@ void huge_pages_free(struct huge_pages *pages);
 
 /* Returns the size of a huge page if the host offers them only on request, and otherwise 0. */
 size_t huge_pages_size_bytes(void);
-/* Collapses each aligned block of `size_bytes` in the process's anonymous memory that is at least
- * seven eighths resident, from the address `from` on. It blocks, and stops after `budget_us`.
- * Returns the address at which to continue, or 0 at the end. */
-uintptr_t huge_pages_collapse(size_t size_bytes, uintptr_t from, int64_t budget_us);
+
+struct huge_pages_step {
+    uintptr_t next;      /* The address at which to continue, or 0 at the end. */
+    int64_t collapse_us; /* The CPU time, which is about how long the block was unusable. */
+};
+
+/* Collapses the first aligned block of `size_bytes`, from the address `from` on, that is anonymous
+ * memory and at least seven eighths resident. It blocks. */
+struct huge_pages_step huge_pages_collapse_next(size_t size_bytes, uintptr_t from);

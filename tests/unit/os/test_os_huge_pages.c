@@ -45,16 +45,16 @@ static void test_only_resident_blocks_are_collapsed(void **state)
     for (size_t i = 0; i < BLOCKS; i++) {
         memset(blocks + i * block_bytes, 1, block_bytes / 8 * used_eighths[i]);
     }
-    /* Without a budget, each step takes one block. */
-    uintptr_t next = (uintptr_t)blocks;
-    for (size_t i = 0; i < BLOCKS; i++) {
-        next = huge_pages_collapse(block_bytes, next, 0);
-        assert_int_equal(next, (uintptr_t)blocks + (i + 1) * block_bytes);
+    uintptr_t next = huge_pages_collapse_next(block_bytes, (uintptr_t)blocks).next;
+    assert_int_equal(next, (uintptr_t)blocks + block_bytes);
+    next = huge_pages_collapse_next(block_bytes, next).next;
+    assert_int_equal(next, (uintptr_t)blocks + 3 * block_bytes);
+    while (next != 0) {
+        next = huge_pages_collapse_next(block_bytes, next).next;
     }
     assert_memory_equal(collapses, ((int[]){1, 0, 1, 0}), sizeof collapses);
     assert_int_equal(blocks[block_bytes - 1], 1);
     assert_int_equal(blocks[3 * block_bytes - 1], 0);
-    assert_int_equal(huge_pages_collapse(block_bytes, UINTPTR_MAX / 2 + 1, 0), 0);
     assert_int_equal(munmap(mapped, mapped_bytes), 0);
 }
 
