@@ -5,6 +5,7 @@
 #include "broker/replica/replica.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/describe_groups.h"
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/sync_group.h"
@@ -151,19 +152,24 @@ static void rebalance(struct populated_broker *b, const struct waiting_scenario 
     struct raw_conn **conns = connect_all(b, b->node, 9092);
     struct join_group_request *join = generate(b, WIRE_JOIN_GROUP, 3);
     struct sync_group_request *sync = generate(b, WIRE_SYNC_GROUP, 3);
+    const struct describe_groups_response *described =
+        raw_conn_call(raw_conn_new(b->node), WIRE_DESCRIBE_GROUPS, 5,
+                      generate(b, WIRE_DESCRIBE_GROUPS, 5), &b->arena);
+    __auto_type members = described->groups.items->members; /* In the order of joining. */
+    assert_int_equal(members.count, b->size);
     join->rebalance_timeout_ms = join->session_timeout_ms;
     join->protocols.items->metadata = (struct wire_bytes){(const uint8_t *)"changed", 7};
     waiting_scenario_begin();
     for (int32_t i = 0; i < b->size; i++) {
         assert_false(is_answered(conns[0]));
-        join->member_id = b->member_ids[i];
+        join->member_id = members.items[i].member_id;
         raw_conn_send(conns[i], WIRE_JOIN_GROUP, 3, join);
         one_broker_run(b->node, EVENT_INTERVAL_MS);
     }
     for (int32_t i = b->size; i-- > 0;) {
         const struct join_group_response *joined = receive_last(b, conns[i], WIRE_JOIN_GROUP, 3);
         assert_int_equal(joined->error_code, KAFKA_NONE);
-        sync->member_id = b->member_ids[i];
+        sync->member_id = members.items[i].member_id;
         sync->group_instance_id = WIRE_STR_NULL;
         sync->generation_id = joined->generation_id;
         raw_conn_send(conns[i], WIRE_SYNC_GROUP, 3, sync);
@@ -293,7 +299,9 @@ static void queue_at_the_controller(struct populated_broker *b,
                            .variation = VARY_UNKNOWN,
                            .field = request_field(WIRE_CREATE_ACLS, 3, "creations"),
                            .count = 16 * b->size};
+    sim_node_stall(node->node, 100000); /* The node then finds all requests at once. */
     raw_conn_send(conns[0], WIRE_CREATE_ACLS, 3, request_generate(b, &large, &b->arena));
+    one_broker_run(node, 50);
     const void *small = generate(b, WIRE_CREATE_ACLS, 3);
     for (int32_t i = 1; i < b->size; i++) {
         raw_conn_send(conns[i], WIRE_CREATE_ACLS, 3, small);
