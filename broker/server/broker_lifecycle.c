@@ -33,6 +33,7 @@ enum { FINAL_UPLOAD_REPORT_MS = 100 };
 enum {
     REGISTER_RETRY_MS = 50,
     REGISTER_DOUBLE_MAX = 4,
+    REGISTER_AGAIN_MS = 500,
     OPENING_MS = 2000,
     SHUTDOWN_RETRY_MS = 50,
     SHUTDOWN_LINGER_MS = 200,
@@ -473,10 +474,28 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 
+/* Returns true if the image has passed this process's registration without showing it. For example,
+ * the controller accepts it at offset 106, and a delayed request of the previous process at 115.
+ * Heartbeats would reveal that, but begin only once the image has the epoch 106. */
+static bool has_missed_registration(const struct broker *broker,
+                                    const struct image_broker *registered)
+{
+    int64_t epoch = broker->registration.broker_epoch; /* The offset of its record. */
+    return registered != NULL ? registered->epoch > epoch : image_offset(broker->image) > epoch;
+}
+
 void broker_lifecycle_image_changed(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     const struct image_broker *registered = image_broker(broker->image, broker->node_id);
+    if (self->phase == REGISTRATION_ACCEPTED && has_missed_registration(broker, registered)) {
+        env_log(broker->env,
+                warning_limit_level(broker->env, &self->request.warning, KAFKA_STALE_BROKER_EPOCH),
+                "registration of broker %d was replaced before it took effect; registering again",
+                broker->node_id);
+        self->phase = REGISTRATION_NONE;
+        arm_timer(broker, REGISTER_AGAIN_MS);
+    }
     if (registered == NULL || registered->epoch != self->broker_epoch) {
         return;
     }

@@ -520,6 +520,25 @@ static void test_accepted_heartbeat_restores_registration(void **state)
     fake_voters_free(t);
 }
 
+/* A delayed request of the previous process has registered after this one. */
+static void test_replaced_registration_is_repeated(void **state)
+{
+    (void)state;
+    struct fake_voters *t = start_registering_broker(4);
+    respond_to_registration(t, KAFKA_NONE);
+    struct register_broker_record record;
+    wire_defaults(&wire_register_broker_record, &record);
+    record.broker_id = 1;
+    for (int later = 0; later <= 1; later++) {
+        record.broker_epoch = later ? 78 : 76;
+        apply(t, RECORD_REGISTER_BROKER, 3, &record);
+        broker_lifecycle_image_changed(t->broker);
+        fake_voters_run(t, 1000);
+        assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 2), 1 + later);
+    }
+    fake_voters_free(t);
+}
+
 /* A broker-only node exits when another process has registered with its node.id. */
 static void test_replaced_broker_exits(void **state)
 {
@@ -642,6 +661,7 @@ TEST_MAIN()
         cmocka_unit_test(test_peer_shutdown_triggers_heartbeat),
         cmocka_unit_test(test_unregistered_combined_node_keeps_running),
         cmocka_unit_test(test_accepted_heartbeat_restores_registration),
+        cmocka_unit_test(test_replaced_registration_is_repeated),
         cmocka_unit_test(test_replaced_broker_exits),
         cmocka_unit_test(test_controller_registration),
         cmocka_unit_test(test_controller_registers_after_restart),
