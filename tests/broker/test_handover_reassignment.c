@@ -71,11 +71,45 @@ static void test_removed_leader_does_not_count_towards_min_isr(void **state)
     three_brokers_free(t);
 }
 
+/* The old leader dies before its handover, and the third replica cannot write. No follower will
+ * join the ISR, so only the new leader's confirmation can end the move. */
+static void test_move_ends_when_the_new_replica_leads_alone(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    (void)brokers_create_topic(t, "t");
+    int32_t added = brokers_active_controller(t);
+    int32_t removed = added % 3 + 1;
+    int32_t stalled = removed % 3 + 1;
+    brokers_reassign(t, "t", &removed, 1);
+    brokers_run(t, 3000);
+    brokers_reassign(t, "t", (int32_t[]){removed, stalled}, 2);
+    brokers_run(t, 3000);
+    sim_disk_hang(brokers_get(t, stalled)->node, SIM_ANY_OP, "/t-0/", 600000000);
+    assert_int_equal(brokers_produce_acks(t, removed, "t", 1), 0);
+    brokers_await_isr(t, added, "t", 1);
+    struct sim_path distant = {.delay_min_us = 100000, .delay_max_us = 100000};
+    sim_path_set(brokers_get(t, removed)->node, brokers_get(t, added)->node, distant);
+    brokers_reassign(t, "t", (int32_t[]){added, stalled}, 2);
+    for (int ms = 0; brokers_partition(t, added, "t")->isr.count < 2; ms++) {
+        assert_in_range(ms, 0, 10000);
+        brokers_run(t, 1);
+    }
+    brokers_kill(t, removed);
+    brokers_run(t, 20000);
+    const struct image_partition *partition = brokers_partition(t, added, "t");
+    assert_int_equal(partition->leader, added);
+    assert_int_equal(partition->isr.count, 1);
+    assert_int_equal(partition->replicas.count, 2);
+    three_brokers_free(t);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_pending_write_is_appended_in_the_new_epoch),
         cmocka_unit_test(test_removed_leader_does_not_count_towards_min_isr),
+        cmocka_unit_test(test_move_ends_when_the_new_replica_leads_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -146,6 +146,18 @@ static bool must_end_recovery(const struct replica *replica,
                       is_running_follower(replica, *id));
 }
 
+/* Returns true if a reassignment needs only the confirmation of its leader, the one ISR member. For
+ * example, a move from 1,2,4 to 3,2,4 has made broker 3 the leader, and the others are offline. No
+ * follower will join the ISR, and the unfinished move would block their rebuild. */
+static bool move_awaits_leader(const struct image_partition *partition, int32_t leader_id)
+{
+    int32_t remaining = partition->replicas.count - partition->removing.count;
+    bool replaces_one = partition->adding.count == 1 && partition->removing.count == 1 &&
+                        partition->adding.ids[0] == leader_id;
+    return partition->removing.count > 0 && !ids_contain(partition->removing, leader_id) &&
+           (remaining == 1 || replaces_one);
+}
+
 void isr_maybe_confirm(struct replica *replica)
 {
     struct isr *isr = &replica->isr;
@@ -158,10 +170,7 @@ void isr_maybe_confirm(struct replica *replica)
     if (partition == NULL) {
         return;
     }
-    bool ends_move = partition->removing.count == partition->replicas.count - 1 &&
-                     partition->removing.count > 0 &&
-                     !ids_contain(partition->removing, isr->ids[0]);
-    if (ends_move || must_end_recovery(replica, partition)) {
+    if (move_awaits_leader(partition, isr->ids[0]) || must_end_recovery(replica, partition)) {
         isr_propose_unchanged(replica, ISR_CONFIRMING);
     }
 }
