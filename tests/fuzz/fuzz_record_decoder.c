@@ -4,6 +4,7 @@
  * The input is a byte that selects the format and the place of the schema id, a 16-bit size, a
  * schema of that size, and a record's value. A Protobuf schema is a FileDescriptorProto, so that no
  * protoc runs. The registry is replaced by the linker. */
+#include <jansson.h>
 #include <openssl/evp.h>
 
 #include "console/app/records/record_input.h"
