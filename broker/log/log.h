@@ -416,7 +416,7 @@ bool log_read(struct log *log, struct log_read *read);
 void log_read_cancel(struct log_read *read);
 /* Returns the size of the batches that hold the offsets [offset, end_offset), which must not be
  * empty, without reading them. It is exact for the newest batches, and otherwise a positive
- * estimate. Returns -1 unless all were appended lately, to one segment. */
+ * estimate. Returns -1 unless the position cache or the checked spans of one segment cover them. */
 int64_t log_estimate_bytes(const struct log *log, int64_t offset, int64_t end_offset);
 
 /* Pass this as timestamp_ms to find the record with the largest timestamp (KIP-734). */

@@ -380,17 +380,40 @@ static void test_a_waiting_request_responds_with_the_append_that_reaches_min_byt
 static void test_a_wait_keeps_the_order_of_the_partitions(void **state)
 {
     (void)state;
+    for (int has_session = 0; has_session <= 1; has_session++) {
+        start_one_broker();
+        struct raw_conn *conn = raw_conn_new(brokers_get(f->cluster, 1));
+        struct fetch_request *request = request_for_all((int64_t[TOPICS]){0}, 5000, 1 << 20, 1000);
+        request->session_epoch = has_session ? 0 : -1;
+        if (has_session) { /* A session keeps the order in which its partitions got records. */
+            assert_int_equal(brokers_produce_bytes(f->cluster, 1, "u", 2000), KAFKA_NONE);
+        }
+        int32_t id = raw_conn_send(conn, WIRE_FETCH, 12, request);
+        brokers_run(f->cluster, 100);
+        brokers_produce(f->cluster, "v", 1);
+        assert_int_equal(brokers_produce_bytes(f->cluster, 1, "u", 2000), KAFKA_NONE);
+        const struct fetch_response *out = raw_conn_receive(conn, WIRE_FETCH, 12, id, &f->arena);
+        assert_true(bytes_of(out, 1) > 2000);
+        assert_true(bytes_of(out, 2) > 0);
+        raw_conn_free(conn);
+        txn_fixture_free(f);
+    }
+}
+
+/* Source: Kafka 4.3.1's DelayedFetch.tryComplete, case F. */
+static void test_a_new_segment_ends_the_wait(void **state)
+{
+    (void)state;
     start_one_broker();
+    brokers_set_topic_config(f->cluster, "u", "internal.segment.bytes", "1000");
     struct raw_conn *conn = raw_conn_new(brokers_get(f->cluster, 1));
-    assert_int_equal(brokers_produce_bytes(f->cluster, 1, "u", 2000), KAFKA_NONE);
-    int32_t id = raw_conn_send(conn, WIRE_FETCH, 12,
-                               request_for_all((int64_t[TOPICS]){0}, 5000, 1 << 20, 1000));
-    brokers_run(f->cluster, 100);
-    brokers_produce(f->cluster, "v", 1);
-    brokers_produce(f->cluster, "u", 1);
-    const struct fetch_response *out = raw_conn_receive(conn, WIRE_FETCH, 12, id, &f->arena);
-    assert_true(bytes_of(out, 1) > 2000);
-    assert_true(bytes_of(out, 2) > 0);
+    (void)raw_conn_send(conn, WIRE_FETCH, 12,
+                        request_for_all((int64_t[TOPICS]){0}, 60000, 1 << 20, 1 << 20));
+    for (int segments = 1; segments <= 2; segments++) {
+        assert_int_equal(brokers_produce_bytes(f->cluster, 1, "u", 600), KAFKA_NONE);
+        brokers_run(f->cluster, 100);
+        assert_int_equal(conn->received, segments - 1);
+    }
     raw_conn_free(conn);
     txn_fixture_free(f);
 }
@@ -401,6 +424,7 @@ TEST_MAIN()
         cmocka_unit_test(test_the_short_path_has_the_results_of_the_full_one),
         cmocka_unit_test(test_a_waiting_request_responds_with_the_append_that_reaches_min_bytes),
         cmocka_unit_test(test_a_wait_keeps_the_order_of_the_partitions),
+        cmocka_unit_test(test_a_new_segment_ends_the_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

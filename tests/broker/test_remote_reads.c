@@ -202,6 +202,41 @@ static int64_t poll_once(struct consumer *c)
     return records;
 }
 
+/* A request that counts toward min_bytes must leave the download to the pass that responds. */
+static void test_a_wait_for_min_bytes_downloads_once(void **state UNUSED)
+{
+    struct fixture *f = fixture_with_small_segments();
+    for (int64_t offset = 0; offset < 12; offset += 4) {
+        int64_t start_ms = now_ms(f);
+        struct fetch_request *request = new_fetch_request(&f->arena, offset, 5000, 100000);
+        assert_int_equal(end_of(call_fetch(f, request), offset), offset + 4);
+        assert_in_range(now_ms(f) - start_ms, 0, 400);
+    }
+    assert_in_range(statistics(f).misses, 1, 3);
+    fixture_free(f);
+}
+
+/* The remote reader returns an error once. Another partition has too few records to end the wait.
+ */
+static void test_a_wait_for_min_bytes_reports_a_remote_error(void **state UNUSED)
+{
+    struct fixture *f = fixture_with_small_segments();
+    append(f, 1, 1, 10);
+    tiered_set_outage(f->cluster, true);
+    struct fetch_request *request = new_fetch_request(&f->arena, 0, 500, 100000);
+    struct fetch_request_partition both[] = {*request->topics.items->partitions.items,
+                                             *request->topics.items->partitions.items};
+    both[1].partition = 1;
+    request->topics.items->partitions.items = both;
+    request->topics.items->partitions.count = 2;
+    int64_t start_ms = now_ms(f);
+    for (int i = 1; call_fetch(f, request)->error_code == KAFKA_NONE; i++) {
+        assert_in_range(i, 1, 100);
+        assert_true(now_ms(f) - start_ms >= 499 * i); /* Only the error may end a wait early. */
+    }
+    fixture_free(f);
+}
+
 /* Returns the offset, or -100 minus an error code. */
 static int64_t list_offset(struct fixture *f, int32_t partition, int64_t timestamp)
 {
@@ -733,6 +768,8 @@ static void a_failed_read_ahead_is_not_reported_after_the_store_has_recovered(vo
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_wait_for_min_bytes_downloads_once),
+        cmocka_unit_test(test_a_wait_for_min_bytes_reports_a_remote_error),
         cmocka_unit_test(a_failed_read_ahead_is_not_reported_after_the_store_has_recovered),
         cmocka_unit_test(test_responses_match_kafka),
         cmocka_unit_test(test_hung_store_delays_nothing_local),

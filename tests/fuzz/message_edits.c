@@ -155,7 +155,7 @@ static void unshare_struct(const struct wire_struct *type, uint8_t *at, struct a
         if (f->flags & (WIRE_ARRAY | WIRE_POINTER)) {
             void **pointer = items;
             count = f->flags & WIRE_ARRAY ? ((struct wire_array *)items)->count : *pointer != NULL;
-            size_t size = f->type != NULL ? f->type->size_bytes : wire_element_size(f);
+            size_t size = wire_element_size(f);
             items = *pointer = count > 0 ? arena_dup(arena, *pointer, (size_t)count * size) : NULL;
         }
         for (int32_t i = 0; f->type != NULL && i < count; i++) {

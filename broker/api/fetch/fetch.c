@@ -272,7 +272,8 @@ static enum fetch_pass_kind choose_pass(const struct fetch *fetch)
         return body->min_bytes > 1 ? PASS_COUNT_CHANGED : PASS_READ_CHANGED;
     }
     /* A request without records may go on waiting for downloads, through many more passes. */
-    return reader->awaits_remote && reader->counted_bytes == 0 ? PASS_READ_CHANGED : PASS_READ_ALL;
+    bool has_records = reader->counted_bytes > 0 || reader->is_behind;
+    return reader->awaits_remote && !has_records ? PASS_READ_CHANGED : PASS_READ_ALL;
 }
 
 static void begin_pass(struct long_poll *poll)

@@ -147,7 +147,10 @@ void fetch_pass_begin(struct fetch_pass *pass, enum fetch_pass_kind kind)
         fetch_set_prefetch(pass->set, offsetof(struct fetch_part, result));
     }
     if (kind == PASS_READ_ALL) {
-        fetch_set_queue_held(pass->set);
+        if (!list_empty(&pass->set->held)) {
+            fetch_set_queue_held(pass->set);
+            fetch_set_sort_due(pass->set);
+        }
         fetch_reader_reset(&pass->reader);
         pass->unknown_count = 0;
     }

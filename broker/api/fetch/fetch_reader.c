@@ -5,6 +5,7 @@
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/read/range_check.h"
 #include "broker/log/state/batch_cache.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/memory/budget.h"
 #include "common/wire/kafka_error.h"
 
@@ -249,8 +250,24 @@ bool fetch_reader_read(struct fetch_reader *reader, struct fetch_part *part, int
     return start_read(reader, part);
 }
 
+/* Returns true unless one local segment holds all the partition's readable records. */
+static bool is_in_earlier_segment(const struct fetch_part *part)
+{
+    const struct log *log = replica_log(part->replica);
+    int64_t offset = part->progress.next_offset;
+    struct log_segment_info segment;
+    return offset < log_local_start(log) || (log_find_segment(log, offset, &segment) &&
+                                             segment.end_offset < part->result->limit_offset);
+}
+
 bool fetch_reader_count(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes)
 {
+    /* Waiting cannot enlarge a read that stops at the end of its segment. Remote records must not
+     * be counted at all: the remote reader returns a download or an error only once. */
+    if (is_in_earlier_segment(part)) {
+        reader->is_behind = true;
+        return true;
+    }
     const struct fetch_result *result = part->result;
     int64_t offset = MAX(result->counted_offset, part->progress.next_offset);
     int64_t wanted = MIN(part->requested.partition_max_bytes - result->counted_bytes, max_bytes);

@@ -37,7 +37,8 @@ void fetch_reader_init(struct fetch_reader *reader, struct request *request,
  * otherwise `done` runs later. */
 bool fetch_reader_read(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes);
 /* Like fetch_reader_read(), but only counts the records, and only those after the ones that an
- * earlier read or count has found. Recent batches need no system call. */
+ * earlier read or count has found. Recent batches need no system call. For records that are remote
+ * or in several segments, it sets is_behind instead. */
 bool fetch_reader_count(struct fetch_reader *reader, struct fetch_part *part, int64_t max_bytes);
 /* Tells the reader that the caller has dropped all records. They still count toward min_bytes. */
 void fetch_reader_forget_records(struct fetch_reader *reader);

@@ -44,6 +44,16 @@ void fetch_set_queue_held(struct fetch_set *set)
     list_splice(&set->due, &first);
 }
 
+void fetch_set_sort_due(struct fetch_set *set)
+{
+    FOR_EACH(listed, set->listed, set->listed_count) {
+        if (!list_empty(&(*listed)->due)) {
+            list_remove(&(*listed)->due);
+            list_push(&set->due, &(*listed)->due);
+        }
+    }
+}
+
 static void drop_result(struct fetch_part *part)
 {
     if (part->result != NULL) {

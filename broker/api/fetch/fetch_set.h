@@ -149,6 +149,9 @@ void fetch_part_hold(struct fetch_part *part);
 void fetch_part_release(struct fetch_part *part);
 /* Releases all held partitions, and queues them ahead of the others. */
 void fetch_set_queue_held(struct fetch_set *set);
+/* Puts the queued partitions of a sessionless set into the order of the request, which decides
+ * which of them may exceed its size limit (KIP-74). Call this only between two passes. */
+void fetch_set_sort_due(struct fetch_set *set);
 /* Queues all partitions to be checked, including idle ones. */
 void fetch_set_recheck_all(struct fetch_set *set);
 /* Removes the partitions in the request's forgotten topics list. */

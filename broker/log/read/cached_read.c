@@ -164,7 +164,7 @@ static int64_t estimate_position(const struct log *log, const struct segment *se
     return span->position + (int64_t)(share * span->size);
 }
 
-/* A fetch takes a result that ends before the limit offset for a full one. With 700 bytes left and
+/* A fetch treats a result that ends before the limit offset as full. With 700 bytes left and
  * a span that ends after 200, it would respond although its min_bytes is 1,000. A read may thus end
  * at a span only if more than its max_bytes follow `position`. */
 static bool may_end_early(const struct log *log, const struct log_read *read,
