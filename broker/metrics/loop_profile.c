@@ -242,11 +242,12 @@ static void add_topic_shares(const struct division *d, const struct loop_profile
     }
 }
 
-/* Clients of one user and API. */
+/* Clients of one API. */
 struct client_group {
     const struct client_work *heaviest;
     int32_t count;
     bool has_several_ids;
+    bool has_several_users;
     struct work work;
 };
 
@@ -282,8 +283,23 @@ static void add_client_share(const struct division *d, const struct client_group
     share->per_second = count * 1000000 / MAX(d->period.elapsed_us, 1);
     share->mean_bytes = work->bytes / count;
     memcpy(share->client_id, client->client_id, sizeof share->client_id);
-    memcpy(share->user, client->user, sizeof share->user);
-    memcpy(share->host, client->host, sizeof share->host);
+    if (!group->has_several_users) {
+        memcpy(share->user, client->user, sizeof share->user);
+        memcpy(share->host, client->host, sizeof share->host);
+    }
+}
+
+/* Names a user's light ids, or else adds them to those of the other light users. */
+static void add_light_ids(const struct division *d, const struct client_group *light_ids,
+                          struct client_group *light_users)
+{
+    if (percent_of(d, client_time_of(d, &light_ids->work)) >= LOOP_SHARE_MIN_PERCENT) {
+        add_client_share(d, light_ids);
+    } else if (light_ids->count > 0) {
+        light_users->has_several_users |= light_users->count > 0;
+        light_users->has_several_ids |= light_users->count > 0;
+        merge_groups(light_users, light_ids);
+    }
 }
 
 static int compare_users(const struct client_work *a, const struct client_work *b)
@@ -301,7 +317,8 @@ static int compare_clients(const void *left, const void *right)
 }
 
 /* An application may be one client, one client id on many hosts, or many client ids. So the hosts
- * of an id are always added up, and so are all ids of a user that are too light to be named. */
+ * of an id are always added up, and so are all ids of a user that are too light to be named. Users
+ * that are still too light are added up for each API. */
 static void add_client_shares(const struct division *d, const struct loop_profile *profile)
 {
     AUTO_FREE const struct client_work **sorted =
@@ -318,11 +335,12 @@ static void add_client_shares(const struct division *d, const struct loop_profil
     qsort(sorted, count, sizeof(const struct client_work *), compare_clients);
     struct client_group same_id = {0};
     struct client_group light_ids = {0};
+    struct client_group light_users = {0};
     for (size_t i = 0; i < count; i++) {
         bool is_last = i + 1 == count;
         merge_groups(&same_id,
                      &(struct client_group){sorted[i], 1, sorted[i]->client.entry->is_shared,
-                                            sorted[i]->work});
+                                            .work = sorted[i]->work});
         if (!is_last && compare_clients(&sorted[i], &sorted[i + 1]) == 0) {
             continue;
         }
@@ -334,8 +352,12 @@ static void add_client_shares(const struct division *d, const struct loop_profil
         }
         same_id = (struct client_group){0};
         if (is_last || compare_users(sorted[i], sorted[i + 1]) != 0) {
-            add_client_share(d, &light_ids);
+            add_light_ids(d, &light_ids, &light_users);
             light_ids = (struct client_group){0};
+        }
+        if (is_last || sorted[i]->api_key != sorted[i + 1]->api_key) {
+            add_client_share(d, &light_users);
+            light_users = (struct client_group){0};
         }
     }
 }

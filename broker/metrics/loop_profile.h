@@ -49,7 +49,7 @@ struct loop_share {
     int64_t per_second;
     int64_t mean_bytes;
     char client_id[CLIENT_NAME_BYTES];
-    char user[CLIENT_NAME_BYTES];
+    char user[CLIENT_NAME_BYTES]; /* This and `host` are empty for the clients of several users. */
     char host[CLIENT_ADDRESS_BYTES];
 };
 

@@ -19,6 +19,7 @@
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
+#include "common/base/guides.h"
 #include "common/base/quantity.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"
@@ -262,10 +263,28 @@ static void restart_profile(struct env *env, bool is_wanted)
     scheduler_set_measuring(env, is_wanted);
 }
 
+/* The shares are gone once the load ends, so the log keeps the largest client. */
+static void log_full_loop(const struct self_check *self)
+{
+    const struct loop_share *client =
+        ARRAY_FIND(share, self->loop_shares.items, self->loop_shares.count,
+                   share->kind == LOOP_SHARE_CLIENT || share->kind == LOOP_SHARE_CLIENT_IDS);
+    struct err_text largest = {""};
+    if (client != NULL) {
+        err_set(&largest, "; %d%% is for %s requests from %d %s like \"%s\" of %s", client->percent,
+                wire_api_of(client->api_key)->name, (int)client->client_count,
+                client->client_count == 1 ? "client" : "clients", client->client_id,
+                client->user[0] != '\0' ? client->user : "several users");
+    }
+    env_warn(self->broker->env, "the event loop is full: %s%s; see " GUIDE_FULL_LOOP,
+             self->states[NODE_LOOP_FULL].detail, largest.text);
+}
+
 static void check_loop(struct self_check *self, const struct process_facts *facts)
 {
     enum { NOTABLE_WAIT_PERCENT = 15 };
     struct env *env = self->broker->env;
+    bool was_full = self->loop.is_full;
     loop_monitor_add(&self->loop, (struct loop_times){self->now_ms * 1000, facts->loop_cpu_us,
                                                       facts->loop_core_wait_us});
     int64_t background_us = scheduler_take_measured_us(env, NULL);
@@ -281,6 +300,9 @@ static void check_loop(struct self_check *self, const struct process_facts *fact
         }
         observe(self, NODE_LOOP_FULL, "%d%% busy%s",
                 loop_percent(loop_busy_us(times), times.elapsed_us), wait.text);
+        if (!was_full) {
+            log_full_loop(self);
+        }
     }
     restart_profile(env, self->loop.may_be_full);
 }

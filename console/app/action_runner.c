@@ -398,9 +398,10 @@ static const char *final_message(const struct runner *p)
     if (a->state == ACTION_VERIFYING) {
         return "The action started, but its progress could not be read from the cluster.";
     }
-    return a->state == ACTION_OUTCOME
-               ? ""
-               : "Nothing was sent: timed out while checking the plan against the cluster.";
+    return a->state == ACTION_OUTCOME ? ""
+                                      : "Nothing was sent: timed out while checking the plan "
+                                        "against the cluster. If it is "
+                                        "only busy, raise --timeout.";
 }
 
 /* Sets the message of a run that ended before it had a complete plan. */

@@ -80,13 +80,14 @@ struct load {
     const char *topics;
     int bytes;
     const char *host;
+    const char *user;
 };
 
 static void add_load(struct load load)
 {
     struct client_binding binding = {0};
-    client_bind(clients, &binding, "alice", load.host != NULL ? load.host : "10.0.0.1",
-                wire_str(load.client_id), 0);
+    client_bind(clients, &binding, load.user != NULL ? load.user : "alice",
+                load.host != NULL ? load.host : "10.0.0.1", wire_str(load.client_id), 0);
     for (int i = 0; i < load.count; i++) {
         struct loop_request request = {binding.ref, load.api_key, load.client_id == NULL,
                                        load.turns_us, .bytes = load.bytes};
@@ -152,6 +153,20 @@ static void test_light_clients_are_added_up(UNUSED void **state)
     assert_string_equal(divide(), "ids like n7 60, fleet 40");
     assert_int_equal(shares.items[0].client_count, 300);
     assert_int_equal(shares.items[1].client_count, 300);
+}
+
+/* On a secured cluster, each application has a user of its own. */
+static void test_light_users_are_added_up(UNUSED void **state)
+{
+    for (int i = 0; i < 30; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "n%d", i);
+        LOAD(name, WIRE_METADATA, i == 7 ? 201 : 200, 100, "", .user = name);
+        LOAD(name, WIRE_FETCH, i == 3 ? 101 : 100, 133, "", .user = name);
+    }
+    assert_string_equal(divide(), "ids like n7 60, ids like n3 40");
+    assert_int_equal(shares.items[0].client_count, 30);
+    assert_string_equal(shares.items[0].user, "");
 }
 
 /* TLS handshakes, for example, run between the turns. */
@@ -295,6 +310,7 @@ TEST_MAIN()
         TEST(test_producers_do_not_pay_for_commits),
         TEST(test_a_request_is_divided_by_its_partitions),
         TEST(test_light_clients_are_added_up),
+        TEST(test_light_users_are_added_up),
         TEST(test_a_bystander_is_not_blamed),
         TEST(test_a_follower_names_its_topics),
         cmocka_unit_test(test_replication_is_measured),

@@ -2,6 +2,7 @@
  * (broker/metrics/loop_profile.h); this file names the largest shares and chooses the advice. */
 #include "console/model/health/condition_causes.h"
 
+#include "common/base/utf8.h"
 #include "common/wire/message_keys.h"
 #include "common/wire/node_conditions.h"
 #include "common/wire/wire.h"
@@ -10,6 +11,7 @@
 enum {
     MAX_CAUSES = 3,
     MAX_NAMED = 3,
+    MAX_CLIENT_BYTES = 50,
     MAX_TOPIC_BYTES = 100,
     /* From this size on, a batch costs its bytes, and a larger one saves little. */
     LARGE_BYTES = 64 << 10,
@@ -37,13 +39,29 @@ static char *name_clients(const struct health_share *share, char out[TEXT_MAX])
 {
     bool has_several_ids = share->kind == LOOP_SHARE_CLIENT_IDS;
     if (has_several_ids && share->name[0] == '\0') {
-        return text_format(out, "other ids of %.40s", share->user);
+        return share->user[0] != '\0' ? text_format(out, "other ids of %.40s", share->user)
+                                      : text_format(out, "ids of several users");
     }
-    text_format(out, "%.50s", client_label(share->name, TEXT_BUFFER));
+    const char *label = client_label(share->name, TEXT_BUFFER);
+    size_t size = utf8_prefix_size(label, strlen(label), MAX_CLIENT_BYTES);
+    text_format(out, "%.*s%s", (int)size, label, label[size] != '\0' ? "..." : "");
     if (has_several_ids && share->client_count > 1) {
         text_add(out, " and %s more", TEXT_COUNT(share->client_count - 1));
     }
     return out;
+}
+
+static const char *api_name_of(const struct health_share *share)
+{
+    const struct wire_api *api = wire_api_of((int16_t)share->api_key);
+    return api != NULL ? api->name : "unknown";
+}
+
+/* Returns true if `other` is the same client's share for another API. */
+static bool is_same_client(const struct health_share *share, const struct health_share *other)
+{
+    return other != share && is_client(share) && is_client(other) &&
+           str_equal(other->user, share->user) && str_equal(other->name, share->name);
 }
 
 /* Appends "; client orders 61%, logins 20%". */
@@ -57,12 +75,27 @@ static void add_work(const struct health_report *report, char out[TEXT_MAX])
     int count = 0;
     FOR_EACH(share, report->shares, report->share_count) {
         if (share->kind != LOOP_SHARE_TOPIC && count++ < MAX_NAMED) {
-            text_add(out, "%s%s%s %d%%", count == 1 ? "; " : ", ",
+            bool repeats =
+                ARRAY_ANY(other, report->shares, report->share_count, is_same_client(share, other));
+            text_add(out, "%s%s%s %d%%%s%s", count == 1 ? "; " : ", ",
                      is_client(share) ? "client " : "",
                      is_client(share) ? name_clients(share, TEXT_BUFFER) : names[share->kind],
-                     share->percent);
+                     share->percent, repeats ? " for " : "", repeats ? api_name_of(share) : "");
         }
     }
+}
+
+/* Formats "alice at 10.0.0.7 and 2 more" or "several users", and returns `out`. */
+static char *name_origin(const struct health_share *share, char out[TEXT_MAX])
+{
+    if (share->user[0] == '\0') {
+        return text_format(out, "several users");
+    }
+    text_format(out, "%.60s at %.46s", share->user, share->host);
+    if (share->kind == LOOP_SHARE_CLIENT && share->client_count > 1) {
+        text_add(out, " and %s more", TEXT_COUNT(share->client_count - 1));
+    }
+    return out;
 }
 
 /* Appends "; orders (alice at 10.0.0.7) sends 41,000 batches/s of 270 B" for the first clients. A
@@ -74,19 +107,14 @@ static void add_requests(const struct health_report *report, char out[TEXT_MAX])
         if (share->kind == LOOP_SHARE_TOPIC || count++ >= MAX_NAMED || !is_client(share)) {
             continue;
         }
-        const struct wire_api *api = wire_api_of((int16_t)share->api_key);
-        bool has_one_id = share->kind == LOOP_SHARE_CLIENT;
         char *text =
-            TEXT_FORMAT("; %s (%.60s at %.46s%s) send%s %s ", name_clients(share, TEXT_BUFFER),
-                        share->user, share->host,
-                        has_one_id && share->client_count > 1
-                            ? TEXT_FORMAT(" and %s more", TEXT_COUNT(share->client_count - 1))
-                            : "",
-                        has_one_id ? "s" : "", TEXT_COUNT(share->per_second));
+            TEXT_FORMAT("; %s (%s) send%s %s ", name_clients(share, TEXT_BUFFER),
+                        name_origin(share, TEXT_BUFFER),
+                        share->kind == LOOP_SHARE_CLIENT ? "s" : "", TEXT_COUNT(share->per_second));
         if (share->api_key == WIRE_PRODUCE) {
             text_add(text, "batches/s of %s", TEXT_SIZE(share->mean_bytes));
         } else {
-            text_add(text, "%s requests/s", api != NULL ? api->name : "unknown");
+            text_add(text, "%s requests/s", api_name_of(share));
         }
         if (strlen(out) + strlen(text) < TEXT_MAX) {
             text_add(out, "%s", text);
@@ -109,16 +137,35 @@ static void add_topics(const struct model *m, const struct health_report *report
     }
 }
 
+static bool is_for_transactions(const struct health_share *share)
+{
+    int key = share->api_key;
+    return key == WIRE_ADD_PARTITIONS_TO_TXN || key == WIRE_ADD_OFFSETS_TO_TXN ||
+           key == WIRE_TXN_OFFSET_COMMIT || key == WIRE_END_TXN || key == WIRE_WRITE_TXN_MARKERS;
+}
+
+static const char keep_connections[] = "let the clients keep their connections open";
+
 /* These return what would make the work cheaper, or NULL if it is as cheap as it gets. */
 
-static const char *advice_for_client(const struct health_share *share)
+static const char *advice_for_client(const struct health_report *report,
+                                     const struct health_share *share)
 {
+    /* Each commit sends the open batches, so a longer linger.ms would not enlarge them. */
+    if (is_for_transactions(share) ||
+        (share->api_key == WIRE_PRODUCE &&
+         ARRAY_ANY(other, report->shares, report->share_count,
+                   is_same_client(share, other) && is_for_transactions(other)))) {
+        return "let the producers put more records into each transaction";
+    }
+    bool is_small = share->mean_bytes < LARGE_BYTES;
     switch (share->api_key) {
     case WIRE_PRODUCE:
-        return share->mean_bytes < LARGE_BYTES ? "raise the producer's linger.ms and batch.size"
-                                               : NULL;
+        return is_small ? "raise the producer's linger.ms and batch.size" : NULL;
     case WIRE_FETCH:
-        return "raise the consumer's fetch.min.bytes and fetch.max.wait.ms";
+        return is_small ? "raise the consumer's fetch.min.bytes and fetch.max.wait.ms" : NULL;
+    case WIRE_API_VERSIONS: /* A client sends it once on each connection. */
+        return keep_connections;
     case WIRE_SHARE_FETCH:
     case WIRE_SHARE_ACKNOWLEDGE:
         return "let the consumer fetch and acknowledge more records at a time";
@@ -126,18 +173,12 @@ static const char *advice_for_client(const struct health_share *share)
         return "let the consumer commit less often";
     case WIRE_METADATA:
         return "let the client ask for metadata less often, and only for its own topics";
-    case WIRE_ADD_PARTITIONS_TO_TXN:
-    case WIRE_ADD_OFFSETS_TO_TXN:
-    case WIRE_TXN_OFFSET_COMMIT:
-    case WIRE_END_TXN:
-    case WIRE_WRITE_TXN_MARKERS:
-        return "let the producers put more records into each transaction";
     default:
         return "find out why the client repeats this request";
     }
 }
 
-static const char *advice_for(const struct health_share *share)
+static const char *advice_for(const struct health_report *report, const struct health_share *share)
 {
     switch (share->kind) {
     case LOOP_SHARE_FOLLOWERS:
@@ -145,12 +186,36 @@ static const char *advice_for(const struct health_share *share)
     case LOOP_SHARE_COPYING:
         return "raise linger.ms and batch.size for the producers of these topics";
     case LOOP_SHARE_LOGINS:
-        return "let the clients keep their connections open";
+        return keep_connections;
     case LOOP_SHARE_OTHER:
         return "look for clients that keep reconnecting, and read the node's log";
     default:
-        return advice_for_client(share);
+        return advice_for_client(report, share);
     }
+}
+
+/* Proposes the quota that limits the client's work. A request quota counts only the time in the
+ * handlers, which is a small part of what a producer or a new connection costs. */
+static void advise_quota(const struct health_share *share, bool is_alternative,
+                         char remedy[TEXT_MAX])
+{
+    if (share->api_key == WIRE_API_VERSIONS) {
+        text_add(remedy, "or give its address a quota for connections; ");
+        return;
+    }
+    bool produces = share->api_key == WIRE_PRODUCE;
+    const char *command = client_flood_quota_command(
+        share->user, share->name, produces ? CLIENT_BYTES_IN : CLIENT_REQUESTS, TEXT_BUFFER);
+    const char *now =
+        produces ? TEXT_FORMAT(" (it now sends %s/s)",
+                               TEXT_SIZE((int64_t)MIN(
+                                   (double)share->per_second * (double)share->mean_bytes, 1e15)))
+                 : "";
+    advice_add(remedy, "%s%s%s; ", is_alternative ? "or " : "",
+               command != NULL ? TEXT_FORMAT("limit it: barnabas %sLIMIT", command)
+               : produces      ? "give it a produce quota"
+                               : "give it a request quota",
+               now);
 }
 
 static void advise(const struct model *m, const struct model_reason *r,
@@ -165,19 +230,14 @@ static void advise(const struct model *m, const struct model_reason *r,
         share->kind == LOOP_SHARE_FOLLOWERS) {
         share = client;
     }
-    const char *advice = share == NULL ? NULL : advice_for(share);
+    const char *advice = share == NULL ? NULL : advice_for(report, share);
     if (advice != NULL) {
         text_add(c->remedy, "%s; ", advice);
     }
     /* Without a client id, the quota would also limit the user's other applications. */
     if (share != NULL && share->kind == LOOP_SHARE_CLIENT && share->name[0] != '\0' &&
         share->percent >= QUOTA_MIN_PERCENT && !share->is_node) {
-        const char *command =
-            client_flood_quota_command(share->user, share->name, CLIENT_REQUESTS, TEXT_BUFFER);
-        advice_add(c->remedy, "%s",
-                   command == NULL ? "or give it a request quota; "
-                                   : TEXT_FORMAT("%slimit it: barnabas %sLIMIT; ",
-                                                 advice != NULL ? "or " : "", command));
+        advise_quota(share, advice != NULL, c->remedy);
     }
     text_add(c->remedy, "%s%s", c->remedy[0] != '\0' ? "otherwise " : "", r->advice);
     const struct model_broker *b = model_find_broker(m, report->node);

@@ -340,11 +340,24 @@ static void check_full_loop(struct describe_statistics_response_loop_share first
 
 static void test_a_full_loop_names_what_fills_it(UNUSED void **state)
 {
-    check_full_loop(share_of(LOOP_SHARE_CLIENT, 61, "shop", WIRE_PRODUCE),
-                    "95% busy; client shop 61%, logins 9%; topic orders 55%; shop (alice at "
-                    "10.0.0.7 and 2 more) sends 41,000 batches/s of 270 B",
-                    "raise the producer's linger.ms and batch.size; or limit it: barnabas quota "
-                    "alter user=alice client=shop request=LIMIT; otherwise ");
+    check_full_loop(
+        share_of(LOOP_SHARE_CLIENT, 61, "shop", WIRE_PRODUCE),
+        "95% busy; client shop 61%, logins 9%; topic orders 55%; shop (alice at "
+        "10.0.0.7 and 2 more) sends 41,000 batches/s of 270 B",
+        "raise the producer's linger.ms and batch.size; or limit it: barnabas quota "
+        "alter user=alice client=shop produce=LIMIT (it now sends 10.6 MiB/s); otherwise ");
+    check_full_loop(share_of(LOOP_SHARE_CLIENT, 61, "storm", WIRE_API_VERSIONS),
+                    "95% busy; client storm 61%, logins 9%; topic orders 55%; storm (alice at "
+                    "10.0.0.7 and 2 more) sends 41,000 ApiVersions requests/s",
+                    "let the clients keep their connections open; or give its address a quota for "
+                    "connections; otherwise ");
+    struct describe_statistics_response_loop_share many =
+        share_of(LOOP_SHARE_CLIENT_IDS, 61, "svc", WIRE_PRODUCE);
+    many.user = many.host = wire_str("");
+    check_full_loop(many,
+                    "95% busy; client svc and 2 more 61%, logins 9%; topic orders 55%; svc and 2 "
+                    "more (several users) send 41,000 batches/s of 270 B",
+                    "raise the producer's linger.ms and batch.size; otherwise ");
     check_full_loop(share_of(LOOP_SHARE_CLIENT_IDS, 61, "c-1", WIRE_OFFSET_COMMIT),
                     "95% busy; client c-1 and 2 more 61%, logins 9%; topic orders 55%; c-1 and 2 "
                     "more (alice at 10.0.0.7) send 41,000 OffsetCommit requests/s",
@@ -362,6 +375,21 @@ static void test_a_full_loop_names_what_fills_it(UNUSED void **state)
                     "95% busy; client bulk 20%, logins 9%; topic orders 55%; bulk (alice at "
                     "10.0.0.7 and 2 more) sends 41,000 batches/s of 1.0 MiB",
                     "");
+}
+
+static void test_a_loop_full_of_transactions(UNUSED void **state)
+{
+    struct describe_statistics_response_loop_share shares[] = {
+        share_of(LOOP_SHARE_CLIENT, 72, "pay", WIRE_PRODUCE),
+        share_of(LOOP_SHARE_CLIENT, 28, "pay", WIRE_END_TXN)};
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = new_cluster();
+    report_full_loop(m, 2, shares, ARRAY_LENGTH(shares));
+    model_freeze(m);
+    assert_true(model_causes(m, causes) > 0);
+    assert_non_null(strstr(causes->symptoms, "pay 72% for Produce, client pay 28% for EndTxn;"));
+    assert_true(starts_with(causes->remedy, "let the producers put more records into each"));
+    model_unref(m);
 }
 
 static void test_a_full_loop_as_an_incident(UNUSED void **state)
@@ -467,6 +495,7 @@ static int run(const char *name)
         cmocka_unit_test(test_leaders_return_only_to_healthy_brokers),
         cmocka_unit_test(test_leaders_leave_a_slow_broker_only_for_healthy_ones),
         cmocka_unit_test(test_a_full_loop_names_what_fills_it),
+        cmocka_unit_test(test_a_loop_full_of_transactions),
         cmocka_unit_test(test_a_full_loop_as_an_incident),
         cmocka_unit_test(test_a_throttle_stays_while_it_is_needed),
         cmocka_unit_test(test_a_broker_that_has_just_stopped_may_be_restarting),
