@@ -22,6 +22,7 @@ enum {
     SHARED_PAUSE_FACTOR = 250,
     PAUSE_MIN_MS = 10,
     PASS_MIN_FAULTS = 256,
+    MAPPING_MAX_GIB = 256,
     /* With base pages of 64 KiB, a huge page has 512 MiB, which takes too long to copy. */
     HUGE_PAGE_MAX_BYTES = 2 << 20,
     BASE_PAGE_MIN_BYTES = 4 << 10
@@ -100,7 +101,8 @@ static uintptr_t find_block(size_t size_bytes, uintptr_t from)
     while (found == 0 && fgets(line, sizeof line, maps) != NULL) {
         uintptr_t start = 0;
         uintptr_t end = 0;
-        if (!parse_anonymous_mapping(line, &start, &end)) {
+        /* A sanitizer reserves terabytes. Scanning them would delay the node's exit for minutes. */
+        if (!parse_anonymous_mapping(line, &start, &end) || (end - start) >> 30 > MAPPING_MAX_GIB) {
             continue;
         }
         start = (MAX(start, from) + size_bytes - 1) / size_bytes * size_bytes;

@@ -219,11 +219,11 @@ static void only_the_principal_beyond_its_backlog_share_is_disconnected(void **s
     struct one_broker *b =
         one_broker_new(6, (const char *[]){BUDGET[0], "max.request.entries=100000", NULL});
     struct arena arena = {0};
-    struct raw_conn *bob = send_long_poll(b, "bob", 5500, &arena);
+    struct raw_conn *bob = send_long_poll(b, "bob", 5000, &arena);
     struct raw_conn *alice[10];
     int closed = 0;
     for (int i = 0; i < 10; i++) {
-        alice[i] = send_long_poll(b, "alice", 5500, &arena);
+        alice[i] = send_long_poll(b, "alice", 5000, &arena);
     }
     /* Beyond half of the share, the requests first wait for the earlier ones to end. */
     for (int i = 0; i < 10; i++) {

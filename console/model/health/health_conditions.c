@@ -590,7 +590,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "{{ $value | humanizeDuration }}.",
             .runbook = "All requests to the node are delayed. Check the host for CPU limits and "
                 "swapping. If the node is simply busy, run `barnabas cluster balance-leaders`, "
-                "or limit the heaviest client with `barnabas quota alter ENTITY request=50%`."}},
+                "or [limit the heaviest client](event-loop.md#relieving-a-full-loop)."}},
     [MODEL_REASON_SLOW_DISK] = {
         .key = "disk_slow", .severity = MODEL_HEALTH_WARNING,
         .what = "brokers disk-bound",
