@@ -331,6 +331,23 @@ static void forget_stale_error(struct share_partition *p, int64_t offset)
     }
 }
 
+static void on_read_retry(struct env_timer *timer)
+{
+    share_partition_schedule(CONTAINER_OF(timer, struct share_partition, read_retry_timer));
+}
+
+/* The replica's watch fires when a batch has been repaired or downloaded, but not at the end of
+ * every wait, such as that for rebuilt transactions. A Fetch tries again with its next request. A
+ * share session polls only the partitions that are offered to it, so the offer must be repeated. */
+static void retry_read_later(struct share_partition *p)
+{
+    enum { RETRY_MS = 500 };
+    if (!env_timer_armed(&p->read_retry_timer)) {
+        p->read_retry_timer.fire = on_read_retry;
+        env_timer_after(p->group->shares->env, &p->read_retry_timer, RETRY_MS);
+    }
+}
+
 /* Returns false if the fetch should try again. */
 static bool report_read_error(struct share_session_part *part, struct share_fetch *fetch)
 {
@@ -340,7 +357,9 @@ static bool report_read_error(struct share_session_part *part, struct share_fetc
         (void)share_session_wake(part);
         return false;
     }
-    /* With ERR_BUSY, the replica's watch fires when the batch has been repaired or downloaded. */
+    if (error == ERR_BUSY) {
+        retry_read_later(part->partition);
+    }
     fetch->error = error == ERR_BUSY                               ? KAFKA_NONE
                    : error == ERR_CORRUPT                          ? KAFKA_CORRUPT_MESSAGE
                    : error == ERR_CANCELLED || error == ERR_CLOSED ? KAFKA_NOT_LEADER_OR_FOLLOWER

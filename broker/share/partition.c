@@ -118,6 +118,7 @@ void share_partition_free(struct share_partition *p)
     unload(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     env_post_cancel(env_of(p), &p->advance);
     delivery_table_close(&group->shares->deliveries, p->deliveries, env_now_ms(env_of(p)));
+    env_timer_cancel(env_of(p), &p->read_retry_timer);
     share_waiters_free(&p->waiters);
     memory_charge_release(&p->charge);
     HASH_DEL(group->partitions, p);

@@ -127,7 +127,8 @@ struct share_partition {
     struct dead_letters *dead_letters; /* NULL unless some are being written. */
     int64_t creation_failed_ms; /* Since when the dead-letter topic cannot be created, or 0. */
     struct replica_watch watch;
-    struct env_timer lock_timer; /* Also fires at store_start_at_ms. */
+    struct env_timer lock_timer;       /* Also fires at store_start_at_ms. */
+    struct env_timer read_retry_timer; /* Armed after a read has found the log busy. */
     struct env_post advance;
     struct env_post continue_offer;
     struct memory_charge charge;
