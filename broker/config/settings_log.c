@@ -42,7 +42,9 @@ const struct setting_def table_log[] = {
     NUMBER("log.cleaner.coordinator.min.bytes", LONG, "1048576", 1, INT64_MAX, "bytes", IMPLEMENTED,
            OURS | UNLISTED,
            "The cleaner rolls and compacts the active segment of __consumer_offsets or "
-           "__transaction_state once it exceeds both this size and the rest of its partition."),
+           "__transaction_state once it exceeds both this size and the rest of its partition. "
+           "Of the segments below eight times this size, each log directory rolls two per "
+           "log.cleaner.backoff.ms."),
     NUMBER("log.cleaner.dedupe.buffer.size", LONG, "134217728", 1048576, INT64_MAX, "bytes",
            IMPLEMENTED, CLUSTER,
            "The amount of memory for the offset map, which the log cleaner uses to find the latest "

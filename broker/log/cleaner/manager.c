@@ -521,19 +521,20 @@ static void roll_early(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.roll_timer);
     env_timer_after(dir->env, timer, pause_ms(dir));
-    dir->cleaner.has_rolled = false;
+    size_t rolled_count = 0;
     for (size_t k = 0; k < dir->stored_count && !dir->space.full; k++) {
         struct log *log = dir->stored[k]->log;
         if (log == NULL || !may_be_cleaned(log)) {
             continue;
         }
         struct log_view view = log_view_of(log);
-        if (policy_should_roll_early(&view)) {
+        if (policy_should_roll_early(&view, rolled_count)) {
             log_report(log, LOGGER_DEBUG, "rolling %s early for compaction", log->name);
             log_roll(log);
-            dir->cleaner.has_rolled = true;
+            rolled_count++;
         }
     }
+    dir->cleaner.has_rolled = rolled_count > 0;
     if (dir->cleaner.has_rolled) {
         journal_request_checkpoint(dir);
         env_timer_after(dir->env, &dir->cleaner.timer, 0);

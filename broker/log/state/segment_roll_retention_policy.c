@@ -36,13 +36,23 @@ bool policy_should_roll(const struct log_config *config, const struct segment *a
 }
 
 /* A segment that is larger than the rest of the log exceeds the default min.cleanable.dirty.ratio.
- * While compaction is blocked, as by an open transaction, the log doubles between two rolls. */
-bool policy_should_roll_early(const struct log_view *log)
+ * While compaction is blocked, as by an open transaction, the log doubles between two rolls.
+ *
+ * Groups are spread evenly, so all 50 partitions of __consumer_offsets reach the minimum at about
+ * the same time. Each roll and each compaction syncs files, and 50 at once delayed other clients'
+ * commits several times over. Small segments therefore take turns. A large one does not wait, so
+ * that a partition's load time stays bounded. */
+bool policy_should_roll_early(const struct log_view *log, size_t rolled_count)
 {
+    enum { SMALL_ROLLS_PER_SEARCH = 2, LARGE_SEGMENT_FACTOR = 8 };
     if (log->config->early_roll_min_bytes <= 0 || log->segment_count == 0) {
         return false;
     }
     int64_t active_bytes = log->segments[log->segment_count - 1]->size;
+    bool is_large = active_bytes / LARGE_SEGMENT_FACTOR >= log->config->early_roll_min_bytes;
+    if (rolled_count >= SMALL_ROLLS_PER_SEARCH && !is_large) {
+        return false;
+    }
     return active_bytes > log->config->early_roll_min_bytes &&
            active_bytes > log->size_bytes - active_bytes;
 }

@@ -31,8 +31,9 @@ int64_t policy_roll_after_ms(const struct log_config *config, const struct segme
 /* Returns true if `batch` must go into a new segment (Kafka's LogSegment.shouldRoll). */
 bool policy_should_roll(const struct log_config *config, const struct segment *active,
                         const struct batch *batch, int64_t now_ms);
-/* Returns true if the cleaner should roll the active segment (log_config.early_roll_min_bytes). */
-bool policy_should_roll_early(const struct log_view *log);
+/* Returns true if the cleaner should roll the active segment (log_config.early_roll_min_bytes).
+ * `rolled_count` is the number of logs in the directory that the same search has already rolled. */
+bool policy_should_roll_early(const struct log_view *log, size_t rolled_count);
 /* Returns the log start offset that retention.ms allows. */
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark);
 /* Returns true if retention.ms has expired the latest timestamp that message.timestamp.after.max.ms
