@@ -6,7 +6,9 @@
  * periodic check counts each time that it runs.
  *
  * Most rows state what no system could promise. A LIMIT row excuses a limit of this product, and
- * links to the line in broker/docs that tells users of it. test_exemptions.py checks those links.
+ * links to the line that states it: in limits.md, or under "Known limits" in a module's README. The
+ * links are relative to broker/docs, as in "../replica/README.md#limit-NAME", and
+ * test_exemptions.py checks them.
  *
  * What an invariant itself allows, such as a retriable error or a time limit, is no exemption. */
 #pragma once
