@@ -344,9 +344,10 @@ static void write_state(struct share_partition *p, const struct in_flight_summar
     call_coordinator(p, WIRE_WRITE_SHARE_GROUP_STATE, state, on_written);
 }
 
-/* Nothing tells a leader that an empty group was reset or deleted, and a partition that has no
- * records to deliver never writes and is never fenced. Each new user therefore causes this check.
- */
+/* Nothing tells a leader that an empty group was reset or deleted. A write would be fenced by the
+ * new state epoch, but a partition that has delivered all its records never writes. After a reset
+ * from offset 500 to 0, it would keep waiting at 500. Each new user therefore makes the leader
+ * compare its state epoch with the stored one. */
 static void on_state_checked(struct persister_call *call)
 {
     struct share_partition *p = call->ctx;

@@ -139,7 +139,9 @@ static const struct committed_offset *find_offset(const struct commit *commit,
     return commit->group != NULL ? offsets_find(&commit->group->offsets, topic, partition) : NULL;
 }
 
-/* A member must be able to commit the partitions that it is assigned. */
+/* Returns true if the client has memory for the offset. A member's first commit of a partition
+ * counts as growth, not as new state, because the member must be able to commit what it is assigned
+ * even if its client's share is full. */
 static bool admit_offset(struct commit *commit, const struct offset_commit_key *key,
                          const struct committed_offset *offset, const struct image_topic *topic,
                          struct wire_str metadata)
@@ -163,7 +165,9 @@ static bool admit_offset(struct commit *commit, const struct offset_commit_key *
     return true;
 }
 
-/* Without memory for the copy, the commit overwrites the held offset. */
+/* Copies the offset of a deleted topic that may be undeleted, before a commit to a new topic of the
+ * same name overwrites it (held_offsets.c). If the client has no memory left for the copy, the
+ * commit proceeds, and the deleted topic's offset is lost. */
 static void save_held_offset(struct commit *commit, const struct image_topic *topic,
                              int32_t partition)
 {
@@ -183,7 +187,9 @@ static enum kafka_error check_partition(struct commit *commit, const struct imag
     if (group == NULL) {
         return KAFKA_NONE;
     }
-    /* A topic must not have offsets under two names, because nothing tells which is newer. */
+    /* A topic "a" was undeleted as "b", and the group's offset 100 is still stored under "a". If a
+     * commit stored 200 under "b" now, nothing would tell which of the two is newer. The client
+     * retries until held_offsets_restore() has moved the offset. */
     if (!held_offsets_are_renamed(group) &&
         held_topic_was_renamed(commit->service->image, &topic->id)) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -330,7 +336,8 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         if (!commit->committer.transactional) {
             return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
         }
-        commit->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* The other error is fatal to Java. */
+        /* Java's producer retries this error, whereas INVALID_COMMIT_OFFSET_SIZE is fatal to it. */
+        commit->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
     save_held_offset(commit, topic, partition);
     struct offset_commit_value value = {
@@ -370,13 +377,16 @@ static void apply_records(const struct commit *commit, int64_t producer_id, int6
 static enum kafka_error write_records(struct commit *commit)
 {
     struct coordinator_batch *batch = &commit->batch;
-    /* Only a replay creates the group, applies the copies of held offsets, and drops the fields
-     * that a record with an expiry time lacks. */
+    /* These commits are appended and replayed, because apply_records() cannot create a group, apply
+     * the copies of held offsets, or drop the fields that a record with an expiry time lacks. */
     if (commit->group == NULL || batch->builder.count > 0 || commit->retention_ms >= 0) {
         encode_records(commit, batch);
         return group_events_append(batch, commit->group, commit->group_id, WRITE_COMMIT);
     }
-    /* Undoing such a commit removes no offset, and contradicts no event in the history. */
+    /* The log may reject a shared batch after its commits were applied, so only commits that are
+     * easy to undo may join it. Such a commit replaces existing offsets, so undoing it removes no
+     * partition from the group. It is also not a reset, and does not end a reported refusal; both
+     * would already have been announced. */
     bool may_share = commit->records.count > 0 && !commit->committer.transactional &&
                      !commit->has_new_offset && commit->reset_count == 0 &&
                      (commit->group->events.refused.error == KAFKA_NONE ||
@@ -397,7 +407,8 @@ static enum kafka_error write_records(struct commit *commit)
     return KAFKA_NONE;
 }
 
-/* The append fails, and estimates the whole commit's size from the records that were encoded. */
+/* Reports an oversized commit through an append that is certain to fail. That logs the refusal with
+ * a size, which is estimated from the records that were encoded. */
 static enum kafka_error refuse_too_large(struct commit *commit)
 {
     encode_records(commit, &commit->batch);

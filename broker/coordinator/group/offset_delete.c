@@ -385,9 +385,13 @@ static bool look_up_topic(void *ctx, struct wire_str name)
     return true;
 }
 
-/* A topic cannot be missing merely because this broker's metadata lags: the metadata that made it
- * the coordinator is newer than all loaded offset commits. A partition is kept if it has a commit
- * for the recreated topic. Records from old versions of Kafka have no topic ID. */
+/* Returns true if the offset belongs to a topic that is gone for good.
+ *
+ * A topic cannot be missing merely because this broker's metadata lags: the metadata that made it
+ * the coordinator is newer than all loaded offset commits. The sweep runs in slices, so topic "t"
+ * may have been deleted, created again and committed to before the sweep reaches the group. That
+ * offset has the new topic's ID, and is kept. Records from old versions of Kafka have no topic ID,
+ * and are stale only if their topic is missing or was just deleted. */
 static bool is_stale(void *ctx, const struct committed_offset *offset)
 {
     const struct stale_check *check = ctx;
@@ -397,7 +401,9 @@ static bool is_stale(void *ctx, const struct committed_offset *offset)
         held_offsets_may_return(image, offset_newest_topic_id(offset), check->topic)) {
         return false;
     }
-    /* The topic of an adopted offset may be adopted later. The topic id hides it until then. */
+    /* This offset came with an adopted __consumer_offsets from another cluster. Its topic is
+     * missing now, but an operator may adopt it later. Until then, the offset's topic ID hides it
+     * from clients. */
     if (offset_latest_value(offset)->commit_timestamp_ms <= check->adopted_ms &&
         check->adopted_ms >= 0 &&
         !(check->was_deleted && uuid_is_zero(offset_newest_topic_id(offset)))) {

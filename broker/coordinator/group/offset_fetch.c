@@ -77,7 +77,8 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
         return found;
     }
     const struct image_topic *current = groups_find_topic(fetch->loop.service, topic);
-    /* A consumer that got no offset would apply auto.offset.reset, and never ask again. */
+    /* The topic is being restored from a backup, and the group's offsets may not have arrived yet.
+     * A consumer that got no offset now would apply auto.offset.reset, and never ask again. */
     if (current != NULL && restores_is_pending(fetch->loop.service->image, &current->id)) {
         found.error_code = call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
                                                   : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -88,6 +89,9 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
     if (offset == NULL) {
         return found;
     }
+    /* The group has offset 100, and an open transaction has written 200. A consumer that resumed at
+     * 100 would repeat that transaction's work if it commits
+     * (tests/scenarios/coordinator/aborted-offsets.txt). */
     if (require_stable && offset->pending != NULL) {
         found.error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;

@@ -2,7 +2,9 @@
  *
  * A commit is pending until the high watermark passes its record or, in a transaction, its commit
  * marker. The order of the records decides which commit wins, not the order of the markers, because
- * that is the order that compaction preserves.
+ * that is the order that compaction preserves. For example, a transaction writes offset 200 at log
+ * offset 6, a plain commit writes 150 at 7, and the commit marker follows at 8. The group's offset
+ * is 150, since compaction keeps only record 7, and every coordinator must load the same value.
  *
  * Sorted arrays take the place of hash tables, so an offset without metadata costs about 110 bytes.
  *

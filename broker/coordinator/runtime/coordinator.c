@@ -27,9 +27,10 @@ struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
     }
     int32_t partition = coordinator_partition_for(key, coordinator->partition_count);
     struct coordinator_shard *shard = coordinator_shard_at(coordinator, partition, error);
-    /* This shard may have offset 100 for a group whose new coordinator has stored 200. Unlike a
-     * consumer's records, such state becomes wrong and not merely incomplete, so the refusal lasts
-     * for as long as the isolation does. */
+    /* This shard may have offset 100 for a group whose new coordinator has stored 200
+     * (tests/scenarios/coordinator/isolated-coordinator.txt). A fetch from a replaced leader only
+     * lacks the newest records, but this answer would be wrong. The refusal therefore lasts for as
+     * long as the isolation does. */
     if (shard != NULL && replica_is_isolated(shard->replica)) {
         *error = KAFKA_NOT_COORDINATOR;
         return NULL;
@@ -193,7 +194,9 @@ void coordinator_resign(struct coordinator *coordinator, int32_t partition)
 
 void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
 {
-    /* State that is already loaded may be outdated, as another broker may have led in between. */
+    /* A shard that is already loaded is never reused. It may hold offset 200 from a record that
+     * this broker has since truncated as a follower, and it lacks whatever another leader has
+     * written in between. */
     coordinator_resign(coordinator, replica_partition(replica));
     struct coordinator_shard *shard = coordinator->machine->create(coordinator->ctx);
     shard->coordinator = coordinator;

@@ -15,7 +15,9 @@
  * One that knows itself isolated therefore refuses all requests (coordinator_shard_for). A read
  * that must never be outdated also confirms the leadership (coordinator_await_leadership).
  *
- * Source: Kafka's CoordinatorRuntime, which has neither of these two rules. */
+ * broker/coordinator/README.md shows the failure that each of these rules prevents.
+ *
+ * Source: Kafka's CoordinatorRuntime, which answers reads without either check. */
 #pragma once
 
 #include "broker/env/scheduler.h"
@@ -116,8 +118,10 @@ struct coordinator_shard {
     struct shard_reads *reads;       /* NULL until the first wait for the leadership. */
     struct list rejected_waits; /* Their shared batch was rejected, and they are about to fail. */
     void (*reload)(struct coordinator *coordinator, struct replica *replica);
-    struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
-    int32_t replay_epoch; /* That batch's leader epoch while loading, and then INT32_MAX. */
+    /* The memory account that pays for the batch being replayed, or NULL. */
+    struct memory_account *replay_account;
+    /* The leader epoch of the batch being replayed while loading, and afterwards INT32_MAX. */
+    int32_t replay_epoch;
     struct coordinator_shard *next_unloading;
     enum kafka_error unload_error;
     /* After a failed coordinator_append: the replica's own error, and the size of the batch. */

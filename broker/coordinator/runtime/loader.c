@@ -2,8 +2,9 @@
  *
  * Happy path: the loader reads up to the log end offset at the time of election, in chunks of
  * load_buffer_bytes, waiting for batches that are still being written, and replays each chunk in
- * slices. The shard becomes active once the high watermark reaches that offset. Otherwise a client
- * could read a commit that the next leader lacks.
+ * slices. The shard becomes active once the high watermark reaches that offset. Suppose that the
+ * log ends with a group's offset 200, which no other replica has yet. If the shard returned 200
+ * now, and this broker then failed, the next coordinator would go back to the offset before it.
  *
  * Failure modes: a failed read is logged and retried. */
 #include "broker/coordinator/runtime/runtime_internal.h"

@@ -51,7 +51,7 @@ void coordinator_batch_set_producer(struct coordinator_batch *batch, int64_t pro
     batch->builder.base_sequence = 0;
 }
 
-/* If the log has failed, an append fails in any case. */
+/* Without a usable log, the result is a placeholder, because every append then fails anyway. */
 size_t coordinator_max_batch_bytes(const struct coordinator_shard *shard)
 {
     const struct log *log = shard->state == SHARD_ACTIVE ? replica_log(shard->replica) : NULL;
@@ -69,7 +69,7 @@ size_t coordinator_max_uncompressed_bytes(const struct coordinator_shard *shard)
     return MIN(bytes * COMPRESSION_RATIO_MAX, DECOMPRESSED_BATCH_MAX_BYTES);
 }
 
-/* Most batches then fit without the buffer growing five times. */
+/* Starts a buffer at a size that holds most batches, which saves about five reallocations. */
 static void allocate_initial_buffer(struct bytes *buffer)
 {
     if (buffer->data == NULL) {
@@ -216,7 +216,9 @@ static void append_pending(struct replica_watch *watch)
     await_new_records(shard, &shard->waits);
 }
 
-/* The errors that a client can cause are found now, because a later one reloads the shard. */
+/* Keeps a batch for the end of a handover's pause. The batch is replayed at once, so if the log
+ * rejected it later, the whole shard would have to be loaded again. The two rejections that a
+ * client can cause, an oversized batch and a fenced producer, are therefore checked here. */
 static enum kafka_error defer_batch(const struct coordinator_batch *batch, struct buf *buf,
                                     int32_t record_count)
 {
@@ -261,7 +263,7 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
         return fail_append(batch, KAFKA_NOT_COORDINATOR, 0);
     }
     size_t size = batch_builder_size(&batch->builder);
-    /* A load would not decompress a larger batch. */
+    /* A larger batch stays uncompressed, because the loader refuses to decompress that much. */
     batch->builder.codec =
         size <= DECOMPRESSED_BATCH_MAX_BYTES ? shard->coordinator->codec : BATCH_NONE;
     if (batch->encoding_failed || size > coordinator_max_uncompressed_bytes(shard)) {
@@ -281,7 +283,8 @@ static enum kafka_error append_and_replay(struct coordinator_batch *batch)
                                  ? defer_batch(batch, buf, record_count)
                                  : append_batch(shard, buf);
     if (error == KAFKA_NONE && !batch->already_applied) {
-        /* The records may delete the state that holds the caller's reference. */
+        /* Replay may delete the group or transactional ID that holds the caller's reference to the
+         * account, so the replay takes its own. */
         struct memory_account *outer = shard->replay_account;
         shard->replay_account = memory_account_ref(batch->account);
         coordinator_replay_appended(shard, buf);
@@ -332,8 +335,9 @@ static void on_linger_end(struct env_timer *timer)
     }
 }
 
-/* An adaptive linger ends when the earlier requests are done, except for a few on slow partitions.
- */
+/* Counts the waits for a commit, and ends an adaptive linger once the requests from before it have
+ * been answered. One slow partition must not delay all others, so a few may remain: with 32
+ * requests in shared batches, the linger ends when at most 2 earlier ones still wait. */
 static void count_waits(struct coordinator *coordinator, int change)
 {
     coordinator->wait_count += change;
@@ -376,7 +380,9 @@ enum kafka_error coordinator_append(struct coordinator_batch *batch)
 {
     enum kafka_error error = KAFKA_NONE;
     if (batch->builder.count > 0) {
-        /* These records may depend on those of the shared batch. */
+        /* The shared batch goes first, because the handler has already seen its effects. If a
+         * lingering commit of offset 200 followed a later commit of 300 in the log, the next
+         * coordinator would load 200. */
         error = append_shared(batch->shard) ? append_and_replay(batch)
                                             : KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
@@ -395,6 +401,9 @@ void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait 
     ASSERT(wait->shard == NULL);
     wait->append.done = on_committed;
     wait->timeout.fire = on_timeout;
+    /* The high watermark says nothing about records that are not in the log yet. With a commit in
+     * the shared batch, the log can be fully replicated, and a crash would still lose that commit.
+     * Such a wait begins to watch the log when its batch is appended (await_new_records). */
     bool is_in_log = shard->pending == NULL && shard->shared == NULL;
     if (shard->state != SHARD_ACTIVE) {
         wait->done(wait, KAFKA_NOT_COORDINATOR);

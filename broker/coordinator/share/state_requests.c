@@ -114,8 +114,9 @@ static enum kafka_error initialize_state(struct operation *op)
 {
     struct share_state value = op->requested;
     /* A delayed copy of the first initialization, which is at offset -1 or 0, must not erase the
-     * acknowledgements since then. Kafka does not mark a reset, but its members have left before
-     * one, which raises the epoch. */
+     * acknowledgements since then: a group at start offset 500 would begin again. An operator's
+     * reset to offset 0 must still succeed. Barnabas marks it with is_reset. Kafka does not, but
+     * its members have left before a reset, which raises the state epoch. */
     if (op->stored != NULL && op->stored->has_progress && !value.is_reset &&
         value.state_epoch == op->stored->value.state_epoch && value.start_offset <= 0) {
         return KAFKA_NONE;

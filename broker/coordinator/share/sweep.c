@@ -96,7 +96,9 @@ static void run_slice(struct coordinator_turn *turn)
         shard->cold_offset = log_end_of(shard);
     }
     if ((shard->running_purposes & SWEEP_PRUNE) != 0) {
-        /* An old snapshot is obsolete only when the record that replaces it is committed. */
+        /* An old snapshot is obsolete only when the record that replaces it is committed. If the
+         * snapshot at offset 10 were deleted while only this broker had the one at 13, the next
+         * coordinator could find neither. */
         coordinator_await(&shard->base, &shard->prune_wait);
     } else {
         start_next_sweep(shard);
@@ -123,7 +125,8 @@ static bool on_prune_timer(struct coordinator_timer *timer)
     return true;
 }
 
-/* No sweep starts at once, because the previous leader may have known newer topics. */
+/* No sweep starts at once. The previous leader may have stored state for a topic that this broker's
+ * metadata does not have yet, and a sweep would take that topic for deleted. */
 void sweep_start_timers(struct coordinator_shard *base)
 {
     struct share_shard *shard = share_shard_of(base);

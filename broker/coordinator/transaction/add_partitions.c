@@ -17,7 +17,9 @@ enum { BROKER_VERSION = 4 };
 static enum kafka_error check_producer(const struct transaction *txn, int64_t producer_id,
                                        int16_t producer_epoch)
 {
-    /* This comes first because the producer may already have its next ID. */
+    /* This check comes first. A producer whose epochs ran out gets its next ID from EndTxn, but the
+     * state has the old ID until the markers are written. It must retry, not fail with
+     * INVALID_PRODUCER_ID_MAPPING. */
     if (txn != NULL && txn_is_prepared(txn)) {
         return KAFKA_CONCURRENT_TRANSACTIONS;
     }
@@ -142,7 +144,10 @@ static void fail_transaction(void *result, enum kafka_error error)
     fail_partitions(result, error, (struct txn_partitions){0});
 }
 
-/* A held marker that is sent later, also by the next coordinator, would end the new transaction. */
+/* An undeleted partition may still lack the marker of the producer's earlier transaction
+ * (held_markers.c). A marker ends whichever transaction is open, so an abort marker that arrived
+ * late would abort the new one. The partition is therefore refused until the marker is written, and
+ * the log must say so, or the next coordinator would send it again. */
 static enum kafka_error
 check_held_markers(struct transaction *txn,
                    const struct add_partitions_to_txn_request_transaction *in)

@@ -94,8 +94,9 @@ static enum kafka_error end_v2(struct transaction *txn, const struct end_txn_req
                    ? prepare(txn, request->committed, TXN_VERSION_2, true)
                    : KAFKA_INVALID_TXN_STATE;
     }
-    /* The original protocol ends a transaction without a bump. The preceding epoch then belongs to
-     * a fenced instance, which must not be given the epoch of its successor. */
+    /* A request with epoch 4 is a retry if a version 2 transaction has raised the epoch to 5. The
+     * original protocol ends a transaction without raising it. Epoch 4 then belongs to a fenced
+     * instance, and a successful response would tell it the epoch of its successor. */
     bool is_retry = state->transaction_status >= TXN_COMPLETE_COMMIT &&
                     state->client_transaction_version >= TXN_VERSION_2 &&
                     (missed_new_id || request->producer_epoch + 1 == state->producer_epoch);

@@ -155,7 +155,8 @@ void held_markers_fill(const struct transaction *txn, struct transaction_log_val
 
 enum kafka_error held_markers_save(struct transaction *txn)
 {
-    /* A new record would restart the markers of a prepared transaction. Its completion saves. */
+    /* A new record would reset the progress of a prepared transaction's markers. The record that
+     * completes that transaction saves the held markers instead. */
     return txn->held != NULL && txn->held->is_dirty && !txn_is_prepared(txn)
                ? txn_store(txn->shard, wire_str(txn->id), txn->state, txn->partitions)
                : KAFKA_NONE;

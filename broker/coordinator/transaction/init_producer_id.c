@@ -51,6 +51,10 @@ static enum kafka_error assign_next_epoch(struct transaction *txn,
         RETURN_IF_ERROR(txn_fence(txn));
         return KAFKA_CONCURRENT_TRANSACTIONS;
     }
+    /* A producer that names an older epoch is either retrying the request that raised it, or has
+     * been fenced. Only the first case is answered with the current epoch. A zombie with epoch 0
+     * that was given its successor's epoch 2 could commit again
+     * (tests/scenarios/coordinator/zombie-producer.txt). */
     bool bump = is_new_instance || request->producer_epoch == state->producer_epoch;
     if (!bump && request->producer_epoch != txn->previous_epoch) {
         return KAFKA_PRODUCER_FENCED;

@@ -293,7 +293,10 @@ void txn_send_held_marker(struct transaction *txn,
 static void send_markers(struct transaction *txn)
 {
     if (!txn_is_committed(txn)) {
-        return; /* The next coordinator could still decide differently. */
+        /* If this broker failed now, its successor could load the transaction as Ongoing and abort
+         * it, although some partitions already had a commit marker
+         * (tests/scenarios/coordinator/decision-before-markers.txt). */
+        return;
     }
     struct write_txn_markers_request_marker marker = {
         .producer_id = txn->state.producer_id,

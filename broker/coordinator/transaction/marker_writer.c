@@ -68,8 +68,9 @@ static enum kafka_error check_epochs(const struct log *log,
                                      const struct write_txn_markers_request_marker *marker)
 {
     struct log_producer producer = log_find_producer(log, marker->producer_id);
-    /* A version 2 marker carries the epoch of the producer's next transaction. If that transaction
-     * is already open, the marker is a late duplicate (KIP-1228). */
+    /* A version 2 marker carries the epoch of the producer's next transaction: the transaction of
+     * epoch 4 ends with a marker of epoch 5. If a transaction of epoch 5 is already open, the
+     * marker is a late duplicate, and would end the wrong transaction (KIP-1228). */
     bool is_late = marker->transaction_version >= TXN_VERSION_2 &&
                    marker->producer_epoch == producer.epoch && producer.txn_first_offset >= 0 &&
                    producer.epoch < INT16_MAX;
@@ -127,8 +128,10 @@ static enum kafka_error append_marker(struct marker_write *write)
     if (wire_str_is(in->name, groups->machine->topic)) {
         shard = coordinator_shard_at(groups, out->partition_index, &error);
         if (shard == NULL) {
-            return KAFKA_NOT_LEADER_OR_FOLLOWER; /* A shard that is loading would miss the marker.
-                                                  */
+            /* The loader stops at the log end offset of the election, so a loading shard would
+             * never see this marker, and the transaction's offsets would stay pending. The sender
+             * retries. */
+            return KAFKA_NOT_LEADER_OR_FOLLOWER;
         }
     }
     struct buf *buf = build_marker(marker, env_timestamp_ms(service->env));

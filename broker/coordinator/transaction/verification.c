@@ -1,7 +1,12 @@
-/* The coordinator's confirmation can be overtaken by the marker that ends the transaction. It is
- * therefore valid only while the partition has the same leader epoch, and the producer the same
- * last marker, as when the coordinator was asked. If a marker arrives in between, the leader asks
- * again, since the marker may also belong to the producer's previous transaction. */
+/* The coordinator's confirmation can be overtaken by the marker that ends the transaction. For
+ * example, the coordinator confirms the partition and then aborts on a timeout, and the marker is
+ * written at offset 40 before the confirmation arrives. A batch at 41 would open a transaction that
+ * no marker ends.
+ *
+ * A confirmation is therefore valid only while the partition has the same leader epoch, and the
+ * producer the same last marker, as when the coordinator was asked. If a marker arrives in between,
+ * the leader asks again, since the marker may also belong to the producer's previous
+ * transaction. */
 #include "broker/coordinator/transaction/verification.h"
 
 #include "broker/coordinator/transaction/transaction_internal.h"
@@ -34,9 +39,10 @@ static struct replica *find_producer(const struct txn_verification *v,
     return replica;
 }
 
-/* In an undeleted topic, a transaction that is open since an earlier leader epoch may only lack its
- * held marker. A batch of the next transaction, which can have the same producer epoch, must wait.
- */
+/* Returns true if the coordinator must confirm the batch, which is normally so only for the first
+ * of a transaction. In an undeleted topic, a transaction that is open since an earlier leader epoch
+ * may have ended long ago, and only lack its held marker. A batch of the producer's next
+ * transaction can have the same producer epoch, and would pass for a part of the old one. */
 static bool needs_confirmation(const struct txn_verification *v, const struct replica *replica,
                                const struct log_producer *producer)
 {

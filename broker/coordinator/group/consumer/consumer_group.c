@@ -28,7 +28,9 @@ const char *consumer_protocol_disabled_reason(const struct groups *service)
 }
 
 /* A commit can race with a heartbeat that raises the member epoch. An older epoch is therefore
- * valid for a partition that the member has owned ever since (KIP-1251). */
+ * valid for a partition that the member has owned ever since (KIP-1251). Owning it now is not
+ * enough: if the member lost the partition in epoch 6 and regained it in epoch 7, its delayed
+ * commit from epoch 5 would replace the progress of the owner in between. */
 static enum kafka_error check_commit_partition(struct group *base,
                                                const struct committer *committer,
                                                const struct uuid *topic_id, int32_t partition)

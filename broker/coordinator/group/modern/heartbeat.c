@@ -20,7 +20,8 @@ bool modern_field_is_blank(struct wire_str text)
 static enum kafka_error admit(struct modern_heartbeat *h, const struct modern_group *group)
 {
     struct modern_member *same_id = modern_member_find(group, h->member_id);
-    /* A member whose record was lost takes its instance ID back from its predecessor. */
+    /* If damage has destroyed the member's own record, the group still shows its predecessor with
+     * the instance ID. The member then takes the ID back, instead of being refused. */
     struct modern_member *same_instance = modern_member_lacks_metadata(same_id)
                                               ? NULL
                                               : modern_member_find_static(group, h->instance_id);
@@ -47,8 +48,10 @@ static enum kafka_error admit(struct modern_heartbeat *h, const struct modern_gr
                                  "the member id and the instance id belong to different members");
 }
 
-/* Returns true if the sender has replaced `holder` in records that were all lost before the load. A
- * predecessor that still runs was removed from the group, and so has an older epoch. */
+/* Returns true if the sender has replaced the static member `holder`, in records that damage
+ * destroyed before the load. For example, member A left, B took over its instance ID, and the
+ * loaded group shows only A. B must rejoin, not stop with FENCED_INSTANCE_ID. A predecessor that
+ * still runs is not mistaken for B: it was removed from the group, and so has an older epoch. */
 static bool is_lost_successor(const struct modern_heartbeat *h, const struct modern_member *holder)
 {
     return holder->joined_ms == 0 && holder->current.epoch == EPOCH_STATIC_LEAVE &&

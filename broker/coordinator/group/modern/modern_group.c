@@ -34,7 +34,8 @@ enum kafka_error modern_member_identify(const struct modern_group *group, struct
 {
     *member = instance_id.size >= 0 ? modern_member_find_static(group, instance_id)
                                     : modern_member_find(group, member_id);
-    /* A member repeats a lost subscription or instance ID only when it rejoins. */
+    /* A member whose own record was lost to damage is treated as unknown. That makes it rejoin,
+     * which is the only time that it sends its subscription and instance ID again. */
     if (*member == NULL || modern_member_lacks_metadata(modern_member_find(group, member_id))) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }

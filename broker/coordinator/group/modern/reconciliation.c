@@ -23,7 +23,9 @@ bool modern_member_is_blocked(const struct modern_member *member)
                      is_unreleased(member, item->id));
 }
 
-/* A member that reports nothing still owns what it was given. */
+/* Returns true if the member may still be consuming one of `partitions`. `owned` is NULL if the
+ * heartbeat has no list of partitions, which means "unchanged" and not "none". Taking that for a
+ * revocation would give the partitions to another member while this one still consumes them. */
 static bool may_own_any(const struct partition_set *owned, const struct partition_set *partitions)
 {
     return partitions->count > 0 && (owned == NULL || partition_set_overlap(partitions, owned) > 0);

@@ -24,8 +24,9 @@ void modern_index_topics(struct modern_group *group, struct name_list names, int
     }
 }
 
-/* Two members have one instance ID if the tombstone of the first was in a skipped range. The later
- * record wins, and the former member remains as a dynamic one until its session expires. */
+/* Two members have one instance ID if the tombstone of the first was in a damaged range that was
+ * skipped. The later record wins, and the former member remains as a dynamic one until its session
+ * expires. */
 static void release_instance_id(struct modern_group *group, struct wire_str instance_id)
 {
     struct modern_member *former = modern_member_find_static(group, instance_id);
@@ -201,8 +202,9 @@ static void apply_value(struct modern_group *group, int16_t type, struct wire_st
         const struct consumer_group_target_assignment_metadata_value *assignment = value;
         group->assignment_epoch = assignment->assignment_epoch;
         group->assignment_timestamp_ms = assignment->assignment_timestamp;
-        /* The group's epoch may have been in a skipped range. No assignment is computed while that
-         * epoch is lower. */
+        /* The record of group epoch 9 may have been in a damaged range that was skipped, which
+         * leaves group epoch 7 and assignment epoch 9. The next two members to join would raise the
+         * group epoch only to 9, so the target would not count as outdated. */
         group->epoch = MAX(group->epoch, group->assignment_epoch);
     } else if (type == protocol->own_record.type) {
         protocol->apply_own_record(group, name, value, arena);
