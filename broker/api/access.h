@@ -1,6 +1,13 @@
 /* Authorization of requests. Each row of api_table.c lists its checks, which run in order before
  * the handler. A check names fields of the API's schema (common/wire/schema), and is skipped in
- * versions that lack its field. Without an authorizer, everything is allowed. */
+ * versions that lack its field. Without an authorizer, everything is allowed.
+ *
+ * The checks reject the request or remove its denied resources, and later add the errors for
+ * those resources to the response. The controller and the coordinators therefore know nothing of
+ * permissions. A few handlers, such as Produce, Fetch and Metadata, call the authorizer
+ * themselves. The active controller authorizes a forwarded request, with the original client's
+ * principal and address. The matching rules are in common/acl, so that the console can use them
+ * too. */
 #pragma once
 
 #include "common/acl/acl.h"

@@ -19,7 +19,9 @@ void request_metrics_sent(const struct request *request);
 void request_metrics_errors(struct request *request, const void *response);
 /* Does the same with the COUNTED_ERRORS results of wire_count_errors(). */
 void request_metrics_add_errors(const struct request *request, const int64_t *counts);
-/* These count one partition of a response. `error` is its Kafka error code. */
+/* These count one partition of a response. `error` is its Kafka error code. They also tell the
+ * profile of a full event loop (broker/metrics/loop_profile.h) which topic a request was for, so
+ * every path that answers Produce or Fetch must call them. */
 void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
                               enum kafka_error error);
 void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,

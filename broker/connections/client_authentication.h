@@ -1,6 +1,9 @@
 /* SASL authentication of an accepted connection (KIP-43, KIP-152 and KIP-368). It corresponds to
  * Kafka's SaslServerAuthenticator. On a listener without SASL, these functions permit everything.
- */
+ *
+ * A connection starts as User:ANONYMOUS, and gets its principal from a client certificate
+ * (listener_tls.h) or from SASL. Until a SASL login succeeds, other requests are rejected before
+ * their bodies are decoded. */
 #pragma once
 
 #include "broker/connections/client_connection.h"

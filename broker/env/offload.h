@@ -2,7 +2,21 @@
  * is busy (broker/os/loop_load.h), and back afterwards.
  *
  * A connection starts on the event loop, and behaves as env.h describes wherever it runs: its
- * callbacks stay on the event loop. A network thread reads a limited amount ahead of them. */
+ * callbacks stay on the event loop. A network thread reads a limited amount ahead of them.
+ *
+ * The hand-offs cost CPU time, which is why an idle or lightly loaded node does not use the
+ * threads. While the loop is busy, an authenticated client's connection or a follower's fetcher
+ * moves at its next frame, to the thread with the fewest connections. By default, quorum and
+ * controller traffic stays on the loop, where it does not wait behind records
+ * (broker/connections/network_offload.c).
+ *
+ * When the load has ended, the loop recalls the connections. A thread gives one up only between
+ * two frames, with nothing read ahead or unsent. A connection whose input is always backed up,
+ * such as a throttled producer's, therefore stays on its thread.
+ *
+ * A thread may also decode a frame and verify its batches (broker/api/frame_inspectors.h). That
+ * only saves work: the loop applies the limits and memory charges, and reports every error. The
+ * loop also encodes the responses, because they point into its state. */
 #pragma once
 
 #include "broker/env/env.h"

@@ -3,7 +3,10 @@
  * The most recently freed buffer is reused first, because it is the most likely to be in the CPU's
  * cache. malloc would split it for small allocations, or keep it in another thread's arena.
  * Sizes are rounded up by at most an eighth. Larger buffers do not fit that cache, and are left to
- * malloc, which can reuse their memory for any size. */
+ * malloc, which can reuse their memory for any size.
+ *
+ * Another malloc is no alternative: mimalloc, jemalloc and tcmalloc each enlarge an idle node by
+ * over 5 %. */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -7,7 +7,10 @@
  *
  * Failure modes: if the disk stalls, the timer wakes the standby thread, which runs the event loop
  * until the job returns and then gives it back. Meanwhile all other jobs go to worker threads. If
- * the standby thread cannot be started, no job runs inline. */
+ * the standby thread cannot be started, no job runs inline.
+ *
+ * Event-loop callbacks can thus run on either of two threads, and must not keep state in
+ * thread-local variables. */
 #include <poll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>

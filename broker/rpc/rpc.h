@@ -6,7 +6,10 @@
  *
  * Failure modes: a call fails, always asynchronously, if the broker has no address, its address
  * changes, the connection fails, the nodes share no version of the API (ERR_UNSUPPORTED) or the
- * call times out (ERR_TIMEOUT). */
+ * call times out (ERR_TIMEOUT).
+ *
+ * Elections and fetches of the metadata log have their own connections (quorum_client.h), and so
+ * do requests to the active controller (broker/forwarding/controller_client.h). */
 #pragma once
 
 #include "broker/env/env.h"

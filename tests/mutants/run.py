@@ -14,10 +14,10 @@ an interrupted search continues where it stopped, and each seed runs only once w
 
 NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". The second line is a comment that
 states the rule that the mutant breaks. A simulator mutant may have a line "# caught: seed N by CHECKER", which names the seed
-to try first. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row of "What destroys data"
-in broker/ARCHITECTURE.md. One or more edits follow: a line "--- PATH", then lines that start with " " (context), "-" (removed)
-or "+" (added). An edit must match exactly one place. Matching ignores layout, comments and the text of strings, so rewording
-does not break a mutant.
+to try first. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row in
+broker/docs/what-destroys-data.md. One or more edits follow: a line "--- PATH", then lines that start with " " (context),
+"-" (removed) or "+" (added). An edit must match exactly one place. Matching ignores layout, comments and the text of strings, so
+rewording does not break a mutant.
 """
 import argparse
 import collections
@@ -40,6 +40,7 @@ COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])+'|"(?:\\.|[^"\\]|"
 TOKEN = re.compile(r"""\w+|'(?:\\.|[^'\\])+'|\S""")
 RECORD = re.compile(r'\n# caught: seed (\d+).*')
 GUARDS = re.compile(r'\n# guards: (.*)')
+DESTRUCTIVE_OPERATIONS_PAGE = 'broker/docs/what-destroys-data.md'
 SEEDS = 1500
 SAMPLE_SEEDS = 8
 ROUND_SEEDS = [8, 64, 256]  # The limits of the first rounds of --record.
@@ -85,8 +86,8 @@ def replace_once(source, old, new, name):
 
 def destructive_operations(root):
     """Returns the first cell of each row of the table "What destroys data"."""
-    section = (root / 'broker/ARCHITECTURE.md').read_text().partition('\n## What destroys data\n')[2].partition('\n## ')[0]
-    return re.findall(r'^\| ([^|]+) \| [^|]+ \|', section.partition('|---')[2], re.MULTILINE)
+    table = (root / DESTRUCTIVE_OPERATIONS_PAGE).read_text().partition('|---')[2]
+    return re.findall(r'^\| ([^|]+) \| [^|]+ \|', table, re.MULTILINE)
 
 
 class Mutant:
@@ -115,7 +116,7 @@ class Mutant:
             raise MutantError('a test mutant needs a line "# guards: WHAT"; keep it only if it guards a row of "What destroys data"')
         for row in rows:
             if row not in destructive_operations(root):
-                raise MutantError(f'"What destroys data" in broker/ARCHITECTURE.md has no row "{row}"; update the mutant')
+                raise MutantError(f'{DESTRUCTIVE_OPERATIONS_PAGE} has no row "{row}"; update the mutant')
 
     def recorded_seeds(self):
         return [int(seed) for seed in RECORD.findall(self.header)]

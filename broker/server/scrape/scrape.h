@@ -1,4 +1,8 @@
-/* Collects a node's metrics. Event loop only. */
+/* Collects a node's metrics. Event loop only.
+ *
+ * Gauges are not stored. A scrape copies them from the modules into a snapshot, a few hundred
+ * items per event-loop iteration. The HTTP thread (broker/os/metrics_http.c) formats that
+ * snapshot, and never reads broker state. */
 #pragma once
 
 #include "broker/metrics/samples.h"

@@ -35,7 +35,7 @@
       "A locked record was delivered again, but the session with the lock may have ended first.")  \
     X(UNANSWERED_SHARE_FETCH, EXCUSED,                                                             \
       "Each ShareFetch without a response may have counted towards the delivery limit.")           \
-    LIMIT(UNSAVED_APPEND_TIME, EXCUSED, "limits.md#limit-unsaved-append-time",                     \
+    LIMIT(UNSAVED_APPEND_TIME, EXCUSED, "../env/README.md#limit-unsaved-append-time",              \
           "A producer's period begins again if a replica crashed just after storing its batch.")   \
     /* Handovers */                                                                                \
     X(FAILED_SUCCESSOR, SKIPPED,                                                                   \
