@@ -1,4 +1,4 @@
-/* Private declarations of the replica module. broker/ARCHITECTURE.md describes its layers. */
+/* Private declarations of the replica module. README.md describes its layers. */
 #pragma once
 
 #include "broker/replica/leader/disk_full_handoff.h"
@@ -381,7 +381,6 @@ void dir_move_free(struct replica *replica);
 void throttle_record(struct token_bucket *throttle, int64_t now_ms, int64_t bytes);
 /* Returns true if throttled replicas must pause. */
 bool throttle_exceeded(struct token_bucket *throttle, int64_t now_ms);
-/* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
 /* Replaces `out` with a PARTITION:BROKER list such as "0:1,0:2,1:2", or "*". `text` may be NULL. */
 void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out);
 bool throttle_list_has(const struct throttled_partitions *list, int32_t partition);

@@ -126,7 +126,9 @@ void compaction_advance(struct replica *replica)
     }
 }
 
-/* Returns true if the leader may have removed a tombstone or marker that this log needs. */
+/* Returns true if the leader may have removed a tombstone or marker that this log needs. Suppose
+ * that this log has k=v at offset 0 and ends at 1, and the leader has removed both that record and
+ * its tombstone at offset 1. Fetching from offset 1 would leave k=v in this log for ever. */
 static bool is_outdated(const struct replica *replica, int64_t removed_offset)
 {
     const struct log *log = replica->log;

@@ -226,6 +226,9 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
                            struct fetch_request_partition *part)
 {
     struct following *following = replica->following;
+    /* The leader counts the fetch offset towards the high watermark, so it is the end of the stored
+     * records, even if later ones have been received
+     * (tests/scenarios/replica/pipelined-fetch.txt). */
     following->last_sent.offset = replica_local_end(replica);
     following->last_sent.log_start = log_durable_start(replica->log);
     following->last_sent.clean_offset = compaction_reported_offset(replica);
@@ -316,7 +319,8 @@ static void review_partition(struct following *following, int64_t now_ms)
 int64_t fetcher_session_review(struct fetcher *fetcher)
 {
     int64_t now_ms = env_now_ms(fetcher->manager->env);
-    /* Acknowledgements would wait at the leader behind further slices. */
+    /* Add no further partitions until the leader has applied the previous slice. The requests that
+     * report stored records would otherwise queue at the leader behind all the slices. */
     bool awaits_slice =
         fetcher->is_pipelined && fetcher->slice_sequence > fetcher->applied_sequence;
     if (!awaits_slice) {

@@ -13,7 +13,8 @@
  * - After OFFSET_MOVED_TO_TIERED_STORAGE, it skips the remote records (tiered_follower.c).
  * - If a leader epoch starts in a gap between batches, it asks where with OffsetForLeaderEpoch.
  * - A new or restored replica that does not fit on its disk discards the response, and waits.
- * - So does any replica whose disk has too many records to store (receive_budget.h).
+ * - A replica also discards the response if its disk has too many records left to store
+ *   (receive_budget.h).
  * - Any other error causes a backoff.
  * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/follower/follower.h"
@@ -57,7 +58,7 @@ static bool is_in_isr(const struct replica *replica)
     return isr_has(replica, replica->manager->config.broker_id);
 }
 
-/* Returns the offsets that the follower lacks for joining the ISR. */
+/* Returns how many offsets the follower must still fetch before it can join the ISR, or 0. */
 static int64_t catch_up_lag(const struct replica *replica)
 {
     int64_t lag = replica->following->leader_high_watermark - log_assigned_end(replica->log);
@@ -72,7 +73,9 @@ static void update_budget(struct replica *replica)
                           following->behind || following->write_overdue || !is_in_isr(replica));
 }
 
-/* On a full disk, the records that use up the budget wait for the space that some logs free. */
+/* Returns true for a log whose records lead to the freeing of disk space. On a full disk, the other
+ * logs' unstored records use up the receive budget until there is space again. If this log waited
+ * for the budget, neither would ever proceed. */
 static bool ignores_budget(const struct replica *replica)
 {
     return replica->settings->log.frees_space;
@@ -125,7 +128,10 @@ void follower_back_off(struct replica *replica, const char *reason)
     fetcher_mark_changed(replica);
 }
 
-/* Returns true if an unclean election explains why the leader lacks committed records. */
+/* Returns true if the follower may truncate below its high watermark: the topic allows unclean
+ * elections, or one has taken place since the last committed record was written. If that record is
+ * from epoch 3, an unclean election in epoch 5 explains why the leader lacks it, but one in epoch 2
+ * does not (tests/scenarios/replica/truncate-after-unclean-election.txt). */
 static bool loss_is_accepted(const struct replica *replica)
 {
     const struct image_partition *partition = replica_metadata(replica);
@@ -133,8 +139,15 @@ static bool loss_is_accepted(const struct replica *replica)
            log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
 }
 
-/* Damage at the end of a log can hide the start of a leader epoch. The log then seems to diverge,
- * and the other replicas' batches seem not to fit, until it is truncated and fetched again. */
+/* Returns true if everything from `offset` on is one damaged range that no replica has repaired.
+ * Truncating it loses no readable record, so that is allowed even below the high watermark.
+ *
+ * The follower needs that truncation if the damage hides the start of a leader epoch. Suppose that
+ * epoch 2 began at offset 8, that offsets 8 and 9 are damaged, and that the log's epochs were
+ * rebuilt from its batches. The follower then believes that epoch 1 ends at offset 10. The leader
+ * reports a divergence at 8, and the repair rejects the other replicas' batches because they are
+ * from epoch 2. The follower would stay out of the ISR until it truncates to 8 and fetches the
+ * batches again. */
 static bool has_only_unrepairable_damage_from(const struct log *log, int64_t offset)
 {
     const struct log_damage *range = log_damage_from(log, offset);
@@ -142,8 +155,13 @@ static bool has_only_unrepairable_damage_from(const struct log *log, int64_t off
            range->next_offset >= log_assigned_end(log);
 }
 
-/* Records above the high watermark were acknowledged at most before an unclean election. A snapshot
- * of Apache Kafka also raises clean_since_epoch, so the history must confirm that election. */
+/* Adds a loss to the cluster's history if the records from `offset` on may have been committed.
+ *
+ * Records above the follower's high watermark are normally an uncommitted tail. But that high
+ * watermark lags the leader's, so they count as lost if an unclean election has followed them.
+ * clean_since_epoch does not prove such an election, because a metadata snapshot of Apache Kafka
+ * also raises it. The event then has needs_unclean_election, and counts only if the history shows
+ * one. */
 static void record_loss(const struct replica *replica, int64_t offset)
 {
     const struct log *log = replica->log;
@@ -180,13 +198,18 @@ static void truncate_log(struct replica *replica, int64_t offset)
             replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
             (long long)replica->high_watermark);
     }
-    /* A truncation before the first fetch is a precaution: the leader may have all the records. */
+    /* `following` is NULL in follower_start(), which truncates a log without epochs before any
+     * comparison. The leader may have all of those records, so no loss is reported. */
     if (replica->following != NULL) {
         record_loss(replica, first_removed);
         epochs_free(&replica->following->source_epochs);
     }
-    /* After a crash, the high watermark may be far below the acknowledged records. The leader lacks
-     * them after an unclean election, or if it was restored while this broker was down. */
+    /* log_discard() keeps the removed records in a file, which is needed if they may have been
+     * committed:
+     * - They are below the high watermark.
+     * - The replica has not been in sync since it started. Its checkpointed high watermark may be 0
+     *   although offsets 0 to 9 were committed, and the leader may have lost them since.
+     * - An unclean election has followed them. */
     if (offset < replica->high_watermark || !replica->log_confirmed ||
         log_epoch_at(replica->log, offset) < replica_metadata(replica)->clean_since_epoch) {
         log_discard(replica->log, offset);
@@ -197,8 +220,13 @@ static void truncate_log(struct replica *replica, int64_t offset)
     update_writing(replica);
 }
 
-/* A recovering leader's high watermark may be far too low, and its source may have lost its disk
- * since the two compared their logs. They then compare them again. */
+/* Returns true if a recovering leader must not truncate to `offset`, because its source has
+ * reported or sent the records there.
+ *
+ * Suppose that the leader has offsets 0 to 5, and the source reported 0 to 8. The source then loses
+ * its disk, and answers the next fetch with a divergence at 0. The leader's high watermark is no
+ * protection, because it may be 0 after a crash. The leader keeps its records, and compares the
+ * logs again (leader_recovery.c). */
 static bool refuse_unexpected_truncation(struct replica *replica, int64_t offset)
 {
     if (replica->recovery == NULL || offset >= replica->recovery->divergence) {
@@ -209,8 +237,17 @@ static bool refuse_unexpected_truncation(struct replica *replica, int64_t offset
     return true;
 }
 
-/* Truncating the damage would end its report, and an emptied source would not replace it. A hidden
- * epoch looks the same, so a source that is still ahead in a second comparison is believed. */
+/* Returns true if a recovering leader must not yet truncate the unrepairable damage at its end.
+ *
+ * Suppose that offset 5 is damaged, and the source, which reported offsets 0 to 8, asks for a
+ * truncation to 5. There are two possible causes, and the response does not tell them apart:
+ * - The source has lost its disk since the comparison. After the truncation, the leader would have
+ *   neither offset 5 nor a damaged range to report, and would assign that offset again.
+ * - The damage hides the start of a leader epoch (see has_only_unrepairable_damage_from). The
+ *   leader can then continue only by truncating, and by fetching offset 5 again.
+ *
+ * The leader therefore refuses once, and compares the logs again. A source that is chosen after
+ * that comparison still has more records, so the leader then obeys it. */
 static bool refuse_truncation_of_damage(struct replica *replica, int64_t offset)
 {
     if (replica->recovery == NULL || replica->recovery->has_doubted_source) {
@@ -220,7 +257,9 @@ static bool refuse_truncation_of_damage(struct replica *replica, int64_t offset)
     return replica->recovery->has_doubted_source;
 }
 
-/* Returns true, and delays the next fetch, if the log must not be truncated to `offset`. */
+/* Returns true, and delays the next fetch, if the log must not be truncated to `offset`. A source
+ * that lacks committed records without an unclean election has lost data, and this replica may have
+ * the last copy (tests/scenarios/replica/keep-committed-records.txt). */
 static bool refuse_truncation(struct replica *replica, int64_t offset)
 {
     struct following *following = replica->following;
@@ -246,7 +285,18 @@ static bool refuse_truncation(struct replica *replica, int64_t offset)
 }
 
 /* Returns the offset to truncate to, given the leader's end offset for `epoch` (Kafka's
- * AbstractFetcherThread.getOffsetTruncationState). */
+ * AbstractFetcherThread.getOffsetTruncationState).
+ *
+ * If this log has that epoch too, the logs agree up to the lower of the epoch's two end offsets.
+ * Otherwise the follower removes its later epochs, and the next fetch compares again:
+ *
+ *     offset     0  1  2  3  4
+ *     leader     0  0  1  1  3    (the epoch of each record)
+ *     follower   0  0  0  2
+ *
+ * The leader first answers "epoch 1 ends at 4". The follower has no epoch 1, and truncates to 3,
+ * where its epoch 0 ends. The second answer is "epoch 0 ends at 2"
+ * (tests/scenarios/replica/truncate-in-rounds.txt). */
 static int64_t truncation_offset(const struct replica *replica, int32_t epoch, int64_t end_offset)
 {
     const struct log *log = replica->log;
@@ -444,7 +494,9 @@ static void ask_epoch_start(struct probe *probe)
     replicas_send(replica->manager, &probe->call);
 }
 
-/* The response names the preceding epoch, so the lookups go back to the end of the local log. */
+/* The request asked where epoch `probe->epoch - 1` ends, which is where `probe->epoch` starts. The
+ * response also names the preceding epoch that the source has. If the start of that epoch is beyond
+ * the local log too, it is looked up next. */
 static void on_epoch_start(struct rpc_call *call, const struct client_result *result)
 {
     struct probe *probe = CONTAINER_OF(call, struct probe, call);
@@ -477,9 +529,13 @@ static void on_epoch_start(struct rpc_call *call, const struct client_result *re
     follower_probe_end(replica);
 }
 
-/* Apache Kafka can compact away the batches that show where an epoch starts. A
- * replica that assumed a later start would, as the leader, accept a follower with other records at
- * those offsets (KIP-279). Returns true if the batches must be fetched again after a lookup. */
+/* Returns true if the batches must be fetched again, after a lookup of where their epochs start.
+ *
+ * Apache Kafka can compact away the batches that show where an epoch starts. Suppose that this log
+ * ends at offset 6 in epoch 0, and the next batch is at offset 20 in epoch 2, although epoch 1
+ * began at 6. Without the lookup, this replica would assume that epoch 0 ends at 20. As the leader,
+ * it would then accept a follower that has uncommitted records of epoch 0 at offsets 6 to 8, and
+ * the two logs would differ for ever (KIP-279). */
 static bool look_up_hidden_epochs(struct replica *replica, const uint8_t *data, size_t size)
 {
     int32_t known =
@@ -507,7 +563,9 @@ static bool look_up_hidden_epochs(struct replica *replica, const uint8_t *data, 
     return true;
 }
 
-/* Queued records keep their whole response in memory, which the fetcher's window does not count. */
+/* Returns true if this partition's writes are slow. Its records are then copied out of the
+ * response. A queued reference would keep the whole response in memory, including the records of
+ * other partitions, which the fetcher's window no longer counts once they are stored. */
 static bool has_slow_write(const struct replica *replica)
 {
     return log_end(replica->log) < log_assigned_end(replica->log) &&
@@ -628,7 +686,9 @@ static void handle_error(struct replica *replica, enum kafka_error error)
     if (error != KAFKA_INELIGIBLE_REPLICA || !compaction_on_copy_allowed(replica)) {
         follower_back_off(replica, kafka_error_name(error));
     }
-    /* After a cold start, writes wait for this replica once the leader has ended its recovery. */
+    /* After a restart of all brokers, the leader refuses fetches during its leader recovery. It is
+     * the only ISR member, so acks=all writes fail until a follower has joined. The follower
+     * therefore retries sooner than its backoff would allow. */
     if (error == KAFKA_NOT_LEADER_OR_FOLLOWER && !replica->log_confirmed &&
         replica->following != NULL && replica->isr.count == 1) {
         replica->following->retry_at_ms =
@@ -700,8 +760,8 @@ static void update_catch_up(struct replica *replica, int32_t received)
     if (received > replica->manager->config.replication.fetch_response_max_bytes) {
         following->isolated_until_ms = now_ms + ISOLATION_MS;
     }
-    /* A move interrupts the pipeline, and the partition would fall behind again unless the high
-     * watermark waits for it. */
+    /* Changing the fetcher interrupts the pipeline. A partition that has just caught up would fall
+     * behind again, so it stays until it is in the ISR, where the high watermark waits for it. */
     bool awaits_isr = following->behind && following->state == FETCH_REPLICATING &&
                       following->leader_high_watermark < log_assigned_end(replica->log) &&
                       !is_in_isr(replica);
@@ -711,8 +771,9 @@ static void update_catch_up(struct replica *replica, int32_t received)
     set_behind(replica, behind);
 }
 
-/* A restore can end without a follower that lacks space. Once all replicas have been in sync, one
- * that loses its log is an ordinary follower. */
+/* Returns true if the follower has yet to copy the records of a finished restore, which does not
+ * wait for a follower that lacks disk space. Once all replicas have been in sync, a replica that
+ * loses its log is an ordinary follower again. */
 static bool lacks_restored_records(const struct replica *replica)
 {
     const struct image *image = replica->manager->image;
@@ -790,7 +851,9 @@ bool follower_is_continued_by(const struct replica *replica,
         part->removed_offset > MAX(end, replica->following->accepted_removed_offset)) {
         return false;
     }
-    /* Raft's consistency check: a recovering leader can replace its records within its epoch. */
+    /* The records must start at this log's end, and follow a record of the same epoch as this log's
+     * last one (Raft's consistency check). The offset alone is not enough: a leader that pauses for
+     * a recovery can replace its last records without a new leader epoch. */
     return part->records.size <= 0 || (part->start_offset == end &&
                                        part->previous_epoch == log_epoch_at(replica->log, end - 1));
 }
@@ -897,8 +960,9 @@ static bool is_kept_out_of_isr(const struct replica *replica)
     return awaits_space_after_handoff(replica) || hung_disk_blocks_fetch(replica);
 }
 
-/* Fetched records that do not fit keep the directory full, and the follower from fetching. They may
- * be in remote storage by now, so that another fetch would skip them. */
+/* Drops the fetched records of a tiered partition that wait for space on a full disk. While they
+ * wait, the directory counts as full and the follower does not fetch. They may be in remote storage
+ * by now, in which case the next fetch skips them and needs no space for them. */
 static void drop_unwritten_records(struct replica *replica)
 {
     struct log *log = replica->log;
@@ -950,7 +1014,8 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
     struct following *following = replica->following;
     bool in_sync = following->leader_high_watermark >= 0 &&
                    log_assigned_end(replica->log) >= following->leader_high_watermark;
-    /* Producers wait for an ISR member, which knows no high watermark yet in a new leader epoch. */
+    /* An ISR member is never throttled, because producers wait for it. `in_sync` does not cover
+     * that: it is false until the first response of a new leader epoch. */
     bool throttled = replica->throttled_follower && !in_sync && !is_in_isr(replica) &&
                      throttle_exceeded(&replica->manager->follower_throttle, now_ms);
     if (following->retry_at_ms <= now_ms && (throttled || is_kept_out_of_isr(replica))) {
@@ -969,7 +1034,8 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 static bool accepts_records(const struct replica *replica, int64_t now_ms)
 {
     const struct following *following = replica->following;
-    /* A fetch tells the leader that the log survives a crash up to the fetch offset. */
+    /* A fetch tells the leader that the log survives a crash up to the fetch offset. That is not
+     * yet true while the log is being restarted at a new offset. */
     return following->probe == NULL && !log_is_restarting(replica->log) &&
            following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
            !is_kept_out_of_isr(replica) && !receive_budget_is_waiting(&following->share);
@@ -997,7 +1063,9 @@ void follower_start(struct replica *replica, int32_t source)
     ASSERT(replica->state == REPLICA_ONLINE && replica->role != REPLICA_LEADER);
     ASSERT(replica->manager->config.rpc != NULL && source >= 0);
     if (log_last_epoch(replica->log) < 0) {
-        /* Without leader epochs, the high watermark is the only safe truncation point. */
+        /* Without leader epochs, the high watermark is the only safe truncation point. Any other
+         * log keeps its tail, which may be committed
+         * (tests/scenarios/replica/keep-records-above-high-watermark.txt). */
         truncate_log(replica, replica->high_watermark);
     }
     ASSERT(replica->following == NULL);

@@ -13,7 +13,8 @@ struct fetch_response_partition;
 /* Special ListOffsets timestamps. */
 enum { LATEST = -1, EARLIEST = -2, EARLIEST_LOCAL = -4, LATEST_TIERED = -5 };
 
-/* The lookups that find where a follower has to continue. It does not fetch meanwhile. */
+/* The offset lookups that find where a follower has to continue. It does not fetch meanwhile. These
+ * are unrelated to the fetch of FETCH_PROBING, and to the probes of peer_contact.c. */
 struct probe {
     struct replica *replica;
     struct rpc_call call;
@@ -46,7 +47,21 @@ void follower_probe_end(struct replica *replica);
 void follower_back_off(struct replica *replica, const char *reason);
 
 /* How a follower fetches one partition. fetcher_session.c lists the legal transitions and performs
- * them. Source: etcd's tracker.Progress, which the leader keeps. */
+ * them. Source: etcd's tracker.Progress, which the leader keeps.
+ *
+ *           ready           appended a pipelined response
+ *  PAUSED --------> PROBING -----------------------------> REPLICATING
+ *                    ^   |                                      |
+ *     all is stored  |   |  records of an ordinary session,     |  an error, a divergence,
+ *                    |   v  an error or a divergence            |  records that do not continue
+ *                   DRAINING <----------------------------------+  the log, a throttle, a stall
+ *
+ *  PROBING, DRAINING --> REJOINING   after a superseded response
+ *  any state         --> PAUSED      for a backoff, a lookup, a new role or a new session
+ *
+ * A follower truncates, skips or replaces its log only in answer to its latest probe, which is an
+ * ordinary Kafka fetch of a fully stored log. The follower of a Kafka leader, a throttled replica
+ * and a recovering leader fetch only with probes. */
 enum fetch_state {
     /* The partition is not in the leader's fetch session. */
     FETCH_PAUSED,
@@ -139,7 +154,9 @@ bool follower_ready(const struct replica *replica, int64_t now_ms);
 /* Returns true if the leader may send more records before the earlier ones are stored. */
 bool follower_may_pipeline(const struct replica *replica, int64_t now_ms);
 /* Returns true if one partition of a pipelined response simply continues the log. Anything else is
- * decided only in a probe, when the leader has seen the exact end of the log. */
+ * decided only in a probe, when the leader has seen the exact end of the log. For example, the
+ * follower has stored offsets up to 5 and received them up to 8, so its request names offset 5. An
+ * OFFSET_OUT_OF_RANGE for that request says nothing about the log that ends at 8. */
 bool follower_is_continued_by(const struct replica *replica,
                               const struct fetch_response_partition *part);
 /* Applies one partition of a Fetch response. `frame` is the response buffer, or NULL. Returns the

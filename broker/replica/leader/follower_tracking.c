@@ -212,8 +212,13 @@ int64_t followers_min_end(const struct replica *replica)
 
 bool replica_advance_high_watermark(struct replica *replica)
 {
-    /* An update applies configs first. A lower min.insync.replicas must not be combined with a
-     * leadership or an ISR that the same update ends. */
+    /* The high watermark stops while the ISR is below min.insync.replicas. The replicas that left
+     * the ISR last are eligible leaders, so they must keep having every committed record (KIP-966;
+     * tests/scenarios/replica/below-min-isr.txt).
+     *
+     * It also stops while a metadata update has yet to reach this replica, because an update
+     * applies configs first. If one update replaces this leader and then lowers min.insync.replicas
+     * from 2 to 1, this broker would otherwise commit records alone that its successor lacks. */
     if (replica->role != REPLICA_LEADER || replica->awaits_update ||
         replica->isr.count < replica_min_isr(replica)) {
         return false;

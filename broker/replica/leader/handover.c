@@ -4,6 +4,9 @@
  * nearly caught up, the leader pauses: writers defer their records with replica_defer_write(). When
  * every ISR member has the whole log and all appends are answered, the leader asks for the commit
  * with AlterPartition. The metadata then names a new leader, and the pending writes are refused.
+ * They are in no log, so their retries are no duplicates (tests/scenarios/replica/handover.txt).
+ * Produce requests and transaction markers are deferred before their checks. A coordinator applies
+ * its records to its state at once, and defers only their append.
  *
  * Failure modes:
  * - A follower or a disk is slow (handover_judge.c). The leader resumes, and sends the reason.
@@ -23,7 +26,8 @@ enum {
     RESEND_MS = 1000,
     BACKOFF_MS = 5000,
     LATE_WARNING_INTERVAL_MS = 10000,
-    /* In units of metadata.slice.max.items. The pause then does not grow with a move's size. */
+    /* Limits the handovers that run at once, in units of metadata.slice.max.items. A partition's
+     * pause therefore does not grow with the number of partitions that are being moved. */
     RUNNING_SLICES_MAX = 2
 };
 
@@ -152,7 +156,8 @@ static struct handover_verdict judge(const struct handover *handover)
 {
     const struct replica *replica = handover->replica;
     int64_t now_ms = env_now_ms(replica->manager->env);
-    /* The records that a full disk has not written were refused. */
+    /* The followers cannot fetch records that a full disk has not written. Their producers have
+     * received an error, so the handover does not wait for them. */
     int64_t end = log_full(replica->log) ? log_end(replica->log) : log_assigned_end(replica->log);
     int64_t target = MIN(handover->target_offset, end);
     AUTO_FREE struct handover_follower *followers =
@@ -206,6 +211,13 @@ static void take_step(struct handover *handover, struct list *released)
     }
 }
 
+/* Returns true if the controller can no longer accept the leader's AlterPartition request, because
+ * the partition epoch has changed since.
+ *
+ * An error response does not prove that. Suppose that the leader says "ready" at offset 4, times
+ * out, and sends the request again. If it resumed after an error for the second copy and
+ * acknowledged offset 4 with acks=1, the delayed first copy could still elect a successor without
+ * that record. */
 static bool is_answer_fenced(const struct handover *handover)
 {
     return handover->answered_epoch >= 0 &&
@@ -261,7 +273,8 @@ static void follow_metadata(struct replica *replica, struct list *released)
         handover_end(replica, released);
     }
     if (replica->handover == NULL && replica->handover_cause != HANDOVER_NONE) {
-        /* The controller repeats the request of a reassignment at once. */
+        /* After an abort, the controller repeats a reassignment's request at once. The leader waits
+         * for BACKOFF_MS, or producers would meet one pause after another. */
         begin_handover(replica, has_failed && replica->handover_cause == HANDOVER_REASSIGNMENT);
     }
 }
@@ -286,6 +299,9 @@ void handover_advance(struct replica *replica)
         handover_release(&released); /* These writes precede the pause of another handover. */
         return;
     }
+    /* If the response has said that another broker leads, only the metadata is late, and the leader
+     * must not resume. Without a response, it resumes although its request may still be committed
+     * (tests/scenarios/replica/handover-silent-controller.txt). */
     if (is_commit_overdue(handover) && handover->is_committed) {
         replica->redirect_after_ms = 0;
         replica->manager->callbacks->change_role(replica, ROLE_RESIGN);
@@ -316,7 +332,8 @@ void handover_report(struct replica *replica, const struct image_partition *part
             (long long)(now_ms - handover->since_ms));
         return;
     }
-    /* As when all brokers stop together. The controller reports the partition as offline. */
+    /* No broker takes over, for example because all brokers stop together. That is no election, and
+     * the controller reports the partition as offline. */
     bool has_no_successor =
         partition != NULL ? partition->leader < 0 : handover->outcome == HANDOVER_NO_SUCCESSOR;
     if (has_no_successor) {

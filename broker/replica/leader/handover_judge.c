@@ -26,6 +26,8 @@ static const struct handover_follower *find_successor(const struct handover_fact
     return best;
 }
 
+/* Returns true if a reassignment needs the slow follower. It deletes the replicas that are not
+ * candidates, so only the candidates count towards min.insync.replicas afterwards. */
 static bool is_needed_afterwards(const struct handover_facts *facts,
                                  const struct handover_follower *slow)
 {

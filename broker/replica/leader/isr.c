@@ -28,7 +28,9 @@ enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ }
 /* Limits a request, in units of metadata.slice.max.items. Heartbeats wait behind a request, and the
  * metadata can still supersede a change that is queued. */
 enum { SLICES_PER_REQUEST = 4 };
-/* Limits the ISR changes that interrupt writes, in case the controller does not permit a copy. */
+/* A follower that needs a new copy may be removed from an ISR that then rejects acks=all writes. If
+ * the controller does not permit the copy, the follower rejoins. This interval limits how often
+ * that repeats. */
 enum { REMOVAL_INTERVAL_MS = 60000 };
 
 static void drop_change(struct isr *isr)
@@ -70,6 +72,10 @@ static void propose_change(struct replica *replica, enum isr_change change, int3
     env_post(manager->env, &manager->isr_sender.send_post);
 }
 
+/* A follower needs every committed record before it joins, because it can be elected from then on
+ * (tests/scenarios/replica/isr-join.txt). The high watermark alone does not show that. A new leader
+ * with offsets 0 to 2 may still have a high watermark of 2, although its predecessor has committed
+ * offset 2. The follower must therefore also reach the start of the leader's epoch. */
 void isr_maybe_expand(struct replica *replica, const struct follower *follower)
 {
     struct isr *isr = &replica->isr;
@@ -79,13 +85,15 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
         return;
     }
     if (handover_is_running(replica->handover)) {
-        return; /* The handover may have removed this follower. */
+        return; /* The handover may have just removed this follower for being slow. */
     }
     if (compaction_allows_copy(replica, follower)) {
         return; /* The follower is about to discard its log. */
     }
-    /* A log that ends where the leader's starts cannot be compared by epoch. Its records may never
-     * have been committed, so the follower must delete them before it can be elected. */
+    /* If the leader's log starts at offset 10 and the follower has offsets 0 to 9, the two logs
+     * have no record in common, so the epochs prove nothing. The follower's records may never have
+     * been committed, and it would serve them if it were elected. It must first adopt the leader's
+     * log start offset. */
     if (follower->end == log_start(replica->log) && follower->log_start >= 0 &&
         follower->log_start < follower->end) {
         return;
@@ -133,8 +141,10 @@ static bool is_running_follower(const struct replica *replica, int32_t id)
     return id != replica->leader_id && broker != NULL && !broker->fenced;
 }
 
-/* Unless a follower joins the ISR, the partition would stay RECOVERING, and each restart would wait
- * for the stopped replicas and the object store again. A pending restore relies on that state. */
+/* Returns true if the leader must repeat its ISR to end the partition's RECOVERING state (KIP-704).
+ * Normally the first follower that joins the ISR ends it. If no follower is running, the state
+ * would last, and each restart would wait for the stopped replicas and the object store again. A
+ * pending restore relies on that state, so it is left alone. */
 static bool must_end_recovery(const struct replica *replica,
                               const struct image_partition *partition)
 {

@@ -13,14 +13,14 @@
  * Weaker evidence fails as follows. Broker 1 leads in epoch 5, and has stored the group's offset
  * 100. Broker 2 is elected in epoch 6 and acknowledges offset 200, before a client asks broker 1.
  * - A fetch that arrives after the read began: broker 2 sent it in epoch 5, and it was delayed. A
- *   pipelined session has many such requests in flight. An idle follower also sends none for 500
- * ms.
+ *   pipelined session has many such requests in flight. An idle follower also sends none for
+ *   500 ms.
  * - A reply that arrives after the read began: broker 2 gave it in epoch 5, to an earlier request.
  * - The ISR alone: broker 1 is its only member, and broker 2 is in the ELR (KIP-966). When broker 1
  *   is fenced, broker 2 is elected, and commits 200 together with broker 3.
  * - The committed ISR alone: broker 1 has proposed broker 2, and never learns that it was added.
- * - A pause for a handover: it is bounded, and the controller may also replace a leader without
- * one.
+ * - A pause for a handover: it is bounded, and the controller may also replace a leader
+ *   without one.
  *
  * Failure modes: a candidate that does not confirm is asked again, until it leaves the ISR or the
  * read times out; see is_confirmed() for two exceptions. An unclean election may choose a replica

@@ -96,9 +96,10 @@ static void on_log_damaged(void *ctx, struct log *log UNUSED)
     repair_start(ctx);
 }
 
-/* The leader applies retention, and its followers adopt its log start offset. What a follower
- * deleted by itself would be deleted everywhere once it was elected. A leader that is still
- * recovering needs free space to finish, so it does not wait if its disk is full. */
+/* Only the leader applies retention, and its followers adopt its log start offset. If a follower
+ * with a wrong clock deleted offsets 0 to 49 by itself and was then elected, all replicas would
+ * adopt its log start offset of 50. A leader that is still recovering needs free space to finish,
+ * so it applies retention early if its disk is full. */
 static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
@@ -483,7 +484,9 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
     struct list held;
     list_init(&held);
     if (new_epoch && stays_leader) {
-        handover_end(replica, &held); /* Between the two roles, these writes would be refused. */
+        /* Release the deferred writes only at the end. The replica has no role for a moment, and
+         * would refuse them. */
+        handover_end(replica, &held);
     }
     if (new_epoch) {
         replica_change_role(replica, stays_leader ? ROLE_REELECTED : ROLE_NEW_EPOCH);
@@ -495,7 +498,8 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
         replica_begin_role(replica);
         env_post(replica->manager->env, &replica->advance_post);
     }
-    /* A recovery may put other records at the offsets of the waiting appends. */
+    /* The leader of the new epoch must first recover or load its log. That may put other records at
+     * the offsets of the waiting appends, so they cannot be acknowledged any more. */
     if (stays_leader && replica->role != REPLICA_LEADER) {
         replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }

@@ -22,8 +22,10 @@
  *   source would otherwise have to truncate the intact records after it.
  * - The logs have diverged. See should_copy_from().
  * - An unclean election accepts the loss of records, so its leader waits for no stopped broker.
- *   Like the last known leader, it asks the object store (restore.c). That takes time, in which a
- *   replica may return, so it then asks those that are running. */
+ *   It does load missing records from the object store (restore.c). A replica may return during
+ *   that load, so the leader afterwards compares its log with the replicas that are running.
+ *
+ * tests/scenarios/replica/leader-recovery.txt shows the happy path. */
 #include "broker/replica/partition/leader_recovery.h"
 
 #include "broker/env/history_event.h"
@@ -102,9 +104,18 @@ static int64_t divergence_offset(const struct log *log, const struct log_positio
     return position->shared_end_offset < end ? position->shared_end_offset : end;
 }
 
-/* Extending the leader's log is always safe. Replacing its tail needs evidence, because a newer
- * epoch does not prove that records were committed: a leader may commit an earlier epoch's records
- * without appending any of its own (figure 8 of the Raft paper). */
+/* Returns true if the leader should fetch from `peer`. Extending the leader's log is always safe.
+ * Replacing its tail needs evidence, because a newer epoch does not prove that records were
+ * committed (figure 8 of the Raft paper):
+ *
+ *     offset   0    1
+ *     leader  a@0  b@0    (record@epoch)
+ *     peer    a@0  x@1
+ *
+ * The peer may have appended x in epoch 1 and crashed. This broker may then have led epoch 2, and
+ * committed b without appending anything. Copying x would erase the acknowledged b. The leader
+ * gives b up only if its own high watermark does not cover b, and if the peer's high watermark
+ * covers x, the peer is an eligible leader replica, or the controller doubts the leader's log. */
 static bool should_copy_from(const struct replica *replica, const struct recovery_peer *peer)
 {
     if (!is_ahead_of_leader(replica, peer)) {
@@ -159,7 +170,9 @@ static void begin_copy(struct leader_recovery *recovery, struct recovery_peer *s
     recovery->divergence = divergence_offset(replica->log, &source->position);
     recovery->copied_end = log_end(replica->log);
     recovery->copied_ms = now;
-    /* The source does not know the epochs in which this broker led without appending. */
+    /* This removes no record, but drops the epochs in which this broker led without appending. The
+     * source does not know them, and would answer a fetch that names one with an error or a
+     * divergence. */
     log_truncate(replica->log, log_assigned_end(replica->log));
     replica_change_role(replica, ROLE_COPY);
 }
@@ -227,8 +240,11 @@ static bool is_unanswered(const struct replica *replica, const struct recovery_p
            ids_contain((struct image_ids){replica->replica_ids, replica->replica_count}, peer->id);
 }
 
-/* The last known leader has an old copy of its disk, or may have lost files or unsynced writes. It
- * must not assign offsets again while a replica that has them is only silent (KIP-966). */
+/* Returns true if the leader must wait for the other replicas without a timeout. The controller
+ * sets RECOVERING when it elects a replica that is in neither the ISR nor the ELR, such as a last
+ * known leader that has an old copy of its disk, or has lost files or unsynced writes (KIP-966). If
+ * that leader has offsets 0 to 4 and a stopped replica has 0 to 9, leading would assign the
+ * committed offsets 5 to 9 again. */
 static bool needs_every_answer(const struct replica *replica)
 {
     return partition_of(replica)->recovery == IMAGE_RECOVERING && !accepts_loss(replica);
@@ -249,7 +265,9 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
         now < recovery->started_ms + OPENING_TIMEOUTS * timeout_ms(replica)) {
         return true;
     }
-    /* A broker that has registered since has started, and gets the whole timeout. */
+    /* The time for which the quorum has already waited for the peer counts towards the timeout
+     * (new_peer). That does not apply if the peer has registered again since, because it is then
+     * running. */
     bool is_absent = peer->absent_since_ms >= 0 &&
                      replicas_broker(replica->manager, peer->id)->epoch == peer->absent_epoch;
     return peer->state != PEER_OFFLINE && now < recovery->deadline_ms &&
@@ -324,8 +342,10 @@ static void finish(struct replica *replica)
     }
 }
 
-/* Handles a replica that answers after the timeout. A pending ISR change must end first, because
- * the leader would forget it. */
+/* Handles a replica that answers after the timeout
+ * (tests/scenarios/replica/leader-recovery-late-replica.txt). The leader gives up its role to copy,
+ * which discards any pending ISR change. That change may still be committed, so the leader first
+ * waits for its outcome. */
 static void check_leading(struct leader_recovery *recovery, int64_t now)
 {
     struct replica *replica = recovery->replica;
@@ -342,7 +362,9 @@ static void check_leading(struct leader_recovery *recovery, int64_t now)
     }
 }
 
-/* The replica that has the records would report their truncation, but it may never return. */
+/* Adds a loss to the cluster's history if the leader begins without records that it knows to be
+ * committed. The replica that has them would report the loss when it truncates, but it may never
+ * return. */
 static void record_accepted_loss(const struct leader_recovery *recovery)
 {
     const struct replica *replica = recovery->replica;
@@ -452,8 +474,9 @@ void leader_recovery_on_log_loaded(struct replica *replica)
 
 void leader_recovery_on_metadata(struct replica *replica)
 {
-    /* A restart removes a broker from every ISR that has other members and ends its leader epochs.
-     * The replica has therefore caught up since, or the partition is new. */
+    /* A restart removes a broker from every ISR that has other members, and ends its leader epochs.
+     * A replica that shares an ISR has therefore caught up with a leader since its broker started.
+     * The first leader of a new partition has no records to miss. */
     if (replica->state != REPLICA_FAILED && isr_has(replica, replica->manager->config.broker_id) &&
         (replica->isr.count > 1 || new_partition_has_first_leader(replica))) {
         replica->log_confirmed = true;
@@ -484,7 +507,9 @@ bool leader_recovery_follows_load(const struct replica *replica)
                       *id != own_id && is_unfenced(replica, *id)));
 }
 
-/* The quorum's wait for a node counts towards the timeout, or a cold start would wait twice. */
+/* After a restart of all nodes, the metadata quorum may already have waited for a node that stays
+ * down. That time counts towards leader.recovery.timeout.ms, so that partitions do not wait for the
+ * same node twice. */
 static struct recovery_peer new_peer(const struct replica_manager *manager, int32_t id)
 {
     const struct replicas_config *config = &manager->config;

@@ -36,7 +36,7 @@ struct leader_recovery {
     /* The source has reported or sent the records below this offset, so they are not truncated. */
     int64_t divergence;
     bool has_doubted_source; /* The leader has once refused to truncate its damage (follower.c). */
-    bool is_source_changed;  /* The source has asked for such a truncation all the same. */
+    bool is_source_changed;  /* The source has asked for a truncation below `divergence`. */
     int64_t damage_end;      /* The source has reported damage up to this offset, or 0. */
     int64_t copied_end;      /* The local log end offset at the last check of the copy. */
     int64_t copied_ms;       /* When `copied_end` last changed. */

@@ -7,8 +7,9 @@
 static void on_restored_log_changed(void *ctx, bool is_complete)
 {
     struct replica *replica = ctx;
-    /* A restart skips committed records, and moves the log's own high watermark too. Otherwise the
-     * segments below the local log may have been lost before they were committed. */
+    /* A log that is restarting after remote segments skips only committed records, so the high
+     * watermark moves to its local start. In any other case, the records below the local log may
+     * have been lost before they were committed, and the high watermark must not pass them. */
     if (log_is_restarting(replica->log)) {
         replica->high_watermark = MAX(replica->high_watermark, log_local_start(replica->log));
     }
@@ -22,7 +23,9 @@ static void on_restored_log_changed(void *ctx, bool is_complete)
     }
 }
 
-/* The high watermark proves nothing here, because it starts after the borrowed segments. */
+/* Returns true once the ISR has stored the whole restored log. The high watermark does not show
+ * that, because it starts after the remote segments that the log has borrowed, before any follower
+ * has fetched. */
 static bool is_restored_log_replicated(void *ctx)
 {
     const struct replica *replica = ctx;

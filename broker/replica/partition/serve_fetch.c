@@ -39,8 +39,9 @@ static bool validate_fetch(const struct replica *replica, struct replica_fetch *
         return reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
     }
     if (epoch < fetch->last_fetched_epoch && log_damage_hides_epochs(log, end)) {
-        /* The follower may not have diverged, and would truncate the batches that repair this log.
-         */
+        /* The follower's last epoch may begin inside a damaged range of this log, which therefore
+         * does not know that epoch. A divergence would make the follower truncate the very batches
+         * that can repair the range. */
         return reject_fetch(fetch, KAFKA_KAFKA_STORAGE_ERROR);
     }
     if (fetch->last_fetched_epoch >= 0 &&
@@ -87,7 +88,9 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
         return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
     if (replica->tiered != NULL && fetch->fetch_offset < log_local_start(replica->log)) {
-        /* Only the leader may have known the log start offset, before it lost its log. */
+        /* The recovering leader has lost its log, and this follower may not have learned of its
+         * last deletions. The follower takes the log start offset from the remote segments that
+         * remain. */
         tiered_partition_skip_deleted(replica->tiered);
         tiered_partition_serve_leader(replica->tiered);
     }
@@ -173,14 +176,17 @@ static bool serve_with_all_checks(struct replica *replica, struct replica_fetch 
         return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
     if (!validate_fetch(replica, fetch)) {
+        /* The follower may have records that this restarted leader has lost. It must not truncate
+         * them before the leader has compared the logs (leader_recovery.c). */
         if (leader_recovery_needs(replica, follower->id)) {
             return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
         }
         fill_offsets(replica, fetch);
         return false;
     }
-    /* A partition that changes its fetcher is briefly in two sessions. The new session does not
-     * repeat its offset, so a late request of the old one must not replace it. */
+    /* A partition that changes its fetcher is briefly in two sessions. If the new session has
+     * reported offset 9, a late request of the old one with offset 7 must not replace it. The new
+     * session would not repeat its offset, so the high watermark would stay at 7. */
     bool is_outdated = fetch->continues_probe && fetch->fetch_offset < follower->end;
     if (!fetch->recorded && !is_outdated) {
         fetch->recorded = true;

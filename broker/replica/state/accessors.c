@@ -59,6 +59,8 @@ int64_t replica_high_watermark(const struct replica *replica)
     return replica->high_watermark;
 }
 
+/* The previous leader may have reported a high watermark of 3 while this replica had heard only of
+ * 2. Reporting 2 would make the end offset go backwards for consumers (KIP-207). */
 bool replica_high_watermark_known(const struct replica *replica)
 {
     return replica->role != REPLICA_LEADER || replica->high_watermark >= replica->epoch_start;
@@ -99,6 +101,8 @@ bool isr_has(const struct replica *replica, int32_t id)
     return ids_contain((struct image_ids){replica->isr.ids, replica->isr.count}, id);
 }
 
+/* A pending addition counts at once, and a pending removal does not, because the controller may
+ * elect any member of either the old or the new ISR (tests/scenarios/replica/isr-shrink.txt). */
 bool isr_maximal_has(const struct replica *replica, int32_t id)
 {
     const struct isr *isr = &replica->isr;

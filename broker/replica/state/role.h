@@ -1,5 +1,26 @@
 /* The roles of a replica and the legal transitions between them, in the manner of Kafka's
- * QuorumState. replica_change_role() performs them, and broker/ARCHITECTURE.md has a diagram. */
+ * QuorumState. replica_change_role() performs them: it leaves the old role, enters the new one,
+ * asserts the invariants, and then answers the waiting requests.
+ *
+ *     UNATTACHED --another broker leads--> FOLLOWER
+ *         |
+ *         | elected
+ *         v
+ *     COMPARING <--a replica has more records--> COPYING
+ *       ^ |   ^
+ *       | v   +--------------------+
+ *     LOADING                      | a late replica has more records,
+ *         |                        | and the leader has not appended
+ *         v                        |
+ *      LEADER ---------------------+
+ *         |
+ *         | replaced or fenced, before the metadata shows it
+ *         v
+ *     RESIGNED
+ *
+ * An elected replica skips COMPARING unless it needs leader recovery, and LOADING unless it needs a
+ * restore or store recovery. Every role returns to UNATTACHED with a new leader epoch, and when the
+ * log fails or closes. Only FOLLOWER and COPYING have a fetch state. */
 #pragma once
 
 #include "common/wire/kafka_error.h"

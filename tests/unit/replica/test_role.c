@@ -1,4 +1,4 @@
-/* Tests of the table of role transitions, against the diagram in broker/ARCHITECTURE.md. */
+/* Tests of the table of role transitions, against the diagram in broker/replica/state/role.h. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
