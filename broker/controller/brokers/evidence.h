@@ -1,6 +1,13 @@
 /* The active controller's evidence that a broker, one of its disks or one of its links has failed,
  * and the one function that judges it. The detectors only add and withdraw reports. Evidence is not
- * stored in the metadata log; a new controller has it after one round of heartbeats. */
+ * stored in the metadata log; a new controller has it after one round of heartbeats.
+ *
+ * A broker whose process has died is fenced at once (broker/server/liveness_probe.c). Three
+ * detectors act on other faults before Kafka's timeouts: unresponsive_brokers.c, reachability.c and
+ * hung_disks.c. They remove replicas from an ISR only if min.insync.replicas members remain
+ * (broker/metadata/min_isr.h), so a false alarm costs a leader change, but no committed record. A
+ * partition's leader judges its silent and full followers itself, because that must also work under
+ * an Apache Kafka controller. */
 #pragma once
 
 #include "broker/metadata/image.h"

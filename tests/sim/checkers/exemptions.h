@@ -45,7 +45,7 @@
     X(REELECTED_TO_RECOVER, EXCUSED,                                                               \
       "A leader fails its waiting writes if its log is unconfirmed, or must be loaded from the "   \
       "store, in the new epoch.")                                                                  \
-    LIMIT(CANCELLED_LEADER, EXCUSED, "limits.md#limit-cancelled-leader",                           \
+    LIMIT(CANCELLED_LEADER, EXCUSED, "../replica/README.md#limit-cancelled-leader",                \
           "A cancellation removes a new replica that leads at once if an original one is not in "  \
           "sync.")                                                                                 \
     /* Responses to clients */                                                                     \
@@ -140,9 +140,9 @@
     /* Unavoidable losses */                                                                       \
     X(UNCLEAN_ELECTION_LOSS, EXCUSED,                                                              \
       "A reported unclean election after a loss of data may lose records.")                        \
-    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "limits.md#limit-unconsulted-replica",                     \
+    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "../replica/README.md#limit-unconsulted-replica",          \
           "A leader does without an offline log, or a silent one if its topic accepts losses.")    \
-    LIMIT(UNCONSULTED_STORE, EXCUSED, "limits.md#limit-unconsulted-store",                         \
+    LIMIT(UNCONSULTED_STORE, EXCUSED, "../replica/README.md#limit-unconsulted-store",              \
           "If its topic accepts losses, a leader waits for its backup only for "                   \
           "remote.backup.election.timeout.ms.")                                                    \
     X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
@@ -161,7 +161,7 @@
       "Reported damage remains if no replica has usable records, until the operator skips it.")    \
     LIMIT(DIFFERENT_COMPACTION, EXCUSED, "limits.md#limit-different-compaction",                   \
           "Intact batches cannot repair a replica that was compacted to a different offset.")      \
-    LIMIT(LATE_REPLICAS, EXCUSED, "limits.md#limit-late-replicas",                                 \
+    LIMIT(LATE_REPLICAS, EXCUSED, "../replica/README.md#limit-late-replicas",                      \
           "A leader whose old disk looks intact waits only for leader.recovery.timeout.ms.")       \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
     LIMIT(RESTORED_SEGMENT, EXCUSED, "limits.md#limit-restored-segment",                           \

@@ -1,5 +1,5 @@
-/* Tests the judgement of failure evidence. The expected values follow "Failover" in
- * broker/ARCHITECTURE.md. */
+/* Tests the judgement of failure evidence. The expected values follow the rules in
+ * broker/controller/brokers/evidence.h. */
 #include "broker/controller/brokers/evidence.h"
 #include "common/base/mem.h"
 #include "tests/support/test_main.h"
