@@ -152,19 +152,19 @@
     X(DAMAGED_LEADER, EXCUSED,                                                                     \
       "A follower cannot catch up while it needs offsets that are damaged in the log of its "      \
       "leader.")                                                                                   \
-    LIMIT(BLOCKED_RESTORE, EXCUSED, "limits.md#limit-blocked-restore",                             \
+    LIMIT(BLOCKED_RESTORE, EXCUSED, "../tier/README.md#limit-blocked-restore",                     \
           "A restore waits while remote log metadata is reported as lost.")                        \
     LIMIT(                                                                                         \
-        LOST_REMOTE_STATE, EXCUSED, "limits.md#limit-lost-remote-state",                           \
+        LOST_REMOTE_STATE, EXCUSED, "../tier/README.md#limit-lost-remote-state",                   \
         "A follower cannot start after a remote segment that is lost, or whose metadata is lost.") \
     X(IRREPARABLE_DAMAGE, EXCUSED,                                                                 \
       "Reported damage remains if no replica has usable records, until the operator skips it.")    \
-    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "limits.md#limit-different-compaction",                   \
+    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "../log/README.md#limit-different-compaction",            \
           "Intact batches cannot repair a replica that was compacted to a different offset.")      \
     LIMIT(LATE_REPLICAS, EXCUSED, "../replica/README.md#limit-late-replicas",                      \
           "A leader whose old disk looks intact waits only for leader.recovery.timeout.ms.")       \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
-    LIMIT(RESTORED_SEGMENT, EXCUSED, "limits.md#limit-restored-segment",                           \
+    LIMIT(RESTORED_SEGMENT, EXCUSED, "../tier/README.md#limit-restored-segment",                   \
           "The simulator undoes damage in __remote_log_metadata that no replica can repair.")      \
     X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
       "A replica whose segments were all removed has not given up its records by choice.")         \
@@ -206,13 +206,13 @@
       "After its leader epoch, a broker need not keep the records of its damaged upload.")         \
     X(BORROWED_SEGMENT, EXCUSED,                                                                   \
       "The objects of a restored segment belong to the source cluster.")                           \
-    LIMIT(OVERLAPPING_SEGMENTS, EXCUSED, "limits.md#limit-overlapping-segments",                   \
+    LIMIT(OVERLAPPING_SEGMENTS, EXCUSED, "../tier/README.md#limit-overlapping-segments",           \
           "Retention by size does not count a segment that overlaps one of another leader.")       \
     X(UPLOAD_OF_DEAD_BROKER, SKIPPED,                                                              \
       "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
     X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
       "A delayed record could finish an upload, so it stays until another one replaces it.")       \
-    LIMIT(LATE_OBJECT, EXCUSED, "limits.md#limit-late-object",                                     \
+    LIMIT(LATE_OBJECT, EXCUSED, "../tier/README.md#limit-late-object",                             \
           "No broker can know of an object that arrives after its request has failed.")            \
     X(SILENT_OBJECT_DAMAGE, EXCUSED,                                                               \
       "A broker cannot report a flipped bit in an object that it has not read.")                   \
@@ -224,12 +224,12 @@
       "Clusters with one prefix share the owner object and the keys that test the store.")         \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
-    LIMIT(UNRECORDED_DELETION, EXCUSED, "limits.md#limit-unrecorded-deletion",                     \
+    LIMIT(UNRECORDED_DELETION, EXCUSED, "../backup/README.md#limit-unrecorded-deletion",           \
           "Segments whose deletion reached neither the disk nor the store are reported as lost.")  \
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up restore points before they expire.")                \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
-    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "limits.md#limit-empty-description",                         \
+    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "../backup/README.md#limit-empty-description",               \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
     LIMIT(SILENT_ORIGINAL, EXCUSED, "limits.md#limit-silent-original",                             \
           "A copy with the same addresses takes the lease that its original has not renewed.")     \
