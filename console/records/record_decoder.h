@@ -7,7 +7,11 @@
  * message that the settings give for the topic.
  *
  * Schemas are fetched and compiled without blocking, and are cached. A failure is cached for
- * SCHEMA_RETRY_MS. */
+ * SCHEMA_RETRY_MS.
+ *
+ * The bytes that name the schema are the prefix of a key or a value. `topic consume` prints the
+ * prefix beside the JSON, and encoding finds the schema from it, so a record that is produced
+ * again keeps its serializer's framing. */
 #pragma once
 
 #include "console/records/message.h"

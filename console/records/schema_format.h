@@ -1,4 +1,9 @@
-/* The schema formats of keys and values. Each turns data into JSON and back. */
+/* The schema formats of keys and values. Each turns data into JSON and back.
+ *
+ * Decoding must keep whatever encoding needs, or else encoding must refuse. For example,
+ * {"order_id":7} could be a Paid or a Cancelled in an Avro union. The JSON therefore names the
+ * branch, and the encoder never tries another branch than the named one. fuzz_record_decoder
+ * checks this for every format. */
 #pragma once
 
 #include "common/wire/wire.h"

@@ -1,7 +1,8 @@
 /* A page is a set of views with a line of sub-tabs: the Cluster and Security tabs, and the page of
  * each topic, group and broker.
  *
- * Pages have no state. A view's id and scope determine its page, however the view was opened. */
+ * A sub-tab is an ordinary view that is limited to the page's object. Pages have no state. A view's
+ * id and scope determine its page, however the view was opened. */
 #pragma once
 
 #include "console/ui/ui.h"

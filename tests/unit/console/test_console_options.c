@@ -183,7 +183,7 @@ static void test_every_row_is_well_formed(void **state)
 static void test_each_verb_is_defined_once(UNUSED void **state)
 {
     LOCAL_BYTES(guide);
-    assert_int_equal(file_read_into(NULL, SOURCE_DIR "/console/ARCHITECTURE.md", &guide, NULL),
+    assert_int_equal(file_read_into(NULL, SOURCE_DIR "/console/docs/extending.md", &guide, NULL),
                      ERR_NONE);
     bytes_append(&guide, "", 1);
     char *verbs = strstr((char *)guide.data, "| Verbs | Meanings |");
@@ -202,7 +202,7 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
         }
         const char *found = strstr(verbs, word);
         if (found == NULL || strstr(found + 1, word) != NULL) {
-            fail_msg("ARCHITECTURE.md must define the verb of %s once", c->name);
+            fail_msg("console/docs/extending.md must define the verb of %s once", c->name);
         }
     }
 }
