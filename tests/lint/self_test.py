@@ -379,6 +379,21 @@ class LintTest(unittest.TestCase):
         self.write("README.md", "word\n" * 851)
         self.expect(("readme-length", "README.md", 1))
 
+    def test_design_lengths(self):
+        uncounted = "```text\nnot counted\n```\n## Known limits\nnot counted\n"
+        self.write("console/ARCHITECTURE.md", "word\n" * 3000)
+        self.write("broker/high/README.md", "word\n" * 2500 + uncounted)
+        self.expect()
+        self.write("console/ARCHITECTURE.md", "word\n" * 3001)
+        self.write("broker/high/README.md", "word\n" * 2498 + uncounted + "## Later section\n")
+        self.expect(("design-length", "broker/high/README.md", 1), ("design-length", "console/ARCHITECTURE.md", 1))
+
+    def test_limit_count(self):
+        self.write("broker/docs/limits.md", "# Limits\n" + "- A limit\n  - with a second one.\n" * 15)
+        self.expect()
+        self.write("broker/docs/limits.md", "- A limit\n  of two lines.\n" * 31)
+        self.expect(("limit-count", "broker/docs/limits.md", 1))
+
     def test_top_level(self):
         self.write("notes.txt", "x\n")
         self.expect(("top-level", "notes.txt", 1))
