@@ -1,4 +1,4 @@
-/* Private declarations of the quorum's top layer. broker/ARCHITECTURE.md describes the layers. */
+/* Private declarations of the quorum's top layer. README.md describes the layers. */
 #pragma once
 
 #include "broker/quorum/handlers/handlers.h"
