@@ -235,7 +235,7 @@
           "A copy with the same addresses takes the lease that its original has not renewed.")     \
     LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "limits.md#limit-no-space-to-rejoin",                       \
           "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
-    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "limits.md#limit-full-without-backlog",                   \
+    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "../controller/README.md#limit-full-without-backlog",     \
           "Other data may keep a disk full that has freed all but its active segments.")           \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier restore point may have reported records.")       \
