@@ -1,6 +1,7 @@
 /* Keeps the encoded partitions of Metadata responses until the metadata behind them changes. The
  * entries describe the committed image, and hold nothing that depends on a client's rights.
- * Event-loop thread only. */
+ * A change of a partition invalidates its block, and a change of a broker all blocks. The memory
+ * plan sets the size. Event-loop thread only. */
 #pragma once
 
 #include "broker/metadata/image.h"

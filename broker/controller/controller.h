@@ -4,7 +4,7 @@
  * The controller becomes active once the quorum has committed the LeaderChange record of its epoch.
  * It applies records to its own image as it appends them, and reverts to the committed image if it
  * loses leadership. A response is sent only after its records are committed. Each decision is
- * logged with its reason.
+ * logged with its reason. README.md gives the invariants, and the failures that they prevent.
  *
  * The server connects the controller to the quorum: records leave through controller_writer, and
  * quorum events arrive through controller_committed, controller_activate and controller_deactivate.

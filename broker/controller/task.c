@@ -353,7 +353,8 @@ static void start_task(struct controller_task *task)
         reject_inactive(task);
         return;
     }
-    /* The block may have been ahead in the queue, as when two clients block each other. */
+    /* Check the principal again, because a request that blocks it may have been ahead in the queue.
+     * Two clients that block each other would otherwise both succeed. */
     const char *principal = task->call->client_principal;
     if (principal != NULL &&
         stored_table_has(controller->image, STORED_BLOCKED_PRINCIPALS, principal)) {

@@ -75,7 +75,8 @@ static void enter_initial_role(struct quorum *quorum)
     quorum_poll(quorum);
 }
 
-/* A controller that has lost its log has also lost the record that made it a voter. */
+/* A controller that has lost its log has also lost the record that made it a voter, so it must
+ * assume that it was one. */
 static bool may_be_one_of_several_voters(const struct quorum *quorum)
 {
     return quorum_self_is_voter(quorum) ? quorum->voter_count > 1 : quorum->config.is_controller;
@@ -95,8 +96,10 @@ static void on_state_loaded(struct quorum *quorum)
     }
     int32_t log_epoch = quorum_last_epoch(quorum);
     if (quorum->state_file.unreadable) {
-        /* The voter set may be outdated, so every controller assumes that it has voted. A sole
-         * voter may have led one more epoch than its log shows. */
+        /* The vote is lost. Every controller assumes that it has voted, even one that its log does
+         * not list as a voter, because that voter set may be outdated (lost_votes.c). A sole voter
+         * writes quorum-state and its first record in parallel, so it may have led one more epoch
+         * than its log shows. */
         bool sole = !quorum_has_remote_voters(quorum);
         quorum->voting_enabled = !quorum->config.is_controller && !sole;
         log_epoch += sole && log_epoch < INT32_MAX ? 1 : 0;

@@ -3,7 +3,7 @@
  * This module elects a leader and replicates the log __cluster_metadata-0, without interpreting
  * metadata records. It reports to the server through quorum_events. It has no sockets: requests
  * leave through quorum_peers and arrive through quorum_submit(). All functions run on the event
- * loop unless they take a struct env_fs.
+ * loop unless they take a struct env_fs. README.md shows the failure that each rule below prevents.
  *
  * Safety: quorum-state is fsynced before a vote is requested or granted, and before leadership
  * takes effect. A leader never resumes its epoch after a restart. The high watermark counts only

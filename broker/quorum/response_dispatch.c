@@ -28,7 +28,8 @@ static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, e
     }
 }
 
-/* A node without a leader asks every voter at least once in a round of timeouts. */
+/* Returns true if a majority of the voters has responded recently. A node without a leader asks
+ * every voter at least once in `round_ms`. */
 static bool reaches_majority(const struct quorum *quorum)
 {
     const struct quorum_config *config = &quorum->config;
@@ -45,7 +46,10 @@ static bool reaches_majority(const struct quorum *quorum)
 
 static void note_response(struct quorum *quorum, struct quorum_peer *peer)
 {
-    /* Without a majority, the cluster is still down, and waits for no particular voter. */
+    /* The wait for an absent voter counts only from when a majority is running, and begins again
+     * whenever another voter appears. If this node started a minute before the others, that minute
+     * would otherwise use up a recovering partition leader's wait for them
+     * (quorum_absent_since_ms). */
     bool restarts_wait =
         quorum->candidate.awaits_offline_voters &&
         ((peer->is_voter && peer->last_response_ms < 0) || !reaches_majority(quorum));

@@ -6,8 +6,9 @@
 static void follower_timed_out(struct quorum *quorum)
 {
     if (quorum_is_waiting_for_disk(quorum) && !quorum_self_is_voter(quorum)) {
-        /* An observer cannot look for another leader before its write completes. If it forgot this
-         * one, its broker could send no heartbeats. A Kafka leader answers no pings. */
+        /* An observer sends no Fetch while it syncs, so it could not discover a leader either. If
+         * it gave up this leader, its broker would have no controller to send heartbeats to. The
+         * timeout may only mean that the leader runs Apache Kafka, which answers no pings. */
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
         return;
     }

@@ -26,7 +26,8 @@ enum { ELECTION_BUSY_RETRY_MS = 10 };
 enum { LOGGED_MAX = 1000 /* Further lines would be formatted only to be suppressed. */ };
 enum { SKIPS_PER_ITEM = 16 /* Passing over a partition is much cheaper than changing it. */ };
 
-/* No partition is in two passes, because the image lacks the records of the current slice. */
+/* The passes of a failover, in order. No partition may be changed by two passes of one slice: the
+ * image lacks that slice's records, so the second change would start from an outdated state. */
 enum pass { PASS_LEADERS, PASS_FOLLOWERS, PASS_ELR, PASS_COUNT };
 
 struct failover {
@@ -254,7 +255,9 @@ static void on_resume(struct env_post *post)
     }
 }
 
-/* This bounds the queue. An election that has begun may have missed a new candidate. */
+/* Returns true if an equal failover is already queued, which bounds the queue. An election at the
+ * head of the queue does not count: its scan may have passed a partition that has a new
+ * candidate. */
 static bool is_queued(const struct list *queue, const struct failover_request *request)
 {
     LIST_FOREACH(node, queue) {

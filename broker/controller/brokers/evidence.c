@@ -54,7 +54,8 @@ unsigned evidence_judge(const struct evidence *evidence, const struct image_brok
         faults |= is_in_scope(report, scope) ? report->kind : 0;
         hung_count += report->kind == FAULT_HUNG_DIRECTORY;
     }
-    /* If all directories hang, the replica's need not be known. */
+    /* If all of the broker's directories hang, so does the replica's, even if the metadata does not
+     * say yet which directory that is. */
     if (broker != NULL && hung_count > 0 && hung_count >= broker->log_dir_count) {
         faults |= FAULT_HUNG_DIRECTORY;
     }

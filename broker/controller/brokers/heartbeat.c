@@ -50,7 +50,9 @@ static void store_reports(struct evidence *evidence, const struct image_broker *
     }
 }
 
-/* The value arrives with the reports that may shrink an ISR, so it is never missing for them. */
+/* Stores the broker's default min.insync.replicas, for topics that have no value in the metadata.
+ * It arrives in the same heartbeat as the reports that may shrink an ISR, so the controller never
+ * acts on those without it. */
 static void store_min_isr(struct controller *controller, struct session *session, int32_t min_isr)
 {
     session->min_isr = min_isr;

@@ -42,8 +42,10 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
                                             .event = "reported a hung disk"};
         (void)failover_start(controller, failover, records);
     }
-    /* The broker's resignations are final, so they must follow from committed state. A heartbeat
-     * without records does not wait for a commit, which the hung disk may prevent. */
+    /* The broker gives up every leadership that the response omits, and does not take it back. The
+     * list must therefore come from committed state. A heartbeat with records is answered after
+     * their commit. One without records is answered at once, because the hung disk may prevent
+     * commits, so it reads the committed image. */
     const struct image *image = records->count > 0 ? controller->image : controller->committed;
     LOCAL_BYTES(led);
     if (request->is_metadata_hung) {

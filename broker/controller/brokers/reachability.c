@@ -28,7 +28,8 @@ bool reachability_choose_leader(struct partition_change *change)
         }
         struct image_ids members = partition_change_healthy_isr(change, id);
         struct image_ids others = ids_without(change->arena, members, old_leader);
-        /* Followers with a broken link leave the ISR here, so their number only breaks ties. */
+        /* Rank the candidate among the followers that can reach it, because the others leave the
+         * ISR in this change. Between equal ranks, the candidate that keeps more followers wins. */
         enum leader_rank rank = election_rank(change->controller, partition, members, id);
         if (partition_change_isr_suffices(change, members) &&
             (rank != best_rank ? rank < best_rank : others.count > best_count)) {

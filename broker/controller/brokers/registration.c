@@ -203,7 +203,8 @@ static bool restarted_cleanly(const struct api_call *call, const struct image_br
                      uuids_contain(request->log_dirs.items, request->log_dirs.count, dir));
 }
 
-/* Returns the replicas that have lost nothing, although the broker as a whole cannot say so. */
+/* Returns the replicas that have lost nothing, although the restart as a whole was not clean. For
+ * example, a crash costs no records in a topic whose every write was synced. */
 static struct intact_replicas find_intact_replicas(const struct api_call *call,
                                                    const struct image_broker *existing)
 {
@@ -228,7 +229,9 @@ static struct intact_replicas find_intact_replicas(const struct api_call *call,
     return intact;
 }
 
-/* A held replica in a lost directory needs no record, because its broker cannot report it. */
+/* Returns true if the restart may have cost records of a deleted topic that is held for an
+ * undelete. The loss of one directory does not count: the broker cannot report the held replicas in
+ * it, so they can never be elected. */
 static bool may_have_lost_held_records(const struct image *image,
                                        const struct intact_replicas *intact)
 {
@@ -244,6 +247,8 @@ static const char *retire_previous(struct controller *controller, const struct a
                                    struct record_list *records)
 {
     const struct broker_registration_request *request = call->request;
+    /* A broker that may have lost records must leave every ELR, or it could win a clean election
+     * without them (tests/scenarios/controller/unclean-shutdown.txt). */
     bool is_clean = !elr_enabled(controller->image) || restarted_cleanly(call, existing);
     struct failover_request retirement = {
         .kind = is_clean ? FAILOVER_RETIRE : FAILOVER_RETIRE_UNCLEAN,
@@ -287,8 +292,9 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     enum kafka_error error = check_registration(controller, request, existing, &text);
     if (error != 0) {
         response->error_code = error;
-        /* The epoch tells a duplicate not to wait for the session to expire. It would otherwise
-         * take over the id at the broker's next restart. Kafka's brokers ignore the field here. */
+        /* A broker epoch in the rejection tells the sender that the registered broker is provably
+         * still running, so that it gives up. If it kept retrying, it would take over the id at
+         * that broker's next restart. Kafka's brokers ignore the field here. */
         bool is_duplicate = error == KAFKA_DUPLICATE_BROKER_REGISTRATION && existing != NULL &&
                             session_outlives(controller, existing, &request->incarnation_id);
         response->broker_epoch = is_duplicate ? existing->epoch : -1;

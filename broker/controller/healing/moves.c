@@ -5,6 +5,10 @@
  * counts for nothing, so cancelling does not either. A new replica cannot fetch past a damaged
  * batch, so the old one stays for as long as it may have the only intact copy.
  *
+ * A fifth of each broker's moves are kept for rebuilds, and only the replacement of a lost copy may
+ * take a disk above the threshold. Throttles and cordons follow from the rows, so no config is
+ * written or left behind (replica/state/move_throttle.h, brokers/cordons.h).
+ *
  * Failure modes:
  * - The cluster has changed since the plan. Each move is checked again before it starts.
  * - The destination fails or fills, or a lost replica returns. The move is cancelled.

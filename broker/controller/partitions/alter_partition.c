@@ -218,7 +218,8 @@ static void end_handover(struct partition_change *change,
     }
 }
 
-/* A leader must not report a handover unless a member of its ISR has taken over. */
+/* NEW_LEADER_ELECTED tells the old leader that its handover has succeeded. That is true only if the
+ * new leader comes from the ISR, whose members have caught up during the pause. */
 static enum kafka_error handover_result(const struct partition_change *change, int32_t new_leader)
 {
     return change->outcome == HANDOVER_READY && !ids_contain(change->partition->isr, new_leader)
@@ -266,7 +267,9 @@ static enum kafka_error alter_isr(struct isr_update *isr_update,
     end_handover(&change, requested);
     struct image_partition after;
     bool is_changed = partition_change_add(&change, isr_update->records, &after);
-    /* The new leader may come from the ELR of a partition that its own removal has passed. */
+    /* The election may have taken an ELR member whose broker is being removed, in a partition that
+     * the removal's scan has already passed. The scan must then run again, or a fenced broker would
+     * lead. */
     isr_update->controller->failovers.must_repeat |=
         after.leader != current->leader &&
         failover_is_pending(isr_update->controller, after.leader, FAILOVER_DIRECTORIES);

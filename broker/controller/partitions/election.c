@@ -28,8 +28,10 @@ static bool reports_slow(struct controller *controller, int32_t leader, int32_t 
                                         session->evidence.slow_follower_count, *slow == id);
 }
 
-/* The leader's report is lost if it failed together with the active controller. The other replicas'
- * brokers then stand in, with what they see as the leaders of other partitions. */
+/* Returns true if the partition's leader has reported `id` as a slow follower. If that leader
+ * failed together with the active controller, this controller has no such report. It then uses the
+ * reports of the other ISR members, which observe `id` as a follower of the partitions that they
+ * lead. */
 static bool is_slow_follower(struct controller *controller, const struct image_partition *partition,
                              int32_t id)
 {

@@ -26,11 +26,13 @@
  * 2. No smaller ISR is ever written, so 1 also holds for a leader that was silent but running. A
  *    wrong suspicion costs only a new election.
  * 3. A member stays in the ELR across a restart only if it has its log directory, and either
- * stopped cleanly or synced every write. A crash after its topic had flush.messages above 1 removes
- * it. Damage and restored copies are the elected leader's concern
- * (replica/partition/leader_recovery.c). The result is an ordinary ELR, which any later controller
- * can use, including Apache Kafka's. If the ISR had already shrunk to the lost replica, that
- * replica may have committed records alone, and the partition needs an unclean election.
+ *    stopped cleanly or synced every write. A crash after its topic had flush.messages above 1
+ *    removes it. The elected leader deals with damage and restored copies
+ *    (replica/partition/leader_recovery.c).
+ *
+ * The result is an ordinary ELR, which any later controller can use, including Apache Kafka's. If
+ * the ISR had already shrunk to the lost replica, that replica may have committed records alone,
+ * and the partition needs an unclean election.
  *
  * If the ISR and ELR are both empty, the last leader is elected when it returns, since it probably
  * has the most data. As in Kafka, LastKnownElr holds that one broker.
@@ -92,6 +94,10 @@ void elr_before_election(struct partition_change *change, struct image_partition
     if (elr_enabled(change->controller->image)) {
         int32_t *ids = arena_array(change->arena, (size_t)after->replicas.count, sizeof *ids);
         int32_t count = 0;
+        /* The ELR is empty if the new ISR can commit records, because a replica outside it would
+         * miss them (tests/scenarios/controller/eligible-leader-replicas.txt). Otherwise it has the
+         * former members of the ISR and the ELR, except one that may have lost records in a
+         * crash. */
         int32_t end = elr_high_watermark_can_advance(change, after) ? 0 : after->replicas.count;
         for (int32_t i = 0; i < end; i++) {
             int32_t id = after->replicas.ids[i];

@@ -118,9 +118,10 @@ static void notify_waits(const struct partition_change *change, enum handover_ou
     }
 }
 
-/* The marks are read again, because they may have changed since the request. Suppose that broker 1
- * is evacuated and returned before it answers. It still leads, so its return is complete, and
- * nothing would hand the partition back if broker 2 now took over. */
+/* Reads the evacuations again, because they may have changed since the handover was requested.
+ * Suppose that broker 1 is evacuated, and the evacuation ends before broker 1 answers. It still
+ * leads, so its return is complete, and nothing would hand the partition back if broker 2 now took
+ * over. */
 static void choose_leader(struct partition_change *change)
 {
     if (change->partition->handover == HANDOVER_PREFERRED && !election_avoids_preferred(change)) {

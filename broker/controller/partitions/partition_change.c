@@ -95,7 +95,9 @@ static bool may_lead_with_directory(const struct partition_change *change, int32
     return election_may_lead(change, id) && election_has_directory(change, id);
 }
 
-/* Silence alone is too weak a reason to remove a replica or to pass over it. */
+/* Returns true if replica `id` has no fault, as a follower of `leader` if that is given. A late
+ * heartbeat (FAULT_SILENT) is only a suspicion, and too weak a reason to remove or to skip a
+ * replica. */
 static bool is_healthy(const struct partition_change *change, int32_t id, int32_t leader)
 {
     unsigned faults = session_replica_faults(change->controller, change->partition, id, leader);
@@ -151,7 +153,9 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
         !may_lead_with_directory(change, id)) {
         return false;
     }
-    /* The election makes an ELR member the whole ISR, so it must be known to be running. */
+    /* The election makes an ELR member the whole ISR, so it must be known to be running. A broker
+     * can be unfenced but dead, for example after a power cut of the whole cluster. Electing it
+     * would keep the partition offline until its session expires. */
     if (eligible && (session_if_heard(change->controller, id) == NULL ||
                      session_is_silent(change->controller, id))) {
         election_retry_later(change->controller);
@@ -268,7 +272,9 @@ static void complete_before_election(struct partition_change *change)
         change->handover = HANDOVER_NONE; /* It was cancelled or redirected. */
     }
     reassign_complete(change, accepts_writes ? leader : NO_BROKER);
-    /* The handover may have removed a slow new replica from the ISR, and would do so each time. */
+    /* Move the leadership even if the reassignment is not complete. The handover may have removed a
+     * slow new replica from the ISR. If the old leader stayed, it would hand over again when that
+     * replica returns, and could remove it again each time. */
     if (is_ready && change->partition->handover == HANDOVER_REASSIGNMENT) {
         change->successor = find_replica(change, may_lead_after_reassignment);
     }
@@ -340,7 +346,9 @@ static void put_record(const struct partition_change *change, const struct image
     PUT_IDS(record.replicas, after->replicas, before->replicas)
     PUT_IDS(record.adding_replicas, after->adding, before->adding)
     PUT_IDS(record.removing_replicas, after->removing, before->removing)
-    /* Without this field, the record would look like an operator's unclean election. */
+    /* Brokers recognize an election of the last known leader by the empty ELR before it. If this
+     * very record empties the ELR, the election would look like an operator's acceptance of a loss,
+     * and followers would discard committed records (accepts_data_loss() in apply_topics.c). */
     record.elects_last_known_leader = before->elr.count > 0 && change->elects_last_known;
     record.handover = (int8_t)after->handover;
     if (after->recovery != before->recovery) {

@@ -27,8 +27,10 @@ int32_t reassign_target_count(const struct image_partition *partition)
                      !ids_contain(partition->removing, *id));
 }
 
-/* The only ISR member may have been restored from a copy, or be damaged, and need the replicas that
- * are to be removed. It sends AlterPartition once its log is complete. Apache Kafka does not. */
+/* Returns true if the reassignment must wait for the only ISR member. That replica may be damaged
+ * or restored from a copy, and need records that only the replicas to be removed still have. It
+ * sends AlterPartition once its log is complete. An Apache Kafka broker sends no such confirmation,
+ * so the controller does not wait for one. */
 static bool awaits_leader(const struct partition_change *change)
 {
     if (change->isr.count != 1 || change->removing.count == 0 || change->is_from_leader) {

@@ -206,8 +206,13 @@ static bool is_more_complete(const struct broker_heartbeat_request_log_position 
                              const struct broker_heartbeat_request_log_position *b,
                              int64_t committed_end)
 {
-    /* A leader can commit the records of an earlier epoch without appending any, so a newer epoch
-     * may consist of uncommitted records (figure 8 of the Raft paper). */
+    /* A log that reaches the known high watermark beats one with a newer epoch. A leader can commit
+     * the records of an earlier epoch without appending any, so the newer epoch may consist of
+     * uncommitted records (figure 8 of the Raft paper):
+     *
+     *   offset  0 1 2 3
+     *   a       0 0 0 0    led epoch 2, and committed offsets 0 to 3
+     *   b       0 0 1      led epoch 1, and committed nothing in it */
     if ((a->end_offset >= committed_end) != (b->end_offset >= committed_end)) {
         return a->end_offset >= committed_end;
     }
@@ -215,6 +220,7 @@ static bool is_more_complete(const struct broker_heartbeat_request_log_position 
     if (a->last_epoch != b->last_epoch && a->last_epoch >= 0 && b->last_epoch >= 0) {
         return a->last_epoch > b->last_epoch;
     }
+    /* The longer log loses fewer records (tests/scenarios/controller/unclean-election.txt). */
     return a->end_offset != b->end_offset ? a->end_offset > b->end_offset
                                           : a->readable_offsets > b->readable_offsets;
 }

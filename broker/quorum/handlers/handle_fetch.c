@@ -75,8 +75,10 @@ static bool needs_snapshot(const struct quorum *quorum,
     return true;
 }
 
-/* Advances the high watermark to the end of another node's lost snapshot, if the local log has the
- * same record there. Without a leader, this node could otherwise not write such a snapshot. */
+/* A peer has lost a snapshot that ended at `end_offset` in `epoch`, and asks for a replacement. A
+ * snapshot holds only committed records, so if the local log has the same last record, it is
+ * committed up to there. Without a leader, this node could not learn that in any other way, and
+ * could never apply those records and write the snapshot. */
 static void learn_committed(struct quorum *quorum, int64_t end_offset, int32_t epoch)
 {
     if (quorum->role != QUORUM_LEADER && epoch > 0 && end_offset > quorum->high_watermark &&
@@ -123,8 +125,9 @@ static bool report_divergence(struct quorum_pending *pending)
     return true;
 }
 
-/* An observer starts no election and gets no BeginQuorumEpoch. If one request has raised its epoch
- * above the quorum's, it could never fetch again, so the leader makes way for a higher epoch. */
+/* An observer starts no election and gets no BeginQuorumEpoch. If a stray request has raised its
+ * epoch to 9 while the quorum is in epoch 7, every Fetch of that observer fails for ever. The
+ * leader therefore steps down to epoch 9, and the next election passes it. */
 static void adopt_observer_epoch(struct quorum *quorum, int32_t replica_id,
                                  const struct fetch_request_partition *requested)
 {
@@ -152,6 +155,7 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     int32_t replica_id =
         pending->call->version >= 15 ? request->replica_state.replica_id : request->replica_id;
     pending->repair = replica_id == QUORUM_REPAIR_REPLICA_ID;
+    /* A voter with a wiped disk fetches without its id; see quorum_send_fetch(). */
     if (replica_id == -1) {
         old_copy_on_wiped_peer(quorum);
     }

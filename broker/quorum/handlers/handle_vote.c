@@ -78,6 +78,9 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
     }
     int32_t last_epoch = 0;
     int64_t end = quorum_log_end(quorum, &last_epoch);
+    /* The candidate's log must be at least as up to date as this one, or the candidate could
+     * overwrite committed records (tests/scenarios/quorum/vote-for-outdated-log.txt). If this log's
+     * last batch is damaged, its epoch is unknown, so the highest possible one is assumed. */
     last_epoch = MAX(last_epoch, quorum->repair.last_epoch_bound);
     bool up_to_date = candidate->last_offset_epoch > last_epoch ||
                       (candidate->last_offset_epoch == last_epoch && candidate->last_offset >= end);
@@ -127,6 +130,8 @@ static enum kafka_error process_vote(struct quorum *quorum, const struct vote_re
         return KAFKA_INVALID_VOTER_KEY;
     }
     quorum_detect_new_cluster(quorum, candidate->replica_id, candidate->last_offset);
+    /* A node that holds partitions has been in a cluster. If its log and the candidate's are both
+     * empty, disks are missing, and this vote would found a new cluster without the topics. */
     bool creates_cluster = candidate->last_offset == 0 && quorum_lacks_metadata(quorum);
     *granted = !creates_cluster && may_grant(quorum, candidate);
     if (*granted && !candidate->pre_vote && quorum->election.voted_id != candidate->replica_id) {
@@ -154,6 +159,8 @@ void quorum_handle_vote(struct quorum *quorum, struct quorum_pending *pending)
         process_vote(quorum, request, request->topics.items[0].partitions.items, &granted);
     FILL_RESPONSE(quorum, pending->call, response, error);
     response->topics.items[0].partitions.items[0].vote_granted = granted;
+    /* A granted vote must be on disk before the candidate sees it. After a crash, this node could
+     * otherwise vote for a second candidate, and the epoch would have two leaders. */
     if (granted) {
         quorum_respond_when_durable(pending);
     } else {

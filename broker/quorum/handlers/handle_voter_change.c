@@ -47,6 +47,10 @@ static bool voter_set_is_committed(const struct quorum *quorum)
     return entry != NULL && entry->offset < quorum_leader_watermark(quorum);
 }
 
+/* Allows one voter change at a time, so that the majorities of any two sets in use overlap. If the
+ * leader of {1,2,3} added nodes 4 and 5 before either change was committed, nodes 1, 4 and 5 could
+ * commit records while nodes 2 and 3 elect a leader that overwrites them. See
+ * tests/scenarios/quorum/voter-change.txt. */
 static enum kafka_error check_change_allowed(const struct quorum *quorum, struct err_text *why)
 {
     if (quorum->leader.change.api_key != 0) {
@@ -253,7 +257,8 @@ static bool has_live_majority(const struct quorum *quorum, int32_t removed_id)
 }
 
 /* Returns true if the voter runs at the same time as another node with its ID. With auto-join, that
- * node takes the voter for its own former disk. Kafka has no such check. */
+ * node assumes that the voter is its own former disk, and asks to remove it. The two nodes would
+ * then keep replacing each other. Kafka has no such check. */
 static bool runs_beside_duplicate(struct quorum *quorum, const struct quorum_voter *voter)
 {
     int64_t since_ms = env_now_ms(quorum->env) - quorum_majority_timeout_ms(quorum);

@@ -52,11 +52,16 @@ void quorum_leader_update_watermark(struct quorum *quorum)
     }
     ASSERT(count > 0 && count == quorum->voter_count);
     qsort(ends, (size_t)count, sizeof ends[0], descending);
+    /* The offset that detects old copies is the slowest voter's. With the high watermark alone, a
+     * voter that merely lags would pass for an old copy. */
     old_copy_on_replicated(quorum, MIN(ends[count - 1], quorum->high_watermark));
     int64_t end = ends[count / 2]; /* a majority has all records below this offset */
     int64_t written = log_end(quorum->log);
     end = round_down_to_batch(quorum, end < written ? end : written);
-    /* Records of earlier epochs commit only with a record of this epoch (Raft paper, figure 8). */
+    /* Records of earlier epochs commit only with a record of this epoch (Raft paper, figure 8).
+     * Suppose that this node leads epoch 4, and has copied offset 10 of epoch 2 to a majority. A
+     * voter whose log ends with epoch 3 can still win their votes, and overwrite offset 10. It
+     * cannot once a majority has a record of epoch 4. */
     if (end <= quorum->leader.epoch_start_offset || end <= quorum->high_watermark) {
         return;
     }

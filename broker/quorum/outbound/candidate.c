@@ -115,7 +115,9 @@ void quorum_count_votes(struct quorum *quorum)
     if (quorum->role == QUORUM_CANDIDATE && denied > 0) {
         denied += offline;
     }
-    /* A candidate whom all voters accept has every record that still exists. */
+    /* A voter with an old copy of its disk may have acknowledged records that it no longer has, so
+     * its pre-vote does not prove that this log is complete (old_copy.h). The exception is a
+     * unanimous pre-vote: no voter then has a longer log, so waiting could save no record. */
     if (quorum->role == QUORUM_PROSPECTIVE && granted < quorum->voter_count) {
         granted -= count_grants_of_old_copies(quorum);
     }

@@ -19,7 +19,8 @@ void quorum_refuse_peer(struct quorum *quorum, struct quorum_peer *peer)
 {
     enum { RETRY_MS = 500 };
     bool is_leader = quorum_follows(quorum, peer->voter.id);
-    /* Another peer's log casts no doubt on the leader that this node follows. */
+    /* Stop naming a leader to the server until one has accepted this node's log. That is
+     * unnecessary if this node follows a leader, and the diverged peer is some other node. */
     quorum->divergence_check.is_leader_unchecked |= is_leader || quorum->role != QUORUM_FOLLOWER;
     if (is_leader) {
         quorum_become_unattached(quorum, quorum->election.epoch);
@@ -30,8 +31,9 @@ void quorum_refuse_peer(struct quorum *quorum, struct quorum_peer *peer)
 void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
 {
     if (log_durable_end(quorum->log) != log_assigned_end(quorum->log)) {
-        /* A Fetch acknowledges the whole local log, so send it only after the pending fsync
-         * completes. */
+        /* A Fetch at offset 12 acknowledges every record below 12, so it waits for the fsync. The
+         * leader could otherwise commit offset 11, which a power cut then removes from this
+         * node. */
         return;
     }
     struct fetch_request_partition partition;
@@ -45,7 +47,16 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
                               &partition);
 }
 
-/* Returns the truncation offset for a diverging epoch (Kafka's truncateToEndOffset). */
+/* Returns the truncation offset for a diverging epoch (Kafka's truncateToEndOffset). The leader has
+ * answered that `epoch` ends at `end_offset` in its log:
+ *
+ *   offset     8 9 10 11 12
+ *   this node  1 1 1  1
+ *   leader     1 1 2  2  2     epoch 1 ends at offset 10, so this node truncates to 10
+ *
+ * If this log lacks `epoch`, the result is the end of the preceding epoch, and the next Fetch
+ * compares again. Truncating to the local high watermark would be wrong: it lags, so the log could
+ * lose committed records. See tests/scenarios/quorum/deposed-leader-tail.txt. */
 static int64_t truncation_offset(const struct quorum *quorum, int32_t epoch, int64_t end_offset)
 {
     int32_t own_epoch = -1;
@@ -176,6 +187,9 @@ void quorum_follower_update_watermark(struct quorum *quorum)
         return;
     }
     int64_t durable = log_durable_end(quorum->log);
+    /* A wiped voter may vote again once it has every committed record. It must also know every
+     * voter's epoch, or its leader might be a deposed one that lacks the newest commits. See
+     * tests/scenarios/quorum/wiped-voter.txt. */
     if (!quorum->voting_enabled && !quorum->state_file.unreadable &&
         durable >= quorum->follower.leader_watermark &&
         (!quorum_self_is_voter(quorum) || quorum_all_epochs_known(quorum))) {
@@ -206,7 +220,10 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
     quorum_end_restart_wait(quorum);
     if (quorum->old_copy_store == OLD_COPY_STORE_BEFORE_FETCH ||
         (quorum->old_copy.is_detected && !quorum_state_is_durable(quorum))) {
-        return; /* After a crash, a longer log would no longer show that the disk is an old copy. */
+        /* Append nothing until quorum-state records that this disk is an old copy. Only the short
+         * log shows that, so a crash after a partial catch-up would otherwise erase the
+         * evidence. */
+        return;
     }
     if (partition->diverging_epoch.epoch >= 0) {
         int64_t before = log_assigned_end(quorum->log);

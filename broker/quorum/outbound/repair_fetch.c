@@ -53,7 +53,11 @@ bool quorum_send_repair_fetch(struct quorum *quorum, struct quorum_peer *peer)
 /* Returns true if the batches, provided that they fit the local log's epochs, are the damaged ones.
  *
  * Recovery takes the epochs from the batches, so the log may have missed an epoch that began in the
- * gap. A peer could then return records of the previous epoch that were never committed. */
+ * gap. A peer could then return records of the previous epoch that were never committed:
+ *
+ *   offset     9 10 11
+ *   this node  1 ?  2     offset 10 is damaged, and was the first record of epoch 2
+ *   peer       1 1        a deposed leader, whose offset 10 was never committed */
 static bool are_same_records(const struct quorum *quorum, const struct quorum_peer *peer,
                              const uint8_t *data, size_t size)
 {

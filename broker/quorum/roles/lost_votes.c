@@ -26,15 +26,18 @@ void quorum_detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_of
         env_now_ms(quorum->env) + quorum->config.election_timeout_ms;
 }
 
-/* A candidate persists its epoch before it requests votes. Once every other voter has reported its
- * epoch, this node's forgotten vote therefore cannot be for a later epoch than the current one. The
- * node gives up its vote in that epoch by recording it for itself. Unlike a wiped node, it still
- * has its log, and needs no leader to catch up with.
+/* Lets a node vote again whose quorum-state is unreadable, but whose log is intact. Unlike a wiped
+ * node, it needs no leader to catch up with.
  *
- * The candidate may have lost its state too, which its response does not show. No voter then knows
- * the epoch, but an observer may have its records. A voter therefore also skips far more epochs
- * than can plausibly pass without a record in its log, at the cost of one election. An observer
- * does not, because a leader that runs Apache Kafka would never adopt its epoch. */
+ * A candidate persists its epoch before it requests votes. If the other voters report epochs 6 and
+ * 7, this node's forgotten vote was therefore for epoch 7 at the latest. The node gives up its vote
+ * in epoch 7 by recording it for itself.
+ *
+ * That argument fails if the candidate has lost its quorum-state too, which its response does not
+ * show. Suppose that it won epoch 8, and only an observer fetched its records. A second leader of
+ * epoch 8 would write other records at the same offsets. A voter therefore also skips far more
+ * epochs than can plausibly pass without a record in its log, at the cost of one election. An
+ * observer skips none, because a leader that runs Apache Kafka would never adopt its epoch. */
 void quorum_recover_lost_vote(struct quorum *quorum)
 {
     enum { SKIPPED_EPOCHS = 1000 };

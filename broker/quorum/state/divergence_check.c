@@ -60,7 +60,7 @@ static struct wire_bytes encode_mark(struct quorum *quorum, struct commit_mark m
     return (struct wire_bytes){out->bytes.data, (int32_t)out->bytes.size};
 }
 
-/* An absent or invalid field says nothing. */
+/* An absent or invalid field yields an empty mark, which contradicts no log. */
 static struct quorum_commit_mark decode_mark(struct arena *arena, struct wire_bytes field)
 {
     struct quorum_commit_mark mark;

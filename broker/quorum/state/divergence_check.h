@@ -8,7 +8,7 @@
  * Failure modes: a node rejects a request from a node with diverged metadata, and ignores such a
  * response. It keeps running without that leader and keeps asking, so it rejoins its own quorum
  * when that returns. The evidence is the log itself, which every start reads again. Apache Kafka
- * sends no mark. Their leader is refused if it would have a committed record truncated. */
+ * sends no mark, so a Kafka leader is refused only if it asks to truncate a committed record. */
 #pragma once
 
 #include "broker/quorum/state/state.h"

@@ -185,7 +185,9 @@ bool epoch_table_contradicts(const struct epoch_table *table, struct commit_mark
     if (theirs.epoch <= 0) {
         return false;
     }
-    /* One quorum has one leader in each epoch, so this entry counts even if it is uncommitted. */
+    /* An epoch has one leader, and therefore one first batch. If the two logs start the epoch with
+     * different batches, they belong to different histories, even if the local batch is
+     * uncommitted. */
     const struct epoch_start *same = find(table, theirs.epoch);
     if (same != NULL && theirs.epoch_offset >= 0) {
         if (same->offset != theirs.epoch_offset || same->crc != theirs.epoch_crc) {

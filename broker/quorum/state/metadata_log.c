@@ -83,7 +83,9 @@ int64_t quorum_committed_end(const struct quorum *quorum)
     return mark.epoch > 0 ? MAX(end, mark.offset + 1) : end;
 }
 
-/* The leader epoch cache may lack an epoch that begins in damaged batches. */
+/* If the log has damage, its leader epoch cache may lack an epoch that begins in the damaged
+ * batches. The mark then comes from a snapshot or the epoch table, because a wrong epoch would make
+ * healthy peers look diverged. */
 struct commit_mark quorum_committed_mark(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);

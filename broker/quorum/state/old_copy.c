@@ -28,7 +28,9 @@ void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset)
 {
     ASSERT(quorum->role == QUORUM_LEADER && end_offset <= quorum->high_watermark);
     const struct voter_history *history = &quorum->voter_history;
-    /* A removed voter returns if its removal is truncated. */
+    /* Do not advance during a voter change. The offset ignores a voter that is being removed. If
+     * the removal were truncated, that voter would return with a shorter log, and pass for an old
+     * copy. */
     bool is_changing = history->voters_count > 0 &&
                        history->voters[history->voters_count - 1]->offset >= quorum->high_watermark;
     if (!is_changing && quorum->voter_count > 1) {
@@ -52,7 +54,8 @@ void old_copy_fill_mark(const struct quorum *quorum, struct quorum_commit_mark *
     }
 }
 
-/* A node that lags may not know yet that it has been removed. */
+/* Returns true if this node is a voter in the peer's voter set and in its own. The peer's offset
+ * covers only the peer's voters, and a lagging node may not know that it has been removed. */
 static bool is_voter_for_both(const struct quorum *quorum, const struct quorum_commit_mark *mark)
 {
     const struct quorum_config *config = &quorum->config;
@@ -88,7 +91,9 @@ void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
              "start the other controllers, or see " RUNBOOK_LOST_QUORUM,
              quorum->config.node_id, log_end_offset, end_offset);
     quorum->old_copy.is_detected = true;
-    quorum->follower.leader_watermark = -1; /* An earlier one cannot show that it has caught up. */
+    /* A high watermark that this node heard before the detection cannot show that it has caught
+     * up. */
+    quorum->follower.leader_watermark = -1;
     quorum->old_copy_store = OLD_COPY_STORE_BEFORE_FETCH;
 }
 

@@ -19,12 +19,14 @@ void old_copy_on_replicated(struct quorum *quorum, int64_t end_offset);
 /* Adds this node's facts to a mark, which then points to `voter_ids`. */
 void old_copy_fill_mark(const struct quorum *quorum, struct quorum_commit_mark *mark,
                         int32_t voter_ids[QUORUM_VOTERS_MAX]);
-/* Handles the mark of a response. A request proves nothing, because only the node with the
- * longer log may be able to tell that the two have diverged. */
+/* Handles the mark of a response. Marks in requests are not used: the sender may have another
+ * history, which perhaps only the node with the longer log can detect. A response that is no
+ * refusal shows that both nodes have made that check. */
 void old_copy_on_response(struct quorum *quorum, struct quorum_peer *peer,
                           const struct quorum_commit_mark *mark);
 /* This node has become the leader, or has fsynced all records that its leader has committed. */
 void old_copy_on_caught_up(struct quorum *quorum);
-/* Another voter may have a new disk. Has the next offset stored at once, which shows the former
- * disk to be an old copy. */
+/* Reports a Fetch from a voter that may have a new disk. The next offset is then stored at once
+ * instead of within a minute, so that the former disk is recognized as an old copy if it
+ * returns. */
 void old_copy_on_wiped_peer(struct quorum *quorum);

@@ -91,6 +91,9 @@ bool quorum_can_be_candidate(const struct quorum *quorum)
     if (quorum_self_is_voter(quorum)) {
         return true;
     }
+    /* A voter whose removal is not yet committed may still be needed. If node 1 of {1,2} appends
+     * its own removal and restarts before node 2 fetches it, node 2 needs node 1's vote, and cannot
+     * get it with the shorter log. Only node 1 can win. */
     if (count < 2 || history->voters[count - 1]->offset < quorum->high_watermark) {
         return false;
     }
@@ -248,8 +251,10 @@ static bool has_moved(const struct quorum *quorum)
            (stored->port != self.port || strcmp(stored->host, self.host) != 0);
 }
 
-/* A clone has its original's key, so only the operator can tell them apart. A list with at most one
- * address for each voter does that as controller.quorum.voters would. */
+/* A clone of a voter's disk has the same node id and directory id, so guessing could reach the
+ * clone. Only the operator can tell the two apart. The node therefore guesses only from a list of
+ * bootstrap servers with at most one address for each voter, which it trusts as it would
+ * controller.quorum.voters. */
 const struct quorum_endpoint *quorum_guess_address(struct quorum *quorum, struct quorum_peer *peer)
 {
     const struct quorum_config *config = &quorum->config;

@@ -74,7 +74,7 @@ void quorum_end_restart_wait(struct quorum *quorum)
 int64_t quorum_absent_since_ms(const struct quorum *quorum, int32_t id, int64_t registered_offset)
 {
     const __typeof__(quorum->candidate.restart_wait) *wait = &quorum->candidate.restart_wait;
-    /* A node that has run since then has registered again. */
+    /* A broker that has run since the wait ended has registered again, at a later offset. */
     bool is_absent = quorum_is_voter(quorum, id) && quorum_last_response_ms(quorum, id) < 0 &&
                      registered_offset < wait->end_offset;
     return is_absent && env_now_ms(quorum->env) < wait->ended_ms + quorum->config.restart_wait_ms

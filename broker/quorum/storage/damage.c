@@ -213,7 +213,9 @@ void quorum_on_gap_written(void *ctx, enum err error, const struct err_text *tex
 void quorum_damage_on_loaded(struct quorum *quorum)
 {
     int64_t end = log_end(quorum->log);
-    /* A damaged last batch may have begun an epoch that the log no longer knows. */
+    /* A damaged last batch may have begun a new epoch. The log could then seem to end in epoch 4
+     * although it ended in epoch 5, and this node would vote for a candidate that lacks epoch 5.
+     * Until the repair, votes assume the highest possible epoch, which is that of quorum-state. */
     if (end > 0 && (quorum_damage_at(quorum, end - 1) != NULL ||
                     (end == log_start(quorum->log) && quorum->snapshots.count == 0))) {
         quorum->repair.last_epoch_bound = quorum->election.epoch;
@@ -239,7 +241,9 @@ static void on_damage_found(struct quorum *quorum)
 void quorum_on_log_damaged(void *ctx, struct log *log)
 {
     struct quorum *quorum = ctx;
-    /* A restart may have come between the snapshot and the deletion of the damaged segment. */
+    /* The damage is below the log start offset, so a snapshot already covers it, but the node
+     * restarted before it deleted the segment. Close the segment, so that the next snapshot deletes
+     * it. */
     if (log_has_deleted_damage(log) && quorum->repair.trim_offset == 0 && !quorum->closing) {
         log_roll(log);
         quorum->repair.trim_offset = log_assigned_end(log);
