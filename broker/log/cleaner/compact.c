@@ -18,7 +18,7 @@
  * - unreadable batches, unchanged.
  *
  * Crash safety: the commit point is the synced rename to N.log.swap. The next open removes .cleaned
- * files and completes .swap files (load.c). */
+ * files and completes .swap files (load/load_swaps.c). */
 #include "broker/log/cleaner/compact.h"
 
 #include "broker/log/format/batch_rewrite.h"
@@ -224,7 +224,9 @@ static bool keep_record(void *ctx, const struct record *record)
     struct batch_filter *filter = ctx;
     const struct compaction *c = filter->clean;
     bool keep = record->offset >= c->map_end;
-    /* A new replica needs the reset for as long as any batch precedes it. */
+    /* The marker that ends a restore (PRODUCER_RESET_ID) never expires. A new replica rebuilds its
+     * producer state from the batches before it, and needs the marker to forget those producers
+     * again. */
     bool expires = (filter->unused_marker && filter->batch->producer_id != PRODUCER_RESET_ID) ||
                    record->value.size < 0;
     bool removed = expires && filter->removable;
@@ -347,8 +349,12 @@ static struct batch_filter filter_for(struct compaction *c, const struct batch *
     return filter;
 }
 
-/* Returns the batch's delete horizon after this pass, or -1. A horizon in the dirty section comes
- * from another replica, and this log had the cancelled records until now, so it starts again. */
+/* Returns the batch's delete horizon after this pass, or -1.
+ *
+ * A batch in the dirty section can already have a horizon if it was copied from a replica that had
+ * compacted it. That horizon starts again. Suppose that this log still has k=v at offset 5, and the
+ * tombstone at offset 8 arrives with an expired horizon. A consumer that has just read offset 5
+ * here needs delete.retention.ms to reach the tombstone. */
 static int64_t next_horizon(const struct compaction *c, const struct batch_filter *filter)
 {
     const struct batch *batch = filter->batch;

@@ -11,7 +11,7 @@
  * log.cleaner.backoff.ms.
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
- * (recover.c). The cleaner therefore has that offset checkpoint written before compacting past
+ * (load/judge.c). The cleaner therefore has that offset checkpoint written before compacting past
  * it. */
 #include "broker/log/cleaner/manager.h"
 

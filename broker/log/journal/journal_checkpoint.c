@@ -272,7 +272,9 @@ static enum err sync_segments(struct checkpoint_task *t, struct env_fs *fs)
     return ERR_NONE;
 }
 
-/* The kernel reports a write error once per open file, so the commits' handle is not used. */
+/* Opens the journal again instead of sharing the commits' handle. The kernel reports a write error
+ * only once per open file, so this job could otherwise consume the error of a concurrent commit,
+ * whose records would then be acknowledged. */
 static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
 {
     LOCAL_FILE(file);
@@ -282,7 +284,9 @@ static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
     return write_headers(fs, file, &t->header, &t->task.text);
 }
 
-/* The commit points replace the released entries as evidence of how far the logs are durable. */
+/* Writes the commit points before the entries are released. While the journal has an entry for
+ * offsets 1 and 2, that entry shows that they were durable. Afterwards only a commit point of 3
+ * keeps recovery from taking damage there for a torn write. */
 static enum err write_points(struct checkpoint_task *t, struct env_fs *fs)
 {
     struct env_file *file = t->task.dir->commits.file;
@@ -437,7 +441,9 @@ struct zero_task {
     int64_t size;
 };
 
-/* The kernel reports a write error once per open file, so the commits' handle is not used. */
+/* Opens the journal again instead of sharing the commits' handle. The kernel reports a write error
+ * only once per open file, so this job could otherwise consume the error of a concurrent commit,
+ * whose records would then be acknowledged. */
 static void zero_run(struct task *task, struct env_fs *fs)
 {
     struct zero_task *t = CONTAINER_OF(task, struct zero_task, task);

@@ -39,8 +39,9 @@ static bool ring_has_room(const struct journal *journal)
     return journal_free_bytes(journal) >= 0;
 }
 
-/* A log that truncates, closes or moves is waiting for the release of its entries. Files can be
- * closed only after a release, too. */
+/* A log that is truncating, closing or moving waits until its entries are released, so it must not
+ * add more. The same holds for all logs while a write waits for a slot in the file cache, because a
+ * file with entries cannot be closed. */
 static bool may_use_journal(const struct log *log)
 {
     const struct log_dir *dir = log->dir;

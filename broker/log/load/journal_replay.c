@@ -96,8 +96,12 @@ static enum err check_not_intact(struct env_fs *fs, struct env_file *file, int64
 }
 
 /* Returns ERR_STALE if the extent does not belong in the file. Otherwise it counts the bytes that
- * the file lacks. A lost write leaves zeros, so the file is scanned only if it has other bytes
- * there. A single such byte is damage, which may be outside a batch's checksum. */
+ * the file lacks.
+ *
+ * A write that the crash has lost leaves zeros. Other bytes may be batches that another broker has
+ * written, so the file is then scanned, and an intact batch in that place is kept. If only one byte
+ * differs, it is damage and is overwritten without a scan: a flipped base offset or leader epoch is
+ * outside the CRC, so the scan could call that batch intact. */
 static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
                                struct env_file *file, int64_t *missing_bytes, struct err_text *text)
 {
@@ -170,9 +174,11 @@ static enum err check_topic_id(struct env_fs *fs, const char *log_path, const st
     return matches ? ERR_NONE : ERR_STALE;
 }
 
-/* Returns ERR_STALE if the topic may have been created again since the entry was written. A broker
- * that creates a topic writes its id before any record, so a missing id is not such a sign. Commit
- * points of only other tags are from another time than the journal. */
+/* Returns ERR_STALE if the topic may have been deleted and created again since the entry was
+ * written. A missing partition.metadata does not suggest that, because a broker that creates a
+ * topic writes that file before any record. If the partition has commit points, but none with the
+ * entry's tag, then the journal and the commit points were written at different times, as when one
+ * file was restored from a copy. */
 static enum err check_same_topic(const struct commit_points *points,
                                  const struct journal_entry *entry, struct env_fs *fs,
                                  const char *log_path, struct err_text *text)
@@ -279,7 +285,9 @@ static enum err check_without_tag(const struct journal_replay *replay,
     return check_continuation(entries, fs, file, text);
 }
 
-/* Retention deletes a segment only after a later one has begun. */
+/* Returns true if retention can explain why the entries' segment is missing. It deletes a segment
+ * only after a later one has begun. Without a later one, the entries may be the only copy of
+ * acknowledged records, and the journal must be kept. */
 static bool may_have_expired(const struct journal_replay *replay, struct segment_entries entries,
                              struct env_fs *fs)
 {

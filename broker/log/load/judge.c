@@ -52,7 +52,9 @@ static size_t manifest_count(const struct log_facts *facts)
     return facts->checkpoints.is_clean ? facts->checkpoints.manifest_count : 0;
 }
 
-/* The manifest's end offset may lie in a gap, so it only stands in for a missing recovery point. */
+/* The manifest lists the segments at the last clean shutdown. In a compacted log, its end offset
+ * may follow a gap, and then exceeds the end of the last batch. It is therefore used only if the
+ * recovery point is missing. */
 static int64_t manifest_end(const struct log_facts *facts)
 {
     size_t count = facts->checkpoints.recovery_point < 0 ? manifest_count(facts) : 0;
@@ -95,8 +97,10 @@ bool judge_ends_log(const struct log_range *range)
            range->action == ACTION_REFUSE;
 }
 
-/* Judges what follows the first flaw above the synced offsets. Only a commit point shows that
- * nothing there was acknowledged, because the offset checkpoints are seconds old. */
+/* Judges what follows the first flaw above the synced offsets. With a commit point of 4, a flaw at
+ * offset 4 is a torn write: no record from there on was acknowledged. Without one, a recovery point
+ * of 4 proves less, because it is seconds old, and offsets 4 to 9 may have been acknowledged since.
+ * The later batches are then set aside. */
 static struct log_range judge_tail(const struct log_facts *facts, struct log_range range,
                                    bool may_have_batches)
 {
@@ -109,7 +113,9 @@ static struct log_range judge_tail(const struct log_facts *facts, struct log_ran
                         keeps_bytes ? ACTION_SET_ASIDE : ACTION_TRUNCATE);
 }
 
-/* A placeholder gets its indexes before it is written, and they outlast the evidence for it. */
+/* A placeholder is a segment of invalid bytes that an earlier start wrote in place of missing
+ * records. The evidence that those records existed, such as a clean shutdown, may be gone after
+ * another crash. The placeholder's indexes are written before it, so they identify it. */
 static bool is_placeholder(const struct log_facts *facts, const struct segment_facts *segment)
 {
     int64_t base = segment->summary.base_offset;
@@ -125,8 +131,10 @@ static enum range_evidence evidence_of_damage(const struct log_facts *facts,
     const struct damaged_range *damage = &invalid->range;
     int64_t start_offset = facts->checkpoints.start_offset;
     bool is_followed = damage->next_offset != INT64_MAX;
-    /* The log start offset may have passed unsynced records. Damage below it therefore proves no
-     * loss at the end of the file, and must not cost the batches that follow it. */
+    /* DeleteRecords can move the log start offset to 50 while only the offsets below 40 are synced.
+     * If the file then ends in a flaw at 40, that may be a torn write, so the evidence is sought
+     * for offset 50. If intact batches follow the flaw, truncating at 40 would lose them for the
+     * sake of deleted records, so the flaw counts as damage. */
     if (damage->first_offset < start_offset && is_followed && facts->traits.keeps_damage) {
         return EVIDENCE_LOG_START;
     }
@@ -146,7 +154,9 @@ static enum range_evidence evidence_of_damage(const struct log_facts *facts,
     return invalid->is_bit_flip ? EVIDENCE_BIT_FLIP : EVIDENCE_NONE;
 }
 
-/* Returns true if the range continues into a torn write, which no replica may be able to repair. */
+/* Returns true if the invalid bytes begin below the commit point and end above it. With a commit
+ * point of 4 and invalid offsets 2 to 5, offsets 2 and 3 are damage, but 4 and 5 are a torn write.
+ * No other replica need have those, so a repair of the whole range might never end. */
 static bool spans_commit_point(const struct log_facts *facts, const struct damaged_range *damage)
 {
     int64_t end = facts->checkpoints.commit.end_offset;
@@ -276,12 +286,14 @@ struct expected_start {
     enum range_evidence evidence;
 };
 
-/* Retention raises the log start offset checkpoint before it deletes a segment, and the first
- * leader epoch soon after. Kafka raises only the latter reliably. If both are lower than the first
- * segment, something else has removed the earlier ones, and the other replicas must not follow.
+/* Returns the offset at which the first segment should begin. Retention raises the checkpointed log
+ * start offset before it deletes a segment, and the start of the first leader epoch soon after.
+ * Kafka raises only the latter reliably. If both are 0 and the first segment begins at 100,
+ * something else has removed offsets 0 to 99. The log must not start at 100, because its followers
+ * would then delete their copies.
  *
- * Local retention raises neither, so only the manifest shows where a tiered log's segments began.
- * If none is left, its first producer snapshot does. */
+ * Local retention raises neither offset. A tiered log therefore relies on the manifest of a clean
+ * shutdown, else on LOCAL_START_FILE, or on its first producer snapshot if no segment is left. */
 static struct expected_start expect_start(const struct log_facts *facts)
 {
     const struct checkpointed_offsets *points = &facts->checkpoints;
@@ -330,14 +342,20 @@ static struct log_range judge_missing_start(const struct log_facts *facts, struc
     if (evidence == EVIDENCE_LOCAL_START) {
         return with_verdict(range, RANGE_UNKNOWN, evidence, ACTION_NONE);
     }
-    /* A log that restarted further on may have older offset checkpoints, but no commit point. */
+    /* A follower that had offsets 0 to 49 may have discarded them on purpose, to continue at 100.
+     * Its offset checkpoints can still say 50, which does not reach the first segment and so proves
+     * no loss. Such a truncation removes the commit point, so a commit point inside the range does
+     * prove one. */
     bool was_synced = range.next_offset <= judge_synced_end(facts) ||
                       facts->checkpoints.commit.end_offset > range.first_offset;
-    /* An index is written after the sync of its segment, and deleted before such a restart. */
+    /* An index is written after the sync of its segment, and a full truncation deletes it first. An
+     * index without its segment therefore shows that synced records are missing. */
     bool has_index = has_offset_in(&facts->files.indexes, 0, range.next_offset);
     bool can_repair = facts->traits.keeps_damage;
     if (evidence == EVIDENCE_NONE || !(was_synced || has_index)) {
-        /* The first segment would become the log start offset, which followers adopt. */
+        /* Nothing shows whether the records were deleted or lost. If the log started at its first
+         * segment and then led, its followers would delete their copies. A placeholder keeps the
+         * log start offset until the other replicas have been asked. */
         bool must_ask = can_repair && !facts->traits.is_tiered && facts->segment_count > 0 &&
                         (has_index || !was_fully_truncated(facts));
         return with_verdict(range, RANGE_UNKNOWN, EVIDENCE_NONE,

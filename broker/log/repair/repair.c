@@ -313,7 +313,9 @@ static bool completes_indexes(const struct repair_task *t)
     return t->entry.unindexed && t->placement.rest_count == 0 && !only_confirms_gap;
 }
 
-/* A range with only a wrong header grows if the segments after it were lost. */
+/* Returns true if the patch brings back batches of a file that was removed. That includes a range
+ * that was listed for a wrong header alone, but whose patch is larger than its bytes: the range
+ * then also covers lost segments after that batch. */
 static bool restores_lost_file(const struct repair_task *t)
 {
     return t->entry.unlinked || (t->entry.header_only && t->placement.shift_bytes > 0);

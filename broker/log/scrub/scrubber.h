@@ -1,6 +1,10 @@
 /* The scrubber of a log directory rereads the stored data from the disk at a bounded rate, so that
  * damage is found and repaired while other replicas still have an intact copy. It reports damage
- * to the affected log (broker/log/repair/damage.h). Event-loop thread only. */
+ * to the affected log (broker/log/repair/damage.h). Event-loop thread only.
+ *
+ * It reads with O_DIRECT, so it sees what the disk holds and leaves the page cache as it is. On a
+ * file system without O_DIRECT, it checks the cached pages instead. A read error counts as damage.
+ * After a restart, a pass continues at the start of the segment that it had reached. */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -231,8 +231,10 @@ void log_advance_start(struct log *log, int64_t offset)
         return;
     }
     if (log->discarded.additions > 0) {
-        /* A follower is not told why the offset advances. Old records that expire say nothing about
-         * the newer ones that were discarded after them. */
+        /* Set-aside records must go when a client deletes all records, but a follower is not told
+         * why its log start offset advances. It assumes such a deletion if the log becomes empty
+         * although its records have not expired. Expiry does not count, because the set-aside
+         * records may be newer than the expired ones. */
         struct log_view view = log_view_of(log);
         log->discarded.is_purged =
             offset == log->assigned && policy_start_by_time(&view, offset) < offset;
@@ -273,7 +275,8 @@ static void roll_by_age(struct log *log)
     if (since < active->created_ms || since > now) {
         since = active->created_ms;
     }
-    /* After the clock has gone back, new records must not join those that it dated ahead. */
+    /* Also roll if the segment was created in the future, by a clock that has since gone back. New
+     * records would otherwise share a segment with the misdated ones, and expire as late. */
     if (now - since > policy_roll_after_ms(log->config, active) ||
         since - now > CLOCK_TOLERANCE_MS) {
         write_queue_roll(log, active->end_offset);

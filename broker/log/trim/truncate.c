@@ -225,8 +225,9 @@ static enum err save_replayed_txns(struct truncate_task *t, struct env_fs *fs, i
     return e;
 }
 
-/* A replay would take a segment that another program has cut or removed for a complete one. With
- * its old size, the file ends in zeros, which the replay recognizes as damage. */
+/* Extends the segment files that another program has cut or removed to their known sizes. The
+ * producer state is about to be rebuilt from them, and a file that was cut between two batches
+ * would look complete. With its old size it ends in zeros, which the scan reports as damage. */
 static enum err restore_file_sizes(struct truncate_task *t, struct env_fs *fs)
 {
     for (size_t i = 0; i < t->kept_count; i++) {
@@ -325,8 +326,11 @@ static enum err remove_old_tags(struct truncate_task *t, struct env_fs *fs)
     return journal_remove_tag(fs, t->task.path, t->journal_tag, &t->task.text);
 }
 
-/* A copy of the directory from before the truncation must not match later journal entries, and
- * the commit point must not outlive its records. The remaining records get their point first. */
+/* Gives the log a new journal tag, which cancels its old commit point. After a truncation from 10
+ * to 6, a point of 10 would make recovery report offsets 6 to 9 as lost. The new point of 6 is
+ * written before the old tag is removed, so that a crash in between cannot make damage below 6 look
+ * like a torn write. The new tag also keeps later journal entries from matching a copy of the
+ * directory from before the truncation. */
 static enum err replace_tag(struct truncate_task *t, struct env_fs *fs)
 {
     struct task *task = &t->task;

@@ -3,7 +3,14 @@
  * leader epoch checkpoints each use a sync group.
  *
  * A group runs one round at a time. Logs that join while it runs are handled by the next one. A
- * round may first divide its logs among concurrent jobs, its "parts". */
+ * round may first divide its logs among concurrent jobs, its "parts".
+ *
+ * Limits of syncfs:
+ * - It also waits for other programs' writes and reports their errors, so a log directory should
+ *   have its own file system.
+ * - It reports write errors only since Linux 5.8. On older kernels each file is synced.
+ * - On XFS it may not flush the disk's cache after pure overwrites. The log relies on it only for
+ *   files that grow, and never extends a segment ahead of its data. */
 #pragma once
 
 #include "broker/log/write/group_write.h"

@@ -51,8 +51,10 @@ static enum err sync_files(const struct sync_part *part, struct env_fs *fs, stru
     return ERR_NONE;
 }
 
-/* The points are synced before the records are acknowledged. Otherwise, after a power loss, damage
- * in those records would look like a torn write, and their offsets would be used again. */
+/* The points are synced before the records are acknowledged. Suppose that offsets 2 and 3 were
+ * acknowledged while the point on disk was still 2. After a power loss, damage at offset 2 would
+ * look like a torn write, so recovery would truncate both records and reuse their offsets. See
+ * tests/scenarios/log/damage-is-not-a-torn-write.txt. */
 static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
                                     struct err_text *text)
 {
@@ -89,7 +91,9 @@ static enum err write_and_sync(const struct sync_part *part, struct env_fs *fs,
     return sync_files(part, fs, text);
 }
 
-/* A syncfs would also write the records of the other groups, and wait for them. */
+/* Syncs a few files one by one, instead of calling syncfs, while the directory has other unsynced
+ * data. A syncfs would also write the segments of the journal's logs and of large commits, and this
+ * round's producers would wait for all of that. */
 static void choose_sync_method(struct sync_round *round)
 {
     const struct log_dir *dir = round->group->dir;
@@ -102,13 +106,15 @@ static void choose_sync_method(struct sync_round *round)
     }
 }
 
-/* Combined writes are small, so they need not wait for another part's check of the free space. */
+/* Without syncfs, each log can be synced on its own thread. Unlike a write round (group_write.c),
+ * this round is split even if the free space is in doubt, because its writes are small. */
 static size_t count_parts(const struct sync_round *round)
 {
     return round->lock != NULL ? 1 : round->item_count;
 }
 
-/* On a full disk the round syncs its files, like any other. */
+/* Writes the queued batches, and then one commit to the journal. If either write finds the disk
+ * full, the round syncs the segments instead, as a round without the journal does. */
 static enum err run_journal_round(struct sync_round *round, struct env_fs *fs,
                                   struct err_text *text)
 {
@@ -231,7 +237,8 @@ static bool prepare_item(struct log *log, struct sync_item *item)
     return true;
 }
 
-/* The next round of the journal ends sooner than a sync of the segments would. */
+/* A log that does not fit into this round of the journal waits for the next one, which ends sooner
+ * than a sync of its segments would. */
 static bool journal_has_room(const struct sync_round *round, const struct log *log)
 {
     return journal_round_has_room(round, log, combined_write_bytes(log));
@@ -418,7 +425,9 @@ void group_commit_cancel(struct log *log)
     env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
 }
 
-/* A short job may pause the event loop, and logs that do not sync must not wait for a sync. */
+/* The event loop may pause to wait for a short job (env_job_submit_short). That would delay the
+ * logs with flush.messages above 1, whose producers wait for no sync, so a commit counts as short
+ * only if no such log was written in the last second. */
 static bool is_short(const struct log_dir *dir)
 {
     return env_now_ms(dir->env) - dir->appends.last_unsynced_ms >= UNSYNCED_ACTIVITY_MS;

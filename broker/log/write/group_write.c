@@ -133,7 +133,9 @@ static enum err check_free_space(struct segment_write *write, struct env_fs *fs,
     return e;
 }
 
-/* Only a follower that copies compacted records writes gaps, and so has to wait for this sync. */
+/* Adds the batches to the segment's gap index. If their offsets have a gap, as in 5, 6, 9, the
+ * index is synced before the batches are written. Only a follower that copies a compacted log
+ * writes such gaps, so producers never wait for this sync. */
 static enum err write_gap_index(struct segment_write *write, struct env_fs *fs,
                                 struct err_text *text)
 {
