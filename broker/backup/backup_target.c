@@ -27,8 +27,9 @@ static int64_t exposed_offset(const struct tiered_partition *partition)
     return MAX(end, log_start(partition->log));
 }
 
-/* Dropping any sample but the first can only overstate the exposure. Up to half of the samples are
- * for records that seem to be backed up, in case a new leader finds that they are not. */
+/* Removes one sample to make room. Its records then count as having arrived at the previous
+ * sample's time, which can only overstate the exposure. Up to half of the samples are for records
+ * that seem to be backed up, in case a new leader finds that they are not. */
 static void drop_arrival(struct exposure *exposure, int64_t offset)
 {
     struct arrival *all = exposure->arrivals;
@@ -102,7 +103,9 @@ struct backup_status backup_status(const struct tiered_partition *partition)
     FOR_EACH(arrival, partition->backup->exposure.arrivals, partition->backup->exposure.count) {
         status.exposed_since_ms = arrival->offset <= offset ? arrival->ms : status.exposed_since_ms;
     }
-    if (description != NULL && !is_written) { /* The assumption must not hide a lasting failure. */
+    /* Until it has read the description, exposed_offset() assumes that all uploads are described.
+     * If this leader can never write one, the exposure must still grow. */
+    if (description != NULL && !is_written) {
         status.exposed_since_ms = MIN(status.exposed_since_ms, description->current_ms);
     }
     bool is_sampled = offset >= partition->overdue.attached_end &&
@@ -198,8 +201,10 @@ static int64_t adjust_limit_for_borrowed(const struct tiered_partition *partitio
     return limit;
 }
 
-/* A broker may have started from a snapshot. It can tell whether the backup has other records only
- * while its log has the last backed-up offset. Damage can prevent the write that settles this. */
+/* Returns true while retention must wait for the first comparison with the backup. The broker may
+ * have started from a snapshot, and the backup may end at offset 199 with records of the lost
+ * branch. The leader can find that out only while its own log still has offset 199. Damage can
+ * prevent the write that ends the wait, so a damaged log does not wait. */
 static bool awaits_comparison(const struct tiered_partition *partition, int64_t target_ms)
 {
     const struct description_state *description = description_of_leader(partition);

@@ -481,7 +481,8 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     if (task->error != ERR_NONE) {
         return;
     }
-    /* The old version lists these topics until their descriptions are gone. */
+    /* Delete the descriptions of deleted topics before the new version is written. The stored
+     * version lists those topics, so after a failure the next writer finds them again. */
     FOR_EACH_MUTABLE(last, cluster->described, cluster->described_count) {
         for (;
              last->partition >= 0 &&
@@ -631,7 +632,8 @@ static enum err judge_predecessor(struct cluster_task *task)
                         folder);
     }
     enum stamp_verdict verdict = divergence_judge(tier, STAMP_OF(old), &task->cluster->doubt);
-    /* A resumed controller stays in its epoch, so the image can pass a foreign stamp. */
+    /* A controller that is resumed with its memory stays in its epoch, so the image can reach the
+     * offset and epoch of a stamp from the lost branch. foreign_offset marks such stamps. */
     int64_t foreign_offset = task->cluster->foreign_offset;
     task->old.is_foreign =
         verdict == STAMP_FOREIGN || (foreign_offset > 0 && old->metadata_offset >= foreign_offset &&
@@ -641,7 +643,9 @@ static enum err judge_predecessor(struct cluster_task *task)
                                              "%s is newer than this broker's metadata", folder);
 }
 
-/* The cluster's description shows no revert if its last version is from before the snapshot. */
+/* Judges the topics that only the store has, even if the cluster's description has an own stamp. If
+ * that was last written at 10:00, the snapshot is from 10:01, and a topic was created at 10:02,
+ * only the topic's own description shows the revert. */
 static enum err judge_topics(struct cluster_task *task)
 {
     struct cluster_description *cluster = task->cluster;

@@ -15,7 +15,9 @@
 #include "broker/log/repair/damage.h"
 #include "common/wire/messages/backup_description.h"
 
-/* The image may lack the newest producer ids, but a client can also invent any id. */
+/* A restore issues producer ids above the description's highest one. The log may have ids that the
+ * image has not seen allocated yet, so those count too, but only up to this margin: a client can
+ * put any id into a batch, and must not exhaust the ids of the restored cluster. */
 enum { PRODUCER_ID_MARGIN = 1000000 };
 enum { COMPACTION_DELAY_MAX_MS = 3600000 };
 
@@ -173,7 +175,9 @@ static int64_t write_due_ms(const struct description_state *description, const s
                                settings_long(partition->tier->config.settings->values,
                                              "remote.log.manager.task.interval.ms"));
     }
-    /* The topic may just have been enabled again, while another broker deletes its description. */
+    /* If tiering was turned off and on again, another broker may still be deleting this partition's
+     * description, including the version that this leader has just written. The leader therefore
+     * writes it once more when that deletion must have ended. */
     int64_t settled_ms = partition->start.attached_ms + 6 * TIER_TRANSIT_MS;
     return log_configuration(partition->log)->remote_delete_on_disable &&
                    description->written_ms < settled_ms
@@ -181,7 +185,8 @@ static int64_t write_due_ms(const struct description_state *description, const s
                : INT64_MAX;
 }
 
-/* If all remote log metadata was lost, only the stored description can still locate the records. */
+/* Returns true if the stored description names a segment of the log that __remote_log_metadata has
+ * lost. A new description would omit that segment, and nothing could then locate its objects. */
 static bool is_last_trace(const struct description_state *description)
 {
     const struct tiered_partition *partition = description->partition;
@@ -391,7 +396,9 @@ static enum err write_point(struct description_task *task, const struct remote_c
     struct backup_cursor *cursor = &task->description->cursor;
     struct backup_partition *next = &task->content;
     bool is_shared = !task->description->has_loss;
-    /* Compaction rewrites and removes batches, so a difference between them would prove no loss. */
+    /* Compare the last backed-up batch with this log's, unless compaction has reached it and both
+     * branches are known to share its leader epoch. One branch may have compacted that batch and
+     * the other not, and the difference would be reported as a loss. */
     bool is_compacted = MAX(old->mapped_offset, next->mapped_offset) >= old->end_offset;
     if (task->description->may_have_loss &&
         !(is_compacted && task->description->shares_last_epoch)) {
@@ -487,7 +494,9 @@ static int8_t classify_unread(const struct tiered_partition *partition,
                : UNREAD_IN_LOG;
 }
 
-/* A missing description does not show that no point needs the segments of earlier leaders. */
+/* Starts a backup history where the store has no readable description. A lost description may have
+ * had restore points that name the segments of earlier leaders, so those segments are kept as if a
+ * point needed them. */
 static void begin_history(struct description_task *task)
 {
     const struct tiered_partition *partition = task->description->partition;
@@ -539,15 +548,18 @@ static void set_content(struct description_state *description, struct descriptio
     }
 }
 
-/* Diverged logs can have other records with the same offset and epoch, but no common segment. */
+/* Returns true if this cluster does not know the last segment of the stored chain. After a revert,
+ * both branches can have offsets 100 to 199 in epoch 4 with different records, so leader epochs
+ * prove nothing. Segment ids are random, so a known segment is older than the revert. */
 static bool has_unknown_end(const struct tiered_partition *partition, const struct chain *chain)
 {
     return chain->count > 0 &&
            chain_segment(partition->remote, &chain->items[chain->count - 1]) == NULL;
 }
 
-/* A revert that has lost no metadata leaves this cluster's own stamps. The last segment is then
- * one that the remote log metadata has neither recorded nor deleted. */
+/* Recognizes a revert during which the cluster's metadata did not change. The lost branch may have
+ * backed up offsets 100 to 199 under a stamp that this cluster still has. The only sign is then
+ * that __remote_log_metadata has neither the last segment nor a record of its deletion. */
 static bool has_unrecorded_end(const struct tiered_partition *partition, const struct chain *chain)
 {
     struct remote_lineage none = {.epochs = &(struct epochs){0}};
@@ -566,8 +578,10 @@ static void revert_limits(const struct tiered_partition *partition,
     }
 }
 
-/* A segment that both branches know is older than the revert. The restart has ended its leader
- * epoch, so every record of that epoch in this log was also in the lost branch. */
+/* Returns true if the last backed-up record has a leader epoch that began before the revert. A
+ * segment that both branches know is older than the revert, so its epoch is too. The restart has
+ * ended that epoch, so every record of it in this log was also in the lost branch. An epoch that
+ * began later proves nothing, because both branches may have issued its number. */
 static bool shares_last_epoch(const struct tiered_partition *partition,
                               const struct description_task *task)
 {
@@ -605,8 +619,8 @@ static void adopt_content(struct description_state *description, struct descript
         description->shares_last_epoch = description->may_have_loss &&
                                          !description->has_stale_memory &&
                                          shares_last_epoch(description->partition, task);
-        /* The point has the only trace of the lost segments, also of a topic that is only tiered.
-         */
+        /* Keep the old restore point even if the topic is only tiered and has no backup target,
+         * because nothing else names the lost segments. */
         content->has_target |= description->has_loss;
         backup_history_start_branch(content, description->leader_epoch,
                                     image_offset(description->partition->tier->config.image));
@@ -616,7 +630,8 @@ static void adopt_content(struct description_state *description, struct descript
         description->shares_last_epoch =
             content->end_offset > log_start(description->partition->log);
     }
-    /* After a loss, the same offset may follow other transactions. */
+    /* Reuse the stored open transactions only if the log has the stored records. After a loss, the
+     * log can reach the same end offset with other transactions open. */
     if (chain->count > 0 && !description->has_loss && !description->may_have_loss) {
         open->count = 0;
         FOR_EACH_ITEM(transaction, content->open_transactions) {
@@ -637,7 +652,9 @@ static enum stamp_verdict judge_content(struct description_state *description,
         partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
     enum stamp_verdict verdict =
         divergence_judge(partition->tier, STAMP_OF(content), &description->doubt);
-    /* The image has passed the writer's, so it would have the writer's leader epoch. */
+    /* With an own stamp, the image has everything that the writer's had. If the description still
+     * has leader epoch 6 while the image has 5, the writer was in another branch. So it was if this
+     * leader was resumed from a snapshot, and has found a later version of its own epoch. */
     return verdict == STAMP_OWN && state != NULL &&
                    (content->leader_epoch > state->leader_epoch ||
                     (description->has_stale_memory &&
@@ -787,7 +804,8 @@ static void describe_partition(struct description_task *task)
            task->chain.end_offset >=
                MAX(task->chain.mapped_offset, task->description->min_end_offset));
     *out = (struct backup_partition){
-        /* A point that is dated too early would hide its predecessors from a restore. */
+        /* Use the latest time that it may be. If a point of 10:00 were dated 09:00, a restore to
+         * 09:30 would choose it instead of its predecessor. */
         .time_ms = env_retention_start_ms(partition->tier->env),
         .topic = wire_str(partition->remote->topic),
         .new_name = wire_str(str_equal(topic->name, partition->remote->topic)

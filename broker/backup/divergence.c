@@ -277,7 +277,9 @@ enum err divergence_compare_end(const struct remote_call *call,
     return backup_classify_error(e, &(int8_t){0}) ? ERR_NONE : e;
 }
 
-/* A topic that is deleted here may have been undeleted before the revert. */
+/* Returns true if the store's description of this topic is worth reading. That includes a topic
+ * that the image shows as deleted: the lost branch may have undeleted it and written more records,
+ * which would be erased when the deletion expires here. */
 static bool may_be_lost(const struct image *image, const struct backup_cluster *stored,
                         const struct uuid *id, bool *needs_foreign_stamp)
 {
@@ -335,8 +337,11 @@ enum err divergence_find_lost_topics(const struct remote_call *call,
     return e;
 }
 
-/* A deleted topic may have left a description behind, so only a foreign stamp shows a loss. The
- * stamp must also be newer than `own`, whose writer would otherwise have dealt with the topic. */
+/* Decides whether a topic that only the store has was lost by a revert, or merely deleted. If the
+ * cluster's description is foreign (`own` is NULL), the topic normally counts as lost. Otherwise a
+ * deleted topic may just have left a description behind, so the topic's own stamp must be foreign.
+ * That stamp must also be newer than `own`: with a topic stamped at metadata offset 80 and `own` at
+ * 90, the writer of `own` has already dealt with the topic. */
 static enum stamp_verdict judge_topic(struct tier *tier, const struct backup_cluster *own,
                                       const struct lost_topic *topic, struct stamp_doubt *doubt)
 {
@@ -346,7 +351,8 @@ static enum stamp_verdict judge_topic(struct tier *tier, const struct backup_clu
     if (own != NULL && topic->stamp.offset <= own->metadata_offset) {
         return STAMP_OWN;
     }
-    /* An old stamp must not end the doubt about another topic. */
+    /* All topics share one doubt, which tracks a stamp ahead of the image. Judging an older stamp
+     * with it would reset that wait in every search. */
     bool is_ahead = topic->stamp.offset > image_offset(tier->config.image);
     return divergence_judge(tier, topic->stamp, is_ahead ? doubt : &(struct stamp_doubt){0});
 }

@@ -258,7 +258,10 @@ static bool keeps_unread(const struct backup_history_policy *policy,
     return description->unread_since_ms > 0 && keeps_archive(policy, &unread);
 }
 
-/* A purge is ordered by metadata offsets, so only those from now on may cover the points. */
+/* Stamps all points with the current metadata offset. A purge covers the points with a lower offset
+ * than its own, and a revert uses offsets again. After a revert to offset 500, a purge at 510 would
+ * miss a point of the lost branch from 900, and a purge at 490 must cover none that the lost branch
+ * has kept. */
 void backup_history_start_branch(struct backup_partition *description, int32_t leader_epoch,
                                  int64_t metadata_offset)
 {
@@ -319,7 +322,8 @@ bool backup_history_is_due(const struct backup_partition *description,
     if (description->history_ms != policy->setting.configured_ms) {
         return true;
     }
-    /* Without this write, a purge would also take the newest point as soon as it is replaced. */
+    /* Write once after each purge, so that the newest point gets a later metadata offset. The purge
+     * would otherwise also cover that point, as soon as another one replaces it. */
     if (description->metadata_offset < policy->purge_offset ||
         (description->unread_since_ms > 0 && !keeps_unread(policy, description))) {
         return true;
@@ -392,7 +396,9 @@ static bool is_generation_full(const struct backup_partition *old,
                        is_borrowed_segment(segment)));
 }
 
-/* Any copy of uncompacted records can take the place of another, as after a repair. */
+/* Returns why the old points cannot share the new chain, or ARCHIVE_NONE if they can. Other
+ * segments alone are no reason: a new upload of offsets 0 to 99, as after a repair, has the same
+ * records as the old one unless the log was compacted. */
 static enum backup_archive_cause find_archive_cause(const struct backup_partition *old,
                                                     bool has_loss,
                                                     const struct backup_history_policy *policy,
@@ -412,7 +418,8 @@ static enum backup_archive_cause find_archive_cause(const struct backup_partitio
     return is_generation_full(old, policy) ? ARCHIVE_FULL : ARCHIVE_NONE;
 }
 
-/* Only the oldest points go, because a point takes its configs from the next one. */
+/* Drops expired points from the oldest on. A point stores its configs only if they differ from
+ * those of the next point, so removing one from the middle could change an earlier point's. */
 static void drop_points(struct backup_partition *description,
                         const struct backup_history_policy *policy)
 {

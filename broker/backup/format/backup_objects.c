@@ -424,7 +424,9 @@ enum err backup_write(const struct remote_call *call, const struct backup_locati
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     bool was_settled = cursor->is_settled;
     if (was_settled && cursor->writer_id != 0) {
-        /* Any later write has replaced or deleted this slot. */
+        /* A broker that is resumed from a snapshot of its memory has an old cursor. If it wrote
+         * again after that snapshot, this slot now has a later version or is gone, so reading the
+         * slot before overwriting it reveals the revert. */
         enum err checked = check_version(call, location, cursor, cursor->slot, text);
         RETURN_IF_ERROR(checked == ERR_NOT_FOUND ? ERR_NONE : checked);
         cursor->is_settled = checked == ERR_NONE;

@@ -68,7 +68,9 @@ static void plan_groups(struct restored_groups *out, const restored_topic *topic
             wire_str_equal(out->items[count - 1].group_id, next->group_id)) {
             continue;
         }
-        /* An abandoned group must not bring back what was deleted before the checkpoint. */
+        /* A restore loads the records from the lowest offset of any group on. If an abandoned group
+         * stood at 10 while the log started at 400 at the checkpoint, the group resumes at 400, so
+         * that it does not bring back 390 deleted records. */
         const struct backup_cluster_range *range =
             backup_find_range(checkpoint, topic->source_topic_id, next->partition);
         next->offset =
@@ -82,7 +84,9 @@ static void plan_groups(struct restored_groups *out, const restored_topic *topic
     out->count = count;
 }
 
-/* Offsets that are too new to restore still prove that the groups need the records after them. */
+/* Finds the offsets from which the groups are known to need records. A group's offset of 500 may be
+ * too new to resume at, but it still shows that the group had not processed the records from 500
+ * on. */
 static enum err
 find_needed_offsets(const struct remote_call *call, const struct backup_location *source,
                     const restored_topic *topic, const struct backup_cluster *newest,

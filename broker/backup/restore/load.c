@@ -373,7 +373,9 @@ static void on_borrow_started(struct remote_request *request, enum err error, co
     }
 }
 
-/* The disks that had a partition may also have had __remote_log_metadata. */
+/* Returns true if __remote_log_metadata has lost the segment, or the end of its upload. The failure
+ * that destroyed the partition's replicas may have destroyed that topic's too. `known` is the
+ * segment in the metadata, or NULL. */
 static bool is_forgotten(const struct remote_log *remote, const struct remote_segment *segment,
                          const struct remote_segment *known)
 {

@@ -1,5 +1,16 @@
 /* Restores topics from the descriptions in the object store. Event-loop thread only. No callback
- * runs inside the call that causes it. Cancel or stop everything before tier_free(). */
+ * runs inside the call that causes it. Cancel or stop everything before tier_free().
+ *
+ * 1. A broker checks every partition's description and objects (request.c). The controller creates
+ *    the topic with a new id, with leader epochs and producer ids above the source's, and stores
+ *    the restore as rows (broker/metadata/restores.h).
+ * 2. Before its epoch begins, each leader borrows or downloads the segments, and ends the open
+ *    transactions (load.c).
+ * 3. The leader serves only followers, and reports the partition as done when they have the log
+ *    (partition.c).
+ * 4. After the last report, the leader of partition 0 sends the committed offsets to the
+ *    coordinators (offsets.c). Until it has finished, Produce, Fetch and OffsetFetch get retriable
+ *    errors, and the tier neither copies, deletes nor describes the partitions. */
 #pragma once
 
 #include "broker/replica/restore_hooks.h"
