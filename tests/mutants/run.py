@@ -12,6 +12,9 @@ writes them to their files. It gives every mutant a few seeds before it gives an
 those that catch other mutants. It keeps each result in the build directory for as long as the simulator's program is the same, so
 an interrupted search continues where it stopped, and each seed runs only once without a mutant.
 
+A scenario in tests/scenarios names its mutants on lines "Mutant: NAME", and must fail under each. Scenarios run before the mutant's own
+check, and --scenarios runs nothing else.
+
 NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". The second line is a comment that
 states the rule that the mutant breaks. A simulator mutant may have a line "# caught: seed N by CHECKER", which names the seed
 to try first. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row in
@@ -39,6 +42,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])+'|"(?:\\.|[^"\\]|"\s*")*\"""", re.DOTALL)
 TOKEN = re.compile(r"""\w+|'(?:\\.|[^'\\])+'|\S""")
 RECORD = re.compile(r'\n# caught: seed (\d+).*')
+NAMED_MUTANT = re.compile(r'^Mutant: (\S+)$', re.MULTILINE)
+SCENARIO_PROGRAM = 'test_scenarios'
 GUARDS = re.compile(r'\n# guards: (.*)')
 DESTRUCTIVE_OPERATIONS_PAGE = 'broker/docs/what-destroys-data.md'
 SEEDS = 1500
@@ -90,6 +95,23 @@ def destructive_operations(root):
     return re.findall(r'^\| ([^|]+) \| [^|]+ \|', table, re.MULTILINE)
 
 
+def scenarios_by_mutant(root):
+    """Returns the paths of the scenarios that name each mutant. Those that name none are under None."""
+    scenarios = {}
+    for path in sorted(root.glob('tests/scenarios/*/*.txt')):
+        for name in NAMED_MUTANT.findall(path.read_text()) or [None]:
+            scenarios.setdefault(name, []).append(path)
+    return scenarios
+
+
+def scenario_errors(root):
+    for name, paths in scenarios_by_mutant(root).items():
+        if name is None:
+            yield from (f'{path} needs a line "Mutant: NAME"' for path in paths)
+        elif not (root / f'tests/mutants/{name}.mutant').exists():
+            yield f'{paths[0]} names the mutant {name}, which does not exist'
+
+
 class Mutant:
     def __init__(self, path):
         self.path = path
@@ -112,7 +134,7 @@ class Mutant:
 
     def check_guarded_row(self, root):
         rows = GUARDS.findall(self.header)
-        if not rows and not self.uses_simulator:
+        if not rows and not self.uses_simulator and self.name not in scenarios_by_mutant(root):
             raise MutantError('a test mutant needs a line "# guards: WHAT"; keep it only if it guards a row of "What destroys data"')
         for row in rows:
             if row not in destructive_operations(root):
@@ -250,6 +272,16 @@ def try_tests(mutant, build, work):
     raise MutantError('no test caught it')
 
 
+def try_scenarios(mutant, paths, build, work):
+    with BUILD_LOCK:
+        mutated, control = build.mutate(SCENARIO_PROGRAM, mutant.sources(build.root), work)
+    for path in paths:
+        failure = failure_of(mutated, [path], work)
+        if not is_catch(mutant, failure, lambda path=path: failure_of(control, [path], work), [SCENARIO_PROGRAM, str(path)]):
+            raise MutantError(f'{path} names it, but does not catch it')
+    return 'caught', 'by ' + ', '.join(f'{path.parent.name}/{path.name}' for path in paths)
+
+
 class SeedSearch:
     """Runs simulator seeds, each at most once with the same edits. With `is_kept`, the results outlast the process."""
 
@@ -318,6 +350,10 @@ def judge(path, search, options, limit):
             return 'applied', None
         with tempfile.TemporaryDirectory(prefix='barnabas-mutant.') as directory:
             work = pathlib.Path(directory)
+            if scenarios := scenarios_by_mutant(search.build.root).get(mutant.name):
+                result = try_scenarios(mutant, scenarios, search.build, work)
+                if options.scenarios or mutant.words == [SCENARIO_PROGRAM]:
+                    return result
             return search.try_seeds(mutant, work, limit) if mutant.uses_simulator else try_tests(mutant, search.build, work)
     except (MutantError, OSError, subprocess.TimeoutExpired) as error:
         return 'failed', f'with ERROR: {error}'
@@ -366,10 +402,11 @@ def parse_options(arguments):
     parser.add_argument('--seeds', type=positive, metavar='N',
                         help=f'try at most N seeds per mutant (default: all, or {SAMPLE_SEEDS} with --sample)')
     parser.add_argument('--record', action='store_true', help="find the simulator mutants' seeds, and write them to their files")
+    parser.add_argument('--scenarios', action='store_true', help='run only the scenarios, under the mutants that they name')
     parser.add_argument('--jobs', type=positive, default=1, metavar='N', help='test N mutants at a time (default: 1)')
     parser.add_argument('names', nargs='*', metavar='NAME')
     options = parser.parse_args(arguments)
-    if options.check and (options.build or options.sample or options.seeds or options.record):
+    if options.check and (options.build or options.sample or options.seeds or options.record or options.scenarios):
         parser.error('--check takes no other option')
     if options.sample and not options.seeds:
         options.seeds = SAMPLE_SEEDS
@@ -382,6 +419,11 @@ def main(arguments, root=ROOT):
     paths = [folder / f'{name}.mutant' for name in options.names] or sorted(folder.glob('*.mutant'))
     if options.record and not options.names:
         paths = [path for path in paths if path.read_text().startswith('# sim:')]
+    if errors := list(scenario_errors(root)):
+        print(*errors, sep='\n')
+        return 1
+    if options.scenarios:
+        paths = [path for path in paths if path.stem in scenarios_by_mutant(root)]
     build = Build(root, options.build or root / 'build/release')
     if not options.check and not options.build:
         subprocess.run(['cmake', '--preset', 'release', '-DBARNABAS_TESTS=ON'], cwd=root, check=True, stdout=subprocess.DEVNULL)

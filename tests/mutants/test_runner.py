@@ -13,7 +13,7 @@ PROJECT = {
         set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
         include_directories(.)
         add_library(rule STATIC broker/rule.c)
-        foreach(name sim test_rule test_broken)
+        foreach(name sim test_rule test_broken test_scenarios)
           add_executable(${name} ${name}.c)
           target_link_libraries(${name} rule)
         endforeach()''',
@@ -40,6 +40,7 @@ PROJECT = {
             return 0;
         }''',
     'test_rule.c': '#include <stdio.h>\n#include "broker/rule.h"\nint main(void) { return !holds(5) && puts("FAILED"); }\n',
+    'test_scenarios.c': '#include <stdio.h>\n#include "broker/rule.h"\nint main(void) { return !holds(9) && puts("FAILED"); }\n',
     'test_broken.c': '#include <stdio.h>\n#include "broker/rule.h"\nint main(void) { return !holds(2) && puts("FAILED"); }\n',
 }
 
@@ -101,6 +102,22 @@ def test_outcome_in_a_sample(judge, check, edit, status, expected):
 def test_a_test_mutant_names_a_row_of_what_destroys_data(root, check, guards, status):
     (root / 'tests/mutants/m.mutant').write_text(f'# {check}\n# A rule.\n{guards}{fails_from(4)}')
     assert run.main(['--check'], root) == status
+
+
+@pytest.mark.parametrize('line, edit, status, expected', [
+    ('Mutant: m', fails_from(8), 0, 'caught by area/story.txt'),
+    ('Mutant: m', fails_from(50), 1, 'story.txt names it, but does not catch it'),
+    ('Mutant: other', fails_from(8), 1, 'names the mutant other, which does not exist'),
+    ('No mutant', fails_from(8), 1, 'needs a line "Mutant: NAME"'),
+])
+def test_a_scenario_fails_under_the_mutant_that_it_names(judge, root, line, edit, status, expected):
+    scenario = root / 'tests/scenarios/area/story.txt'
+    scenario.parent.mkdir(parents=True, exist_ok=True)
+    scenario.write_text(f'A title\n\n{line}\n')
+    actual, output = judge('sim:', edit, '--scenarios')
+    scenario.unlink()
+    assert expected in output
+    assert actual == status
 
 
 def test_record_replaces_a_seed_that_fails_without_the_mutant(judge, root):
