@@ -374,8 +374,12 @@ static void damage_record(struct scenario *scenario, struct step *step, struct s
 {
     const char *name = step_option(step, "topic", scenario->topic);
     int64_t offset = step_number(step, step_option(step, "offset", "0"));
+    int64_t bits = step_number(step, step_option(step, "bits", "1"));
     if (name == NULL) {
         step_fail(step, "there is no default topic; add topic=NAME");
+    }
+    if (bits < 1 || bits > 8) {
+        step_fail(step, "bits must be between 1 and 8");
     }
     const char *path = arena_printf(&scenario->arena, "%s/%020d.log",
                                     log_tables_directory(name, &scenario->arena), 0);
@@ -387,7 +391,8 @@ static void damage_record(struct scenario *scenario, struct step *step, struct s
     }
     for (size_t i = 0; i < records.count; i++) {
         if (records.items[i].offset == offset) {
-            assert_true(sim_disk_flip(node, path, (int64_t)records.items[i].last_byte, 1));
+            assert_true(sim_disk_flip(node, path, (int64_t)records.items[i].last_byte,
+                                      (uint8_t)((1U << bits) - 1)));
             return;
         }
     }
