@@ -527,18 +527,28 @@ static const char *describe_new_epoch(const struct sent_request *request, const 
     return arena_printf(arena, "acknowledged with producer epoch %d", producer->epoch);
 }
 
+static struct scenario_producer *add_producer(struct scenario *scenario, const char *name)
+{
+    struct scenario_producer *producer = arena_alloc(&scenario->arena, sizeof *producer);
+    *producer = (struct scenario_producer){
+        .name = name, .id = -1, .epoch = -1, .next = scenario->producers};
+    scenario->producers = producer;
+    return producer;
+}
+
+/* A producer that recovers from an error names its id and epoch (KIP-360). */
 static void init_producer(struct scenario *scenario, struct step *step,
                           const struct scenario_node *coordinator)
 {
-    struct scenario_producer *producer = arena_alloc(&scenario->arena, sizeof *producer);
-    *producer =
-        (struct scenario_producer){.name = step->words[0], .id = -1, .next = scenario->producers};
-    scenario->producers = producer;
+    bool recovers = step_choice(step, step_option(step, "recover", "false"),
+                                (const char *const[]){"false", "true", NULL}) == 1;
+    struct scenario_producer *producer = recovers ? find_producer(scenario, step, step->words[0])
+                                                  : add_producer(scenario, step->words[0]);
     struct init_producer_id_request body = {.transactional_id = wire_str(TRANSACTIONAL_ID),
                                             .transaction_timeout_ms = (int32_t)step_duration_ms(
                                                 step, step_option(step, "timeout", "600s")),
-                                            .producer_id = -1,
-                                            .producer_epoch = -1};
+                                            .producer_id = producer->id,
+                                            .producer_epoch = producer->epoch};
     struct sent_request request = plain_request(scenario, step, WIRE_INIT_PRODUCER_ID, 5);
     request.describe = describe_new_epoch;
     request.producer = producer;
