@@ -6,7 +6,6 @@
 #include "common/wire/messages/describe_transactions.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/messages/list_transactions.h"
-#include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/read_share_group_state_summary.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/support/test_main.h"
@@ -52,13 +51,10 @@ static void isolate_leader(const char *topic)
     conn = raw_conn_new(brokers_get(f->cluster, leader));
 }
 
+/* tests/scenarios/coordinator/isolated-coordinator.txt covers OffsetFetch. */
 static void the_group_coordinator_refuses_reads(void **state UNUSED)
 {
     isolate_leader("__consumer_offsets");
-    const struct offset_fetch_response *offsets =
-        call(WIRE_OFFSET_FETCH, 7,
-             &(struct offset_fetch_request){.group_id = wire_str("g"), .topics.count = -1});
-    assert_int_equal(offsets->error_code, KAFKA_NOT_COORDINATOR);
     struct describe_groups_request describe = {.groups = {&(struct wire_str){"g", 1}, 1}};
     const struct describe_groups_response *described = call(WIRE_DESCRIBE_GROUPS, 5, &describe);
     assert_int_equal(described->groups.items->error_code, KAFKA_NOT_COORDINATOR);

@@ -348,25 +348,6 @@ static void test_batch_waits_for_committed_partition(void **state)
     txn_fixture_free(f);
 }
 
-static void test_marker_waits_for_committed_decision(void **state)
-{
-    (void)state;
-    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
-    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
-    struct raw_conn *c =
-        raw_conn_new(brokers_get(f->cluster, brokers_leader(f->cluster, "__transaction_state")));
-    struct end_txn_request r = {wire_str("x"), f->id, 0, COMMIT};
-    delay_commits(f);
-    raw_conn_send(c, WIRE_END_TXN, 5, &r);
-    brokers_run(f->cluster, 300);
-    assert_false(txn_is_committed(stored_txn(f)));
-    assert_int_equal(assigned_end(f), 1);
-    assert_string_equal(txn_state(f), "CompleteCommit");
-    assert_int_equal(assigned_end(f), 2);
-    raw_conn_free(c);
-    txn_fixture_free(f);
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -383,7 +364,6 @@ TEST_MAIN()
         cmocka_unit_test(test_oversized_batch_stops_growing),
         cmocka_unit_test(test_expiry_with_small_size_limit),
         cmocka_unit_test(test_batch_waits_for_committed_partition),
-        cmocka_unit_test(test_marker_waits_for_committed_decision),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

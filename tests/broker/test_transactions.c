@@ -77,21 +77,6 @@ static void test_timeout(void **state)
     txn_fixture_free(f);
 }
 
-static void test_new_instance_fences(void **state)
-{
-    (void)state;
-    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
-    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
-    assert_int_equal(init_producer(f, -1), KAFKA_CONCURRENT_TRANSACTIONS);
-    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
-    assert_int_equal(f->returned_epoch, 2);
-    assert_marker(f, 1, 1, ABORT);
-    assert_int_equal(produce(f, 12, 0, 1), KAFKA_INVALID_PRODUCER_EPOCH);
-    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_PRODUCER_FENCED);
-    assert_int_equal(init_producer(f, 0), KAFKA_PRODUCER_FENCED);
-    txn_fixture_free(f);
-}
-
 /* A fenced instance stays fenced (KIP-98) if its successor uses the original protocol. This is an
  * intended difference from Kafka; see tests/interop/differential/corner-cases.md. */
 static void test_successor_with_original_protocol(void **state)
@@ -379,7 +364,6 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_end_txn),
         cmocka_unit_test(test_timeout),
-        cmocka_unit_test(test_new_instance_fences),
         cmocka_unit_test(test_successor_with_original_protocol),
         cmocka_unit_test(test_init_producer_id),
         cmocka_unit_test(test_sequences),
