@@ -232,7 +232,7 @@ struct saved_file {
 };
 
 struct saved_files {
-    struct arena arena;
+    struct arena *arena;
     struct saved_file *items;
     size_t count;
 };
@@ -240,8 +240,8 @@ struct saved_files {
 static void save_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     struct saved_files *files = ctx;
-    *ARENA_PUSH(&files->arena, files->items, files->count) = (struct saved_file){
-        arena_strdup(&files->arena, path), arena_dup(&files->arena, data, size), size};
+    *ARENA_PUSH(files->arena, files->items, files->count) = (struct saved_file){
+        arena_strdup(files->arena, path), arena_dup(files->arena, data, size), size};
 }
 
 static void restore_file(struct sim_node *node, const struct saved_file *file)
@@ -262,22 +262,26 @@ static void empty_disk(struct sim_node *node)
     sim_disk_mkdir(node, "/data");
 }
 
+static void replace_disk(struct sim_node *node, const struct saved_files *files)
+{
+    empty_disk(node);
+    for (size_t i = 0; i < files->count; i++) {
+        restore_file(node, &files->items[i]);
+    }
+}
+
 /* The simulated disk keeps a random part of the unsynced writes. A scenario needs one outcome, so
  * this step puts back exactly what was durable. */
 void step_power_cut(struct scenario *scenario, struct step *step)
 {
     for (int i = 0; i < step->word_count; i++) {
         struct one_broker *server = running_node(scenario, step, step->words[i]);
-        struct saved_files durable = {0};
+        struct saved_files durable = {.arena = &scenario->arena};
         sim_disk_walk_durable(server->node, "/data", save_file, &durable);
         sim_node_crash(server->node, SIM_POWER);
         broker_free(server->broker);
         server->broker = NULL;
-        empty_disk(server->node);
-        for (size_t k = 0; k < durable.count; k++) {
-            restore_file(server->node, &durable.items[k]);
-        }
-        arena_free(&durable.arena);
+        replace_disk(server->node, &durable);
     }
 }
 
@@ -399,16 +403,38 @@ static void damage_record(struct scenario *scenario, struct step *step, struct s
     step_fail(step, "%s has no record at offset %lld", path, (long long)offset);
 }
 
+/* The copy lives as long as the scenario. */
+static void save_disk(struct scenario *scenario, struct scenario_node *node)
+{
+    node->saved_disk = arena_alloc(&scenario->arena, sizeof *node->saved_disk);
+    node->saved_disk->arena = &scenario->arena;
+    sim_disk_walk_durable(node->server->node, "/data", save_file, node->saved_disk);
+}
+
+static void revert_disk(struct scenario *scenario, const struct step *step)
+{
+    const struct saved_files *saved = scenario_node(scenario, step, step->words[0])->saved_disk;
+    if (saved == NULL) {
+        step_fail(step, "there is no copy of this disk; it needs \"disk %s save\"", step->words[0]);
+    }
+    replace_disk(stopped_node(scenario, step, step->words[0])->node, saved);
+}
+
 void step_disk(struct scenario *scenario, struct step *step)
 {
-    enum fault { HANG, HANG_SYNCS, WIPE, DAMAGE };
-    static const char *const faults[] = {"hang", "hang-syncs", "wipe", "damage", NULL};
+    enum fault { HANG, HANG_SYNCS, WIPE, DAMAGE, SAVE, REVERT };
+    static const char *const faults[] = {"hang", "hang-syncs", "wipe", "damage",
+                                         "save", "revert",     NULL};
     struct sim_node *node = scenario_node(scenario, step, step->words[0])->server->node;
     enum fault fault = (enum fault)step_choice(step, step->words[1], faults);
     if (fault == WIPE) {
         empty_disk(stopped_node(scenario, step, step->words[0])->node);
     } else if (fault == DAMAGE) {
         damage_record(scenario, step, node);
+    } else if (fault == SAVE) {
+        save_disk(scenario, scenario_node(scenario, step, step->words[0]));
+    } else if (fault == REVERT) {
+        revert_disk(scenario, step);
     } else {
         const char *duration = step_option(step, "for", NULL);
         int64_t for_us = duration != NULL ? 1000 * step_duration_ms(step, duration) : FOREVER_US;

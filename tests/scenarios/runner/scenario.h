@@ -15,6 +15,7 @@ struct scenario_node {
     int32_t id;
     bool is_controller; /* A node is either a broker or a controller. */
     struct one_broker *server;
+    struct saved_files *saved_disk; /* From the step "disk ID save", or NULL. */
 };
 
 struct shown_log {
