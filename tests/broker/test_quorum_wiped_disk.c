@@ -1,5 +1,5 @@
-/* Tests voters without a quorum-state file: a wiped voter must not vote too early, and a new
- * cluster must survive the loss of its first leader. */
+/* Tests voters with an old copy of their disk, and a new cluster, which must survive the loss of
+ * its first leader. tests/scenarios/quorum has the scenarios of a wiped voter. */
 #include "broker/quorum/state/divergence_check.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/vote.h"
@@ -7,44 +7,6 @@
 #include "tests/support/test_main.h"
 
 static struct cluster cluster;
-
-/* A and B commit records that C lacks. Then A crashes and B's disk is wiped. B must not help to
- * elect C. */
-static void wiped_voter_does_not_elect_a_lagging_node(void **state)
-{
-    (void)state;
-    for (uint64_t seed = 50; seed < 53; seed++) {
-        cluster_init(&cluster, seed, 3, 0);
-        cluster_start(&cluster);
-        cluster_expect_progress(&cluster, 10000);
-        assert_true(cluster_all_can_vote(&cluster));
-        struct member *leader = cluster_leader(&cluster);
-        struct member *behind = cluster_other_voter(&cluster, leader, NULL);
-        struct member *wiped = cluster_other_voter(&cluster, leader, behind);
-        member_crash(behind, SIM_KILL);
-        int64_t offset = -1;
-        for (int i = 0; i < 10; i++) {
-            offset = member_append(cluster_leader(&cluster), 1);
-        }
-        cluster_run(&cluster, NULL, 500);
-        assert_int_equal(cluster.committed_end, offset + 1);
-        member_crash(wiped, SIM_POWER);
-        member_crash(leader, SIM_POWER);
-        member_wipe(wiped);
-        member_start(wiped);
-        member_start(behind);
-        cluster_run(&cluster, NULL, 30000);
-        /* No leader may be elected, because neither running node has the committed records. */
-        assert_null(cluster_leader(&cluster));
-        member_start(leader);
-        cluster_expect_progress(&cluster, 20000);
-        cluster_run(&cluster, NULL, 2000); /* the other two voters can make progress without it */
-        assert_true(cluster_all_can_vote(&cluster)); /* the wiped voter has caught up */
-        member_crash(cluster_leader(&cluster), SIM_KILL);
-        cluster_expect_progress(&cluster, 20000); /* this election needs the wiped voter's vote */
-        cluster_destroy(&cluster);
-    }
-}
 
 struct disk_copy {
     char paths[32][128];
@@ -210,55 +172,6 @@ static void a_voter_without_a_mark_is_no_old_copy(void **state UNUSED)
     cluster_destroy(&cluster);
 }
 
-static bool leads_after(const struct member *member, int32_t epoch)
-{
-    return member->up && member->quorum != NULL && quorum_role(member->quorum) == QUORUM_LEADER &&
-           quorum_epoch(member->quorum) > epoch;
-}
-
-/* Leader A is isolated, and C votes for B in the next epoch. C's disk is then wiped, and C can
- * reach only A. A and C must not commit anything in the old epoch. */
-static void wiped_voter_does_not_support_a_stale_leader(void **state)
-{
-    (void)state;
-    int scenario_hits = 0;
-    for (uint64_t seed = 70; seed < 78; seed++) {
-        cluster_init(&cluster, seed, 3, 0);
-        cluster.load = true;
-        cluster_start(&cluster);
-        cluster_expect_progress(&cluster, 10000);
-        struct member *old = cluster_leader(&cluster);
-        int32_t epoch = quorum_epoch(old->quorum);
-        struct member *successor = cluster_other_voter(&cluster, old, NULL);
-        struct member *wiped = cluster_other_voter(&cluster, old, successor);
-        int64_t replicated_end = quorum_next_offset(old->quorum);
-        sim_isolate(old->node, true);
-        for (int i = 0; i < 1000 && !leads_after(successor, epoch) && !leads_after(wiped, epoch);
-             i++) {
-            cluster_run(&cluster, NULL, 5);
-        }
-        if (leads_after(wiped, epoch)) {
-            struct member *swapped = wiped;
-            wiped = successor;
-            successor = swapped;
-        }
-        assert_true(leads_after(successor, epoch));
-        member_crash(wiped, SIM_POWER);
-        member_wipe(wiped);
-        sim_isolate(successor->node, true);
-        sim_partition(old->node, wiped->node, false);
-        member_start(wiped);
-        scenario_hits +=
-            quorum_role(old->quorum) == QUORUM_LEADER && quorum_epoch(old->quorum) == epoch;
-        cluster_run(&cluster, NULL, 10000);
-        assert_true(old->high_watermark <= replicated_end);
-        cluster_heal(&cluster);
-        cluster_expect_progress(&cluster, 20000);
-        cluster_destroy(&cluster);
-    }
-    assert_true(scenario_hits > 0); /* the stale leader was still active in at least one run */
-}
-
 static struct member *find_leader(void)
 {
     struct member *leader = NULL;
@@ -337,12 +250,10 @@ static void new_cluster_tolerates_an_isolated_voter(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node)),
         cmocka_unit_test(restored_voter_does_not_elect_a_lagging_node),
         cmocka_unit_test(voters_recognize_an_old_copy),
         cmocka_unit_test(all_voters_elect_the_newest_copy),
         cmocka_unit_test(a_voter_without_a_mark_is_no_old_copy),
-        SLOW_TEST(cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader)),
         SLOW_TEST(cmocka_unit_test(a_new_cluster_outlives_its_first_leader)),
         cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),
     };

@@ -189,7 +189,7 @@ void quorum_follower_update_watermark(struct quorum *quorum)
     int64_t durable = log_durable_end(quorum->log);
     /* A wiped voter may vote again once it has every committed record. It must also know every
      * voter's epoch, or its leader might be a deposed one that lacks the newest commits. See
-     * tests/scenarios/quorum/wiped-voter.txt. */
+     * tests/scenarios/quorum/wiped-voter-and-deposed-leader.txt. */
     if (!quorum->voting_enabled && !quorum->state_file.unreadable &&
         durable >= quorum->follower.leader_watermark &&
         (!quorum_self_is_voter(quorum) || quorum_all_epochs_known(quorum))) {
