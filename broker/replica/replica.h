@@ -479,7 +479,9 @@ void replica_watch_cancel(struct replica_watch *watch);
  * few seconds. replica_append must not be called then. */
 bool replica_is_paused(const struct replica *replica);
 /* Fires `watch` when the pause ends, whether or not this broker still leads. The watches fire in
- * the order of the calls, except for one that `goes_first`, before anything else can append. */
+ * the order of the calls, except for one that `goes_first`, before anything else can append. A
+ * Produce request then still has to be validated, so only the requests of one connection are sure
+ * to be appended in order. */
 void replica_defer_write(struct replica *replica, struct replica_watch *watch, bool goes_first);
 /* Returns true for an in-sync follower whose leader has been asked to hand over. */
 bool replica_may_take_over(const struct replica *replica);

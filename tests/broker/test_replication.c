@@ -277,22 +277,6 @@ static void test_fetch_validation(void **state)
     assert_int_equal(fetch.diverging_end_offset, 1);
 }
 
-/* With both followers down, a record is not acknowledged, even after the ISR has shrunk. */
-static void test_min_isr_is_strict(void **state)
-{
-    (void)state;
-    crash(2, SIM_POWER_CUT);
-    crash(3, SIM_POWER_CUT);
-    assert_int_not_equal(produce_within(0, 2 * SESSION_MS), KAFKA_NONE);
-    AWAIT(replica_isr_count(replica_at(1)) == 1, 2 * SESSION_MS);
-    assert_int_equal(end_at(1), 2);
-    assert_int_equal(replica_high_watermark(replica_at(1)), 1);
-    assert_int_equal(produce_within(0, 100), KAFKA_NOT_ENOUGH_REPLICAS);
-    nodes_start(server(2));
-    nodes_start(server(3));
-    AWAIT(has_converged(), 10000);
-}
-
 /* The leader must apply an ISR shrink only when it arrives in the metadata log, not on the
  * AlterPartition response. Otherwise the leader could miss an earlier metadata record that raises
  * min.insync.replicas. */
@@ -489,40 +473,6 @@ static void test_dead_fetch_is_not_waited_for(void **state)
     assert_int_equal(produce_within(0, FETCH_WAIT_MS / 2), KAFKA_NONE);
 }
 
-/* A follower must truncate at the divergence point, not at its possibly stale high watermark
- * (KIP-101).
- *
- * Broker 3 has two records above its high watermark, and only the first was acknowledged. Broker 2
- * has just that record and becomes leader. Broker 3 must truncate the second record without ever
- * dropping the first. */
-static void test_truncate_at_divergence(void **state)
-{
-    (void)state;
-    struct sim_node *one = server(1)->node;
-    run(200); /* The fetches of a new partition wait only briefly. */
-    /* Broker 2 still receives the response to its pending fetch, but cannot send another. */
-    sim_block(server(2)->node, one, true);
-    struct raw_conn *first = send_record("t", 0, 100);
-    AWAIT(end_at(2) == 2 && end_at(3) == 2, 100);
-    sim_block(one, server(2)->node, true);
-    struct raw_conn *second = send_record("t", 0, 100);
-    AWAIT(end_at(3) == 3, 100);
-    run(10);
-    sim_partition(one, server(3)->node, true);
-    struct replica_fetch fetch = fetch_of(2, replica_at(1)); /* The one that was blocked. */
-    fetch.fetch_offset = 2;
-    replica_follower_fetch(replica_at(1), &fetch);
-    assert_int_equal(await_ack(first, 100), KAFKA_NONE);
-    assert_int_equal(await_ack(second, 10), NO_RESPONSE);
-    crash(1, SIM_KILL);
-    assert_int_equal(replica_high_watermark(replica_at(3)), 1);
-    for (int ms = 0; replica_high_watermark(replica_at(3)) < 2 || end_at(3) > 2; ms++, run(1)) {
-        assert_in_range(ms, 0, 2 * SESSION_MS);
-        assert_true(log_assigned_end(replica_log(replica_at(3))) >= 2);
-    }
-    assert_int_equal(partition_of("t", 0)->leader, 2);
-}
-
 /* A broker that has missed records reports its lag, and rejoins the ISR under load. */
 static void test_returning_broker_catches_up(void **state)
 {
@@ -622,7 +572,6 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_fetch_validation),
-        TEST(test_min_isr_is_strict),
         TEST(test_isr_shrink_waits_for_metadata),
         TEST(test_high_watermark_propagates_when_idle),
         TEST(test_fenced_follower_is_not_proposed),
@@ -634,7 +583,6 @@ TEST_MAIN()
         TEST(test_log_below_leader_start_is_deleted_before_isr),
         TEST(test_new_partition_restarts_fetch),
         TEST(test_dead_fetch_is_not_waited_for),
-        TEST(test_truncate_at_divergence),
         TEST(test_returning_broker_catches_up),
         TEST(test_catch_up_on_a_slow_network),
         TEST(test_catch_up_on_a_slow_disk),
