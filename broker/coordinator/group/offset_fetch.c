@@ -77,8 +77,8 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
         return found;
     }
     const struct image_topic *current = groups_find_topic(fetch->loop.service, topic);
-    /* The topic is being restored from a backup, and the group's offsets may not have arrived yet.
-     * A consumer that got no offset now would apply auto.offset.reset, and never ask again. */
+    /* The topic is being restored, and the group's offsets may not have arrived yet. A consumer
+     * that got no offset now would apply auto.offset.reset, and never ask again. */
     if (current != NULL && restores_is_pending(fetch->loop.service->image, &current->id)) {
         found.error_code = call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
                                                   : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;

@@ -8,8 +8,12 @@
  *
  * A state machine needs no undo logic. A batch that the log rejects is never replayed. An accepted
  * batch can be lost only together with the leadership, and the runtime then rolls back by
- * discarding the shard. A write that times out therefore stays in effect. The exception is
- * coordinator_shared_batch, whose records are applied before the log has accepted them.
+ * discarding the shard. A write that times out therefore stays in effect.
+ *
+ * Two kinds of change reach memory before the log has accepted them, and handle a rejection
+ * themselves. The records of a coordinator_shared_batch are undone (shared_batch_ended). A classic
+ * group rebalances in memory and writes only the result; if its assignment is rejected, it
+ * rebalances again (group/classic_sync.c).
  *
  * A read involves no other broker, so a coordinator may answer it after a successor has taken over.
  * One that knows itself isolated therefore refuses all requests (coordinator_shard_for). A read
