@@ -6,7 +6,9 @@
  * - A leader that has asked for the commit appends nothing until the metadata has fenced the
  *   request, or COMMIT_MAX_MS have passed.
  * - A pause keeps to its bounds, and takes no ISR below min.insync.replicas.
- * - Held writes are released in order when the pause ends, and no other write overtakes them.
+ * - Held writes are released in order when the pause ends, a coordinator's first. No later request
+ *   of the same connection overtakes one. Another connection's may, while a released Produce
+ *   request is being validated.
  * - A leader that stays through a new epoch fails no waiting or held write.
  * - The controller replaces a working leader without a handover only for a stated cause.
  *
