@@ -91,7 +91,7 @@ def replace_once(source, old, new, name):
 
 def destructive_operations(root):
     """Returns the first cell of each row of the table "What destroys data"."""
-    table = (root / DESTRUCTIVE_OPERATIONS_PAGE).read_text().partition('|---')[2]
+    table = (root / DESTRUCTIVE_OPERATIONS_PAGE).read_text().partition('|---')[2].partition('\n\n')[0]
     return re.findall(r'^\| ([^|]+) \| [^|]+ \|', table, re.MULTILINE)
 
 

@@ -20,7 +20,7 @@ PROJECT = {
     'broker/rule.h': 'enum { LIMIT = 100 };\nint holds(int n);\n',
     'broker/rule.c': '#include "broker/rule.h"\nint holds(int n) { return n != 2 && n < /* a comment */ LIMIT; }\n',
     'broker/docs/what-destroys-data.md': '# What destroys data\n\n| What | Where |\n|---|---|\n| **Logs** | |\n| A tail | `rule.c` |\n'
-                              '\n## Other\n\n| A head | `rule.c` |\n',
+                                         '\n## Other\n\n| A head | `rule.c` |\n',
     'broker/unused.c': 'int unused;\n',
     'sim.c': r'''
         #include <stdio.h>
@@ -53,7 +53,7 @@ def fails_from(seed):
 def root(tmp_path_factory):
     root = tmp_path_factory.mktemp('project')
     (root / 'tests/mutants').mkdir(parents=True)
-    (root / 'broker').mkdir()
+    (root / 'broker/docs').mkdir(parents=True)
     for name, text in PROJECT.items():
         (root / name).write_text(text)
     subprocess.run(['cmake', '-G', 'Ninja', '-B', 'build'], cwd=root, check=True)
