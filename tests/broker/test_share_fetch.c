@@ -1,5 +1,6 @@
 /* ShareFetch and ShareAcknowledge (KIP-932). Unless a comment names a difference, the expected
  * results were observed on Apache Kafka 4.4.0, or follow the SharePartition of Kafka 4.3.1. */
+#include "broker/log/log_internal.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
@@ -545,6 +546,25 @@ static void test_read_committed(void **state)
     share_fixture_free(f);
 }
 
+/* Some waits of the log, such as that for rebuilt transactions, end without any notification. */
+static void test_idle_partition_is_read_again_after_its_log_was_busy(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    produce_batch(f, "t", 2, 10);
+    brokers_run(f->cluster, 60000);
+    struct segment *segment = replica_log(brokers_replica(f->cluster, 1, "t"))->segments[0];
+    enum log_access access = segment->access;
+    segment->access = ACCESS_REWRITE;
+    EXPECT(fetch(a), "");
+    EXPECT(fetch(a), "");
+    segment->access = access;
+    brokers_run(f->cluster, 1000);
+    EXPECT(fetch(a), "0-1x1");
+    share_fixture_free(f);
+}
+
 static void test_compacted_topic(void **state)
 {
     (void)state;
@@ -694,6 +714,7 @@ TEST_MAIN()
         cmocka_unit_test(test_start_offset_beyond_the_log_end),
         cmocka_unit_test(test_by_duration_and_log_start),
         cmocka_unit_test(test_read_committed),
+        cmocka_unit_test(test_idle_partition_is_read_again_after_its_log_was_busy),
         cmocka_unit_test(test_compacted_topic),
         cmocka_unit_test(test_reset_reaches_a_loaded_partition),
         cmocka_unit_test(test_coordinator_failure),
