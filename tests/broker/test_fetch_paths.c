@@ -2,15 +2,11 @@
  * full one, and the count of a waiting request, which must end the wait when a read would. */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/create_acls.h"
-#include "common/wire/messages/delete_acls.h"
-#include "common/wire/messages/delete_records.h"
 #include "tests/broker/fetch_path_oracle.h"
-#include "tests/broker/transaction_fixture.h"
+#include "tests/broker/random_changes_fixture.h"
 #include "tests/support/test_main.h"
 
-enum { TOPICS = 4, READERS = 9, STEPS = 60, PRODUCER_EPOCH = 1 };
-static const char *const topics[TOPICS] = {"t", "u", "v", "w"};
+enum { READERS = 9, STEPS = 60 };
 
 static struct txn_fixture *f;
 static bool compares_paths;
@@ -44,11 +40,6 @@ bool __wrap_fetch_check_partition(struct fetch_checker *checker, struct fetch_pa
     return result.is_readable;
 }
 
-static int pick(int count)
-{
-    return (int)(env_random(sim_node_env(f->cluster->client)) % (uint64_t)count);
-}
-
 /* A client with a fetch session, which always has a request in flight. */
 struct reader {
     struct one_broker *server;
@@ -61,7 +52,6 @@ struct reader {
 };
 
 static struct reader readers[READERS];
-static int32_t txn_sequence;
 
 static void add_topic(struct fetch_request *request, const struct reader *r, const char *name)
 {
@@ -75,7 +65,7 @@ static void add_topic(struct fetch_request *request, const struct reader *r, con
     wire_struct_defaults(&wire_struct_fetch_request_partition, p);
     p->fetch_offset = replica_high_watermark(replica);
     p->partition_max_bytes = 1 << 20;
-    p->current_leader_epoch = pick(2) ? replica_leader_epoch(replica) : -1;
+    p->current_leader_epoch = changes_pick(2) ? replica_leader_epoch(replica) : -1;
     request->topics.items[request->topics.count++] =
         (struct fetch_request_topic){wire_str(name), topic->id, {p, 1}};
 }
@@ -83,21 +73,21 @@ static void add_topic(struct fetch_request *request, const struct reader *r, con
 static void send_next(struct reader *r)
 {
     struct fetch_request *request =
-        new_fetch_request(&f->arena, 0, 100 + pick(400), pick(2) ? 1 : 400);
+        new_fetch_request(&f->arena, 0, 100 + changes_pick(400), changes_pick(2) ? 1 : 400);
     /* A consumer that names a broker in its own session needs ClusterAction like any follower. */
     int32_t replica_id =
-        r->replica_id < 0 && pick(8) == 0 ? 1 + pick(THREE_BROKERS) : r->replica_id;
+        r->replica_id < 0 && changes_pick(8) == 0 ? 1 + changes_pick(THREE_BROKERS) : r->replica_id;
     request->replica_id = r->version < 15 ? replica_id : -1;
     request->replica_state.replica_id = r->version >= 15 ? replica_id : -1;
-    request->isolation_level = (int8_t)pick(2);
+    request->isolation_level = (int8_t)changes_pick(2);
     request->session_id = r->session_id;
-    request->session_epoch = pick(40) == 0 ? 0 : r->session_epoch;
+    request->session_epoch = changes_pick(40) == 0 ? 0 : r->session_epoch;
     r->session_epoch = request->session_epoch + 1;
-    request->topics.items = arena_array(&f->arena, TOPICS, sizeof *request->topics.items);
+    request->topics.items = arena_array(&f->arena, CHANGED_TOPICS, sizeof *request->topics.items);
     request->topics.count = 0;
-    for (int i = 0; i < TOPICS; i++) {
-        if (request->session_epoch == 0 || pick(2)) {
-            add_topic(request, r, topics[i]);
+    for (int i = 0; i < CHANGED_TOPICS; i++) {
+        if (request->session_epoch == 0 || changes_pick(2)) {
+            add_topic(request, r, changed_topics[i]);
         }
     }
     r->request_id = raw_conn_send(r->conn, WIRE_FETCH, r->version, request);
@@ -126,78 +116,39 @@ static void poll_reader(struct reader *r)
 static void append_records(void)
 {
     for (int i = 0; i < 4; i++) {
-        brokers_produce(f->cluster, topics[pick(TOPICS)], 1);
+        brokers_produce(f->cluster, changed_topics[changes_pick(CHANGED_TOPICS)], 1);
         FOR_EACH_MUTABLE(r, readers, READERS) {
             poll_reader(r);
         }
     }
 }
 
-static void begin_or_end_transaction(void)
-{
-    if (strcmp(txn_state(f), "Ongoing") == 0) {
-        assert_int_equal(end_txn(f, 3, PRODUCER_EPOCH, pick(2)), KAFKA_NONE);
-    } else {
-        assert_int_equal(add_partition(f, PRODUCER_EPOCH), KAFKA_NONE);
-        assert_int_equal(produce(f, 9, PRODUCER_EPOCH, txn_sequence++), KAFKA_NONE);
-    }
-}
-
-static const char *pick_plain_topic(void)
-{
-    return topics[1 + pick(TOPICS - 1)];
-}
-
-static void delete_records(void)
-{
-    const char *name = pick_plain_topic();
-    struct delete_records_request_partition partition = {0, -1};
-    struct delete_records_request_topic topic = {wire_str(name), {&partition, 1}};
-    call_leader(f, name, WIRE_DELETE_RECORDS, 2,
-                &(struct delete_records_request){{&topic, 1}, 30000});
-}
-
 static void recreate_topic(void)
 {
-    const char *name = pick_plain_topic();
+    const char *name = changes_pick_plain_topic();
     brokers_delete_topic(f->cluster, name);
     brokers_create_topic(f->cluster, name);
 }
 
-static void move_replicas(void)
-{
-    int first = pick(THREE_BROKERS);
-    int32_t ids[] = {first + 1, (first + 1) % 3 + 1, (first + 2) % 3 + 1};
-    brokers_reassign(f->cluster, topics[pick(TOPICS)], ids, 2 + pick(2));
-    brokers_run(f->cluster, 3000);
-}
-
 static void change_throttle(void)
 {
-    brokers_set_topic_config(f->cluster, pick_plain_topic(),
-                             "leader.replication.throttled.replicas", pick(2) ? "*" : "");
+    brokers_set_topic_config(f->cluster, changes_pick_plain_topic(),
+                             "leader.replication.throttled.replicas", changes_pick(2) ? "*" : "");
 }
 
 /* Grants everything again, and then denies a topic to the consumers or the cluster to bob. */
 static void change_acls(void)
 {
-    struct delete_acls_request_filter all = {ACL_ANY,       WIRE_STR_NULL, ACL_ANY, WIRE_STR_NULL,
-                                             WIRE_STR_NULL, ACL_ANY,       ACL_ANY};
-    call_leader(f, "t", WIRE_DELETE_ACLS, 3, &(struct delete_acls_request){{&all, 1}});
-    struct create_acls_request_creation acls[] = {
-        {ACL_TOPIC, wire_str(topics[pick(TOPICS)]), ACL_LITERAL, wire_str("User:alice"),
-         wire_str("*"), ACL_READ, ACL_DENY},
-        {ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_LITERAL, wire_str("User:bob"), wire_str("*"),
-         ACL_CLUSTER_ACTION, ACL_DENY}};
-    if (pick(3) > 0) {
-        call_leader(f, "t", WIRE_CREATE_ACLS, 3,
-                    &(struct create_acls_request){{&acls[pick(2)], 1}});
-    }
+    struct create_acls_request_creation acls[] = {changes_deny_topic(),
+                                                  {ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_LITERAL,
+                                                   wire_str("User:bob"), wire_str("*"),
+                                                   ACL_CLUSTER_ACTION, ACL_DENY}};
+    changes_replace_acls(changes_pick(3) > 0 ? &acls[changes_pick(2)] : NULL);
 }
 
 static void restart_broker(void)
 {
-    int32_t id = 1 + pick(THREE_BROKERS);
+    int32_t id = 1 + changes_pick(THREE_BROKERS);
     brokers_stop(f->cluster, id);
     brokers_start(f->cluster, id);
     brokers_run(f->cluster, 3000);
@@ -205,14 +156,14 @@ static void restart_broker(void)
 
 static void isolate_leader(void)
 {
-    int index = brokers_leader(f->cluster, topics[pick(TOPICS)]) - 1;
+    int index = brokers_leader(f->cluster, changed_topics[changes_pick(CHANGED_TOPICS)]) - 1;
     for (int is_cut = 1; is_cut >= 0; is_cut--) {
         for (int i = 1; i < THREE_BROKERS; i++) {
             sim_partition(f->cluster->servers[index].node,
                           f->cluster->servers[(index + i) % THREE_BROKERS].node, is_cut);
         }
         for (int i = 0; i < 100; i++) {
-            poll_reader(&readers[pick(READERS)]);
+            poll_reader(&readers[changes_pick(READERS)]);
             brokers_run(f->cluster, 50);
         }
     }
@@ -221,10 +172,10 @@ static void isolate_leader(void)
 
 static void run_random_changes(uint64_t seed)
 {
-    static void (*const changes[])(void) = {begin_or_end_transaction,
-                                            delete_records,
+    static void (*const changes[])(void) = {changes_begin_or_end_transaction,
+                                            changes_delete_records,
                                             recreate_topic,
-                                            move_replicas,
+                                            changes_move_replicas,
                                             change_throttle,
                                             change_acls,
                                             change_acls,
@@ -234,13 +185,7 @@ static void run_random_changes(uint64_t seed)
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=true",
         "auto.leader.rebalance.enable=false", NULL};
-    f = txn_fixture_new_on(three_brokers_new_with(seed, THREE_BROKERS, settings));
-    f->timeout_ms = 900000; /* A transaction may stay open for the whole test. */
-    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
-    txn_sequence = 0;
-    for (int i = 1; i < TOPICS; i++) {
-        brokers_create_topic(f->cluster, topics[i]);
-    }
+    f = changes_start(seed, THREE_BROKERS, settings);
     for (int i = 0; i < READERS; i++) {
         readers[i] = (struct reader){.server = brokers_get(f->cluster, i % 3 + 1),
                                      .replica_id = i < 6 ? -1 : (i + 1) % 3 + 1,
@@ -248,7 +193,7 @@ static void run_random_changes(uint64_t seed)
     }
     for (int step = 0; step < STEPS; step++) {
         append_records();
-        changes[pick(sizeof changes / sizeof changes[0])]();
+        changes[changes_pick(sizeof changes / sizeof changes[0])]();
         brokers_run(f->cluster, 100);
     }
     FOR_EACH_MUTABLE(r, readers, READERS) {
@@ -278,12 +223,12 @@ static struct fetch_request *request_for_all(const int64_t *offsets, int32_t max
 {
     struct fetch_request *request = new_fetch_request(&f->arena, 0, max_wait_ms, min_bytes);
     request->isolation_level = 1;
-    ALLOC_ITEMS(&f->arena, request->topics, TOPICS);
-    for (int i = 0; i < TOPICS; i++) {
+    ALLOC_ITEMS(&f->arena, request->topics, CHANGED_TOPICS);
+    for (int i = 0; i < CHANGED_TOPICS; i++) {
         struct fetch_request_topic *topic = &request->topics.items[i];
         struct fetch_request_partition *p = ALLOC_ITEMS(&f->arena, topic->partitions, 1);
         wire_struct_defaults(&wire_struct_fetch_request_partition, p);
-        topic->topic = wire_str(topics[i]);
+        topic->topic = wire_str(changed_topics[i]);
         p->fetch_offset = offsets[i];
         p->partition_max_bytes = partition_max_bytes;
     }
@@ -301,7 +246,7 @@ static int64_t available_bytes(struct raw_conn *conn, const int64_t *offsets, in
     const struct fetch_response *all =
         raw_conn_call(conn, WIRE_FETCH, 12, request_for_all(offsets, 0, 0, 1 << 20), &f->arena);
     int64_t bytes = 0;
-    for (int i = 0; i < TOPICS; i++) {
+    for (int i = 0; i < CHANGED_TOPICS; i++) {
         bytes += MIN(bytes_of(all, i), limit_bytes);
     }
     return bytes;
@@ -309,26 +254,27 @@ static int64_t available_bytes(struct raw_conn *conn, const int64_t *offsets, in
 
 static void append_anywhere(void)
 {
-    if (pick(4) > 0) {
-        assert_int_equal(
-            brokers_produce_bytes(f->cluster, 1, topics[pick(TOPICS)], (size_t)(1 + pick(300))),
-            KAFKA_NONE);
+    if (changes_pick(4) > 0) {
+        assert_int_equal(brokers_produce_bytes(f->cluster, 1,
+                                               changed_topics[changes_pick(CHANGED_TOPICS)],
+                                               (size_t)(1 + changes_pick(300))),
+                         KAFKA_NONE);
     } else {
-        begin_or_end_transaction();
+        changes_begin_or_end_transaction();
     }
     brokers_run(f->cluster, 50);
 }
 
 static void wait_for_min_bytes(struct raw_conn *waiting, struct raw_conn *other)
 {
-    int64_t offsets[TOPICS];
-    for (int i = 0; i < TOPICS; i++) {
-        int64_t end = replica_high_watermark(brokers_replica(f->cluster, 1, topics[i]));
-        int behind = pick(2);
+    int64_t offsets[CHANGED_TOPICS];
+    for (int i = 0; i < CHANGED_TOPICS; i++) {
+        int64_t end = replica_high_watermark(brokers_replica(f->cluster, 1, changed_topics[i]));
+        int behind = changes_pick(2);
         offsets[i] = MAX(end - behind, 0);
     }
-    int32_t limit_bytes = pick(2) ? 700 : 1 << 20;
-    int32_t min_bytes = 2 + pick(2000);
+    int32_t limit_bytes = changes_pick(2) ? 700 : 1 << 20;
+    int32_t min_bytes = 2 + changes_pick(2000);
     int32_t id = raw_conn_send(waiting, WIRE_FETCH, 12,
                                request_for_all(offsets, 600000, min_bytes, limit_bytes));
     brokers_run(f->cluster, 50);
@@ -350,21 +296,10 @@ static void wait_for_min_bytes(struct raw_conn *waiting, struct raw_conn *other)
     wire_out_free(&y);
 }
 
-static void start_one_broker(void)
-{
-    f = txn_fixture_new(ONE_BROKER);
-    f->timeout_ms = 900000;
-    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
-    txn_sequence = 0;
-    for (int i = 1; i < TOPICS; i++) {
-        brokers_create_topic(f->cluster, topics[i]);
-    }
-}
-
 static void test_a_waiting_request_responds_with_the_append_that_reaches_min_bytes(void **state)
 {
     (void)state;
-    start_one_broker();
+    f = changes_start(1, ONE_BROKER, NULL);
     struct raw_conn *waiting = raw_conn_new(brokers_get(f->cluster, 1));
     struct raw_conn *other = raw_conn_new(brokers_get(f->cluster, 1));
     for (int i = 0; i < 60; i++) {
@@ -381,9 +316,10 @@ static void test_a_wait_keeps_the_order_of_the_partitions(void **state)
 {
     (void)state;
     for (int has_session = 0; has_session <= 1; has_session++) {
-        start_one_broker();
+        f = changes_start(1, ONE_BROKER, NULL);
         struct raw_conn *conn = raw_conn_new(brokers_get(f->cluster, 1));
-        struct fetch_request *request = request_for_all((int64_t[TOPICS]){0}, 5000, 1 << 20, 1000);
+        struct fetch_request *request =
+            request_for_all((int64_t[CHANGED_TOPICS]){0}, 5000, 1 << 20, 1000);
         request->session_epoch = has_session ? 0 : -1;
         if (has_session) { /* A session keeps the order in which its partitions got records. */
             assert_int_equal(brokers_produce_bytes(f->cluster, 1, "u", 2000), KAFKA_NONE);
@@ -404,11 +340,11 @@ static void test_a_wait_keeps_the_order_of_the_partitions(void **state)
 static void test_a_new_segment_ends_the_wait(void **state)
 {
     (void)state;
-    start_one_broker();
+    f = changes_start(1, ONE_BROKER, NULL);
     brokers_set_topic_config(f->cluster, "u", "internal.segment.bytes", "1000");
     struct raw_conn *conn = raw_conn_new(brokers_get(f->cluster, 1));
     (void)raw_conn_send(conn, WIRE_FETCH, 12,
-                        request_for_all((int64_t[TOPICS]){0}, 60000, 1 << 20, 1 << 20));
+                        request_for_all((int64_t[CHANGED_TOPICS]){0}, 60000, 1 << 20, 1 << 20));
     for (int segments = 1; segments <= 2; segments++) {
         assert_int_equal(brokers_produce_bytes(f->cluster, 1, "u", 600), KAFKA_NONE);
         brokers_run(f->cluster, 100);

@@ -5,17 +5,13 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/create_acls.h"
-#include "common/wire/messages/delete_acls.h"
-#include "common/wire/messages/delete_records.h"
-#include "tests/broker/transaction_fixture.h"
+#include "tests/broker/random_changes_fixture.h"
 #include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 #define RACK_AWARE "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
-enum { TOPICS = 4, STEPS = 80, PRODUCER_EPOCH = 1 };
-static const char *const topics[TOPICS] = {"t", "u", "v", "w"};
+enum { STEPS = 80 };
 
 /* Each broker has one consumer, User:alice, which reads from followers too. */
 struct consumer {
@@ -26,20 +22,14 @@ struct consumer {
     int8_t isolation_level;
     bool has_rack;
     int rotation;
-    bool is_paused[TOPICS];
-    struct fetch_request_topic topics[TOPICS];
-    struct fetch_request_partition partitions[TOPICS];
+    bool is_paused[CHANGED_TOPICS];
+    struct fetch_request_topic topics[CHANGED_TOPICS];
+    struct fetch_request_partition partitions[CHANGED_TOPICS];
 };
 
 static struct txn_fixture *f;
 static struct consumer consumers[THREE_BROKERS];
-static int32_t txn_sequence;
 static int64_t skipped_checks;
-
-static int pick(int count)
-{
-    return (int)(env_random(sim_node_env(f->cluster->client)) % (uint64_t)count);
-}
 
 static uint64_t check_count(const struct one_broker *b)
 {
@@ -48,14 +38,14 @@ static uint64_t check_count(const struct one_broker *b)
 
 static void seek_to_end(struct consumer *c, int topic)
 {
-    const char *name = topics[topic];
+    const char *name = changed_topics[topic];
     int32_t leader = brokers_leader(f->cluster, name);
     struct fetch_request_partition *p = &c->partitions[topic];
     wire_struct_defaults(&wire_struct_fetch_request_partition, p);
     p->fetch_offset = replica_high_watermark(brokers_replica(f->cluster, leader, name));
     p->partition_max_bytes = 1 << 20;
     p->current_leader_epoch =
-        pick(2) ? brokers_partition(f->cluster, leader, name)->leader_epoch : -1;
+        changes_pick(2) ? brokers_partition(f->cluster, leader, name)->leader_epoch : -1;
     c->topics[topic] = (struct fetch_request_topic){
         wire_str(name), image_topic_by_name(c->server->broker->image, name)->id, {p, 1}};
     c->is_paused[topic] = false;
@@ -66,14 +56,14 @@ static struct fetch_request *next_request(struct consumer *c, int32_t max_wait_m
     struct fetch_request *r = new_fetch_request(&f->arena, 0, max_wait_ms, 1);
     r->isolation_level = c->isolation_level;
     r->rack_id = wire_str(c->has_rack ? "near" : "");
-    r->max_bytes = pick(3) == 0 ? 1 : 1 << 20;
-    r->topics.items = arena_array(&f->arena, TOPICS + 1, sizeof *r->topics.items);
+    r->max_bytes = changes_pick(3) == 0 ? 1 : 1 << 20;
+    r->topics.items = arena_array(&f->arena, CHANGED_TOPICS + 1, sizeof *r->topics.items);
     r->topics.count = 0;
     c->rotation++;
-    int stride = pick(5) == 0 ? TOPICS - 1 : 1;
-    int entries = TOPICS + (pick(10) == 0); /* The extra entry is a duplicate. */
+    int stride = changes_pick(5) == 0 ? CHANGED_TOPICS - 1 : 1;
+    int entries = CHANGED_TOPICS + (changes_pick(10) == 0); /* The extra entry is a duplicate. */
     for (int i = 0; i < entries; i++) {
-        int topic = (c->rotation + i * stride) % TOPICS;
+        int topic = (c->rotation + i * stride) % CHANGED_TOPICS;
         if (!c->is_paused[topic]) {
             r->topics.items[r->topics.count++] = c->topics[topic];
         }
@@ -136,14 +126,14 @@ static const struct fetch_response *compare(struct consumer *c)
 /* Leaves the consumer at the end of each partition that its broker serves without an error. */
 static void catch_up(struct consumer *c)
 {
-    for (int topic = 0; topic < TOPICS; topic++) {
+    for (int topic = 0; topic < CHANGED_TOPICS; topic++) {
         seek_to_end(c, topic);
     }
     const struct fetch_response *out = compare(c);
     FOR_EACH_ITEM(entry, out->responses) {
         const struct fetch_response_partition *p = entry->partitions.items;
-        for (int topic = 0; topic < TOPICS; topic++) {
-            if (wire_str_is(entry->topic, topics[topic]) ||
+        for (int topic = 0; topic < CHANGED_TOPICS; topic++) {
+            if (wire_str_is(entry->topic, changed_topics[topic]) ||
                 uuid_equal(&entry->topic_id, &c->topics[topic].topic_id)) {
                 c->is_paused[topic] = p->error_code != KAFKA_NONE || p->preferred_read_replica >= 0;
             }
@@ -154,82 +144,46 @@ static void catch_up(struct consumer *c)
 
 static void append_record(void)
 {
-    brokers_produce(f->cluster, topics[pick(TOPICS)], 1);
+    brokers_produce(f->cluster, changed_topics[changes_pick(CHANGED_TOPICS)], 1);
 }
 
 static void append_to_all(void)
 {
-    for (int topic = 0; topic < TOPICS; topic++) {
-        brokers_produce(f->cluster, topics[topic], 1);
+    for (int topic = 0; topic < CHANGED_TOPICS; topic++) {
+        brokers_produce(f->cluster, changed_topics[topic], 1);
     }
-}
-
-static void begin_or_end_transaction(void)
-{
-    if (strcmp(txn_state(f), "Ongoing") == 0) {
-        assert_int_equal(end_txn(f, 3, PRODUCER_EPOCH, pick(2)), KAFKA_NONE);
-    } else {
-        assert_int_equal(add_partition(f, PRODUCER_EPOCH), KAFKA_NONE);
-        assert_int_equal(produce(f, 9, PRODUCER_EPOCH, txn_sequence++), KAFKA_NONE);
-    }
-}
-
-static void delete_records(void)
-{
-    const char *name = topics[1 + pick(TOPICS - 1)];
-    struct delete_records_request_partition partition = {0, -1};
-    struct delete_records_request_topic topic = {wire_str(name), {&partition, 1}};
-    const struct delete_records_response *out = call_leader(
-        f, name, WIRE_DELETE_RECORDS, 2, &(struct delete_records_request){{&topic, 1}, 30000});
-    assert_int_equal(out->topics.items->partitions.items->error_code, KAFKA_NONE);
 }
 
 static void recreate_topic(void)
 {
-    const char *name = topics[1 + pick(TOPICS - 1)];
+    const char *name = changes_pick_plain_topic();
     brokers_delete_topic(f->cluster, name);
-    compare(&consumers[pick(THREE_BROKERS)]);
+    compare(&consumers[changes_pick(THREE_BROKERS)]);
     brokers_create_topic(f->cluster, name);
-}
-
-static void reassign(void)
-{
-    int first = pick(THREE_BROKERS);
-    int32_t ids[] = {first + 1, (first + 1) % 3 + 1, (first + 2) % 3 + 1};
-    brokers_reassign(f->cluster, topics[pick(TOPICS)], ids, 2 + pick(2));
-    brokers_run(f->cluster, 3000);
 }
 
 /* Denies one topic, and allows the others again. */
 static void change_acls(void)
 {
-    struct delete_acls_request_filter all = {ACL_ANY,       WIRE_STR_NULL, ACL_ANY, WIRE_STR_NULL,
-                                             WIRE_STR_NULL, ACL_ANY,       ACL_ANY};
-    call_leader(f, "t", WIRE_DELETE_ACLS, 3, &(struct delete_acls_request){{&all, 1}});
-    struct create_acls_request_creation acl = {ACL_TOPIC,     wire_str(topics[pick(TOPICS)]),
-                                               ACL_LITERAL,   wire_str("User:alice"),
-                                               wire_str("*"), ACL_READ,
-                                               ACL_DENY};
-    const struct create_acls_response *out =
-        call_leader(f, "t", WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
-    assert_int_equal(out->results.items->error_code, KAFKA_NONE);
+    struct create_acls_request_creation acl = changes_deny_topic();
+    changes_replace_acls(&acl);
 }
 
 /* A leader redirects a consumer only to a broker with the consumer's rack and listener. */
 static void change_listeners_and_rack(void)
 {
-    int32_t id = 1 + pick(THREE_BROKERS);
+    int32_t id = 1 + changes_pick(THREE_BROKERS);
     struct consumer *c = &consumers[id - 1];
     const char *host = c->server->host;
     raw_conn_free(own_conn(c));
     c->conn = NULL;
-    c->port = pick(2) ? 9092 : 9094;
+    c->port = changes_pick(2) ? 9092 : 9094;
     brokers_stop(f->cluster, id);
     const char *extra = c->port == 9094 ? arena_printf(&f->arena, ",EXTRA://%s:9094", host) : "";
     const char *settings[] = {arena_printf(&f->arena,
                                            "listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093%s",
                                            host, host, extra),
-                              pick(2) ? "broker.rack=near" : "broker.rack=far"};
+                              changes_pick(2) ? "broker.rack=near" : "broker.rack=far"};
     for (int i = 0; i < 2; i++) {
         assert_int_equal(broker_settings_set(c->server->settings, settings[i], NULL), ERR_NONE);
     }
@@ -240,7 +194,7 @@ static void change_listeners_and_rack(void)
 
 static void isolate_leader(void)
 {
-    int index = brokers_leader(f->cluster, topics[pick(TOPICS)]) - 1;
+    int index = brokers_leader(f->cluster, changed_topics[changes_pick(CHANGED_TOPICS)]) - 1;
     for (int is_cut = 1; is_cut >= 0; is_cut--) {
         for (int i = 1; i < THREE_BROKERS; i++) {
             sim_partition(consumers[index].server->node,
@@ -258,29 +212,30 @@ static void change_requests(void)
 {
     static const int16_t versions[] = {4, 11, 12, 13, 16};
     for (struct consumer *c = consumers; c < consumers + THREE_BROKERS; c++) {
-        struct fetch_request_partition *p = &c->partitions[pick(TOPICS)];
-        c->version = pick(4) == 0 ? versions[pick(5)] : c->version;
-        c->isolation_level = (int8_t)pick(2);
-        c->has_rack = pick(2);
-        p->fetch_offset += pick(3) - 1;
-        p->current_leader_epoch += pick(4) == 0;
-        c->partitions[pick(TOPICS)].last_fetched_epoch = c->version >= 12 ? pick(4) - 1 : -1;
-        c->is_paused[pick(TOPICS)] = pick(2);
+        struct fetch_request_partition *p = &c->partitions[changes_pick(CHANGED_TOPICS)];
+        c->version = changes_pick(4) == 0 ? versions[changes_pick(5)] : c->version;
+        c->isolation_level = (int8_t)changes_pick(2);
+        c->has_rack = changes_pick(2);
+        p->fetch_offset += changes_pick(3) - 1;
+        p->current_leader_epoch += changes_pick(4) == 0;
+        c->partitions[changes_pick(CHANGED_TOPICS)].last_fetched_epoch =
+            c->version >= 12 ? changes_pick(4) - 1 : -1;
+        c->is_paused[changes_pick(CHANGED_TOPICS)] = changes_pick(2);
     }
 }
 
 /* Changes one partition while the consumer and a new connection both wait. */
 static void change_during_wait(void)
 {
-    static void (*const changes[])(void) = {append_record, begin_or_end_transaction,
-                                            delete_records};
-    struct consumer *c = &consumers[pick(THREE_BROKERS)];
+    static void (*const changes[])(void) = {append_record, changes_begin_or_end_transaction,
+                                            changes_delete_records};
+    struct consumer *c = &consumers[changes_pick(THREE_BROKERS)];
     const struct fetch_request *r = next_request(c, 4000);
     struct raw_conn *fresh = connect_as_alice(c);
     int32_t own_id = raw_conn_send(own_conn(c), WIRE_FETCH, c->version, r);
     int32_t fresh_id = raw_conn_send(fresh, WIRE_FETCH, c->version, r);
     brokers_run(f->cluster, 100);
-    changes[pick(3)]();
+    changes[changes_pick(3)]();
     const void *expected = raw_conn_receive(fresh, WIRE_FETCH, c->version, fresh_id, &f->arena);
     raw_conn_free(fresh);
     assert_int_equal(c->conn->received, c->conn->consumed + 1);
@@ -292,10 +247,10 @@ static void run_random_changes(uint64_t seed)
 {
     static void (*const changes[])(void) = {append_record,
                                             append_to_all,
-                                            begin_or_end_transaction,
-                                            delete_records,
+                                            changes_begin_or_end_transaction,
+                                            changes_delete_records,
                                             recreate_topic,
-                                            reassign,
+                                            changes_move_replicas,
                                             change_acls,
                                             change_listeners_and_rack,
                                             isolate_leader,
@@ -310,14 +265,8 @@ static void run_random_changes(uint64_t seed)
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,EXTRA:PLAINTEXT",
         RACK_AWARE,
         NULL};
-    f = txn_fixture_new_on(three_brokers_new_with(seed, THREE_BROKERS, settings));
-    f->timeout_ms = 900000; /* A transaction may stay open for the whole test. */
-    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
-    txn_sequence = 0;
+    f = changes_start(seed, THREE_BROKERS, settings);
     skipped_checks = 0;
-    for (int topic = 1; topic < TOPICS; topic++) {
-        brokers_create_topic(f->cluster, topics[topic]);
-    }
     for (int i = 0; i < THREE_BROKERS; i++) {
         consumers[i] = (struct consumer){.server = brokers_get(f->cluster, i + 1),
                                          .port = 9092,
@@ -327,7 +276,7 @@ static void run_random_changes(uint64_t seed)
         for (struct consumer *c = consumers; c < consumers + THREE_BROKERS; c++) {
             catch_up(c);
         }
-        changes[pick(sizeof changes / sizeof changes[0])]();
+        changes[changes_pick(sizeof changes / sizeof changes[0])]();
         brokers_run(f->cluster, 600);
         for (struct consumer *c = consumers; c < consumers + THREE_BROKERS; c++) {
             compare(c);
@@ -397,24 +346,21 @@ static int64_t kept_bytes(const struct one_broker *b)
 static void test_rotated_partitions_are_not_checked_again(void **state)
 {
     (void)state;
-    f = txn_fixture_new(ONE_BROKER);
+    f = changes_start(1, ONE_BROKER, NULL);
     struct consumer c = {.server = brokers_get(f->cluster, 1), .port = 9092};
-    for (int topic = 0; topic < TOPICS; topic++) {
-        if (topic > 0) {
-            brokers_create_topic(f->cluster, topics[topic]);
-        }
+    for (int topic = 0; topic < CHANGED_TOPICS; topic++) {
         seek_to_end(&c, topic);
     }
     for (int i = 0; i < 10; i++) {
         const struct fetch_request *r = next_request(&c, 500);
         const struct fetch_response *out =
             raw_conn_call(own_conn(&c), WIRE_FETCH, 16, r, &f->arena);
-        assert_int_equal(out->responses.count, TOPICS);
-        for (int k = 0; k < TOPICS; k++) {
+        assert_int_equal(out->responses.count, CHANGED_TOPICS);
+        for (int k = 0; k < CHANGED_TOPICS; k++) {
             assert_true(
                 uuid_equal(&out->responses.items[k].topic_id, &r->topics.items[k].topic_id));
         }
-        assert_int_equal(check_count(c.server), TOPICS);
+        assert_int_equal(check_count(c.server), CHANGED_TOPICS);
     }
     raw_conn_free(c.conn);
     txn_fixture_free(f);
