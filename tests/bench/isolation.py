@@ -18,6 +18,7 @@ The longest turn is that of the broker's whole life, including the creation of t
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import dataclasses
 import gc
 import itertools
@@ -162,6 +163,9 @@ class Tenant:
     min_rate: int = 200  # With fewer responses per second, the tenant does not count as busy.
     many_topics: bool = False
     stored: int = 0  # The number of groups, and of transactional ids, that the tenant creates beforehand.
+    # The broker closes a connection if the user's unread responses exceed its share. Whether they do depends on how fast
+    # the tenant reads. With this, it reconnects, as a real client would, and the unanswered requests count as refused.
+    has_large_responses: bool = False
     has_worked: typing.Callable = lambda response: True  # Some response without an error must satisfy this.
 
 
@@ -177,7 +181,7 @@ ROWS = {
     'sessions': Tenant(lambda: [fetch(dict.fromkeys(MANY_TOPICS, 1) | {WIDE_TOPIC: WIDE_PARTITIONS}, SessionEpoch=0)],
                        min_rate=20, many_topics=True, has_worked=lambda response: response['SessionId'] != 0),
     'connections': Tenant(lambda: [Request('Metadata', 12, Topics=[dict(Name=WIDE_TOPIC)])], connections=500, min_rate=1000),
-    'listings': Tenant(listings, in_flight=2, min_rate=10, many_topics=True, stored=20000,
+    'listings': Tenant(listings, in_flight=2, min_rate=10, many_topics=True, stored=20000, has_large_responses=True,
                        has_worked=lambda response: len(response.get('Groups', ())) >= 20000),
 }
 
@@ -222,11 +226,21 @@ def run_tenant(name, address, start, end):
         return 0, 0, 'the tenant started late'
     # Decoding would slow the tenant down, so it keeps a sample for later: each request's first response, and four per second.
     samples, sampled, count, last_response = [], set(), 0, start
-    next_sample = start
+    next_sample, unanswered = start, 0
     while (now := time.monotonic()) < end:
         for key, events in selector.select(0.1):
             pipeline = key.data
-            for request, frame in pipeline.responses() if events & selectors.EVENT_READ else ():
+            try:
+                responses = list(pipeline.responses()) if events & selectors.EVENT_READ else ()
+            except ConnectionError:
+                if not tenant.has_large_responses:
+                    raise
+                unanswered += len(pipeline.requests)
+                selector.unregister(pipeline.sock)
+                pipeline.sock.close()
+                pipeline, responses = Pipeline(address), ()
+                selector.register(pipeline.sock, selectors.EVENT_READ, pipeline)
+            for request, frame in responses:
                 count, last_response = count + (now >= start), now
                 if request not in sampled or now >= next_sample:
                     sampled.add(request)
@@ -235,14 +249,15 @@ def run_tenant(name, address, start, end):
             while len(pipeline.requests) < tenant.in_flight:
                 number = next(numbers)
                 pipeline.add(requests[number % len(requests)], number)
-            pipeline.flush()
+            with contextlib.suppress(ConnectionError):  # The next read reports it.
+                pipeline.flush()
             selector.modify(pipeline.sock, selectors.EVENT_READ | (selectors.EVENT_WRITE if pipeline.unsent else 0), pipeline)
     for key in list(selector.get_map().values()):
         key.data.sock.close()
     time.sleep(0.2)  # Lets the light client finish.
     rate, responses = count / (end - start), [request.decode(frame) for request, frame in samples]
     errors = [errors_in(response) for response in responses]
-    refused = sum(map(bool, errors)) / max(len(errors), 1)
+    refused = (count * sum(map(bool, errors)) / max(len(errors), 1) + unanswered) / max(count + unanswered, 1)
     if unexpected := set().union(*errors) - REFUSALS:
         return rate, refused, 'the tenant got error codes %s' % sorted(unexpected)
     if rate < tenant.min_rate or last_response < end - 1 or len(sampled) < len(requests):
