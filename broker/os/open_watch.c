@@ -186,7 +186,7 @@ static int64_t distance_bytes(const struct open_watch_load *a, const struct open
     return MAX(a->from, b->from) - MIN(a->until, b->until);
 }
 
-/* Extends the nearest load if it touches the new one, or if there is no room for another. */
+/* Extends the nearest load if it touches the new one, or if the array is full. */
 static void add_load(struct open_watch *watch, struct open_watch_load load)
 {
     if (watch->loads == NULL) {

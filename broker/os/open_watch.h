@@ -30,7 +30,7 @@ struct open_watch {
     int load_count;
     int64_t since_ms;              /* monotonic */
     int64_t readahead_bytes;       /* the disk's window, or -1 */
-    struct open_watch_load *loads; /* NULL, or room for OPEN_WATCH_LOADS_MAX */
+    struct open_watch_load *loads; /* NULL, or an array of OPEN_WATCH_LOADS_MAX */
 };
 
 struct open_watches {

@@ -280,7 +280,7 @@ static void begin_pass(struct long_poll *poll)
 {
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     cpu_cache_load(fetch, offsetof(struct fetch, pass.reader.read.log.text));
-    /* A new request's acknowledgements may have made room in the window for held partitions. */
+    /* A new request's acknowledgements may have freed enough of the window for held partitions. */
     bool has_new_request = !fetch->has_made_pass || !list_empty(&fetch->set->unapplied);
     fetch->has_made_pass = true;
     fetch->pass.is_urgent |= has_too_many_waiting(fetch);

@@ -85,15 +85,16 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_checker *check
     if (fetch_progress_is_paused(&part->progress)) {
         return true;
     }
-    int64_t room = fetch_progress_room_bytes(&part->progress, &set->window) - pass->reader.bytes;
+    int64_t window_bytes =
+        fetch_progress_room_bytes(&part->progress, &set->window) - pass->reader.bytes;
     /* Every acknowledgement starts a pass, which must not check all the backlog of a follower. */
-    if (part->awaits_window && room <= 0) {
+    if (part->awaits_window && window_bytes <= 0) {
         fetch_part_hold(part);
         return true;
     }
     fetch_sessions_count_check(pass->poll->request->api->fetch_sessions);
     bool is_readable = fetch_check_partition(checker, part);
-    part->awaits_window = set->is_pipelined && is_readable && room <= 0 && !part->changed;
+    part->awaits_window = set->is_pipelined && is_readable && window_bytes <= 0 && !part->changed;
     if (part->result == NULL) {
         ASSERT(!is_readable && !part->needs_recheck);
         fetch_part_release(part);
@@ -103,7 +104,7 @@ static bool visit_partition(struct fetch_pass *pass, struct fetch_checker *check
     if (part->result->max_delay_ms > 0) {
         long_poll_shorten(pass->poll, part->result->max_delay_ms);
     }
-    if (is_readable && !read_or_count(pass, part, room)) {
+    if (is_readable && !read_or_count(pass, part, window_bytes)) {
         return false;
     }
     requeue_current(pass, is_readable);

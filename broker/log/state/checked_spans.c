@@ -46,7 +46,7 @@ size_t checked_spans_find(const struct checked_spans *spans, int64_t offset)
     return BISECT(i, list->count, list->items[i].next_offset <= offset);
 }
 
-/* Makes room for `count` more spans, and charges it to the budget. */
+/* Allocates `count` more spans, and charges them to the budget. */
 static void reserve_spans(struct checked_spans *spans, size_t count)
 {
     struct checked_span_list *list = &spans->list;

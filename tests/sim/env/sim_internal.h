@@ -88,7 +88,7 @@ struct sim_inode {
     int64_t modified_ms;
     int64_t evicted_end; /* The bytes before this position are not in the page cache. */
     int64_t loaded_ms;   /* The node's time when it last read evicted bytes of the file. */
-    bool is_watched;     /* Nobody has opened the file since `watched_ms`. */
+    bool is_watched;     /* No process has opened the file since `watched_ms`. */
     int64_t watched_ms;
     int64_t unreadable_at;
     int64_t unreadable_end;  /* 0 if the whole file is readable. */
