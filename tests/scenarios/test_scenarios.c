@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "common/base/str.h"
 #include "tests/scenarios/runner/scenario.h"
+#include "tests/support/test_main.h"
 
 #define STEP_PREFIX  "> "
 #define STATE_PREFIX "    "
@@ -171,7 +172,7 @@ static void test_scenario(void **state)
     }
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     int first = 1;
     if (argc > 1 && strcmp(argv[1], "--seeds") == 0) {
