@@ -102,7 +102,10 @@ static void add_cut_epoch(backup_cut *cut, const struct backup_partition_epoch *
     if (cut->epochs.count > 0 && all[cut->epochs.count - 1].leader_epoch >= epoch->leader_epoch) {
         return;
     }
-    if (cut->epochs.count == CUT_EPOCHS_MAX) { /* Merging can only rule out more checkpoints. */
+    /* If the list is full, merge its two oldest epochs: epoch 1 from offset 0 and epoch 2 from 50
+     * become epoch 2 from 0. That is safe, because cut_reaches() can then only reject more backup
+     * checkpoints as diverged, and the restore takes an older one. */
+    if (cut->epochs.count == CUT_EPOCHS_MAX) {
         all[1].offset = all[0].offset;
         ARRAY_REMOVE(all, cut->epochs.count, 0, 1);
     }

@@ -516,7 +516,9 @@ static enum err read_plan(struct partition_restore *r, const struct remote_call 
         struct backup_cluster newest;
         struct restored_groups groups;
         RETURN_IF_ERROR(restore_read_cluster(call, &r->topic, &newest, &arena, &a->text));
-        a->text.text[0] = '\0'; /* The restore of the offsets reports an accepted problem. */
+        /* If the operator has accepted a problem with the cluster's description, the call succeeds
+         * but sets the text. The later step that restores the groups' offsets reports that. */
+        a->text.text[0] = '\0';
         RETURN_IF_ERROR(
             restore_plan_groups(call, &r->topic, &newest, NULL, &groups, &arena, &a->text));
         from_offset = groups.from_offsets[r->target.partition];

@@ -187,7 +187,9 @@ static void await_topic(struct partition_restore *r)
     } else if (state == RESTORE_DONE) {
         r->target.opened(r->target.replica);
         restore_continue(r, count_borrowed);
-        r->step_since_ms = INT32_MIN; /* Counting is not urgent. */
+        /* A step is polled less often as it ages. No client waits for this one, so it is dated
+         * back, and gets the longest interval. */
+        r->step_since_ms = INT32_MIN;
     } else if (state == RESTORE_OFFSETS && r->target.partition == 0 &&
                r->topic.state != RESTORE_DONE) {
         r->retry_step = restore_commit_offsets;

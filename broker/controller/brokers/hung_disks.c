@@ -35,7 +35,9 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
     if (request->hung_log_dirs.count <= 0 && !request->is_metadata_hung) {
         return;
     }
-    /* The image lacks this heartbeat's earlier records, which a second change could contradict. */
+    /* If this heartbeat has already produced records, such as a fencing, the image does not show
+     * them yet. A failover that was decided from that image could contradict them, so it is left to
+     * the next heartbeat. */
     if (records->count == 0) {
         struct failover_request failover = {.kind = FAILOVER_UNHEALTHY,
                                             .broker_id = session->broker_id,

@@ -340,7 +340,9 @@ static void add_cancellation(struct plan_job *job, struct goal_plan *goal,
     add_move(job, goal, arena_dup(&job->arena, &move, sizeof move), false);
 }
 
-/* Reports a disk that stays above the threshold, or is too full to fill. */
+/* Records an obstacle that concerns a whole disk: the plan leaves its usage above the threshold, or
+ * it has no space for the replicas that a fill would give it. Reassignments are no obstacle while
+ * self-healing has moves of its own, because those need no operator. */
 static void add_blocked_disk(struct plan_job *job, struct goal_plan *goal,
                              enum placement_cause cause)
 {

@@ -326,9 +326,13 @@ static enum err rewrite_txn_indexes(const struct replay_log *log, const struct t
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-/* A replay across a damaged commit marker attributes the committed records to the producer's next
- * abort marker, and that entry can reach a .txnindex. Before the next snapshot makes the indexes
- * trusted, only those with aborted transactions are rewritten, so the others are removed here. */
+/* Removes the .txnindex of each replayed segment in which the replay has found no abort marker.
+ *
+ * Such a file can be left from a replay while the log was damaged. Suppose that a producer's commit
+ * marker at offset 15 was unreadable, and that its next marker is an abort. That replay took the
+ * committed records before 15 for aborted, and may have written them to an index. An index is
+ * trusted once a snapshot follows it, and only those of segments with aborted transactions are
+ * rewritten before that, so a wrong entry in any other would stay. */
 static enum err remove_stale_txn_indexes(const struct replay_log *log, int64_t snapshot,
                                          const struct txns *aborted)
 {

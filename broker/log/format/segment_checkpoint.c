@@ -131,7 +131,9 @@ enum err segment_checkpoint_write(const struct segment_checkpoint *checkpoint,
     if (size == end->size) {
         const struct env_iov iov = {content.data, content.size};
         RETURN_IF_ERROR(env_fs_write(fs, file, &iov, 1, size, text));
-    } else if (end->size == 0) { /* A power loss must not cost the old checkpoints too. */
+    } else if (end->size == 0) {
+        /* This entry begins a new file, but an old one exists. Replace it atomically, so that a
+         * power loss leaves either the old entries or the new one. */
         RETURN_IF_ERROR(env_fs_replace(fs, path, content.data, content.size, text));
     } else {
         return ERR_FAIL(text, ERR_STALE, "%s has changed", path);

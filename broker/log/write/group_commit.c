@@ -223,7 +223,8 @@ static void prepare_points(struct log *log, struct sync_item *item)
     }
 }
 
-/* The log may have received more bytes since it joined the group. */
+/* Adds the log to the round, or returns false after moving it to another group. A log that joined
+ * the group for small commits may have received so many bytes since that it would delay them. */
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
     struct sync_group *group = item->round->group;

@@ -94,8 +94,9 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
     const struct replica_key *key = &change->key;
     struct replica *replica = replicas_find(manager, &key->topic_id, key->partition);
     if (replica != NULL && change->kind != CHANGE_CONFIG) {
+        /* The high watermark could not advance while awaits_update was set, so try again. */
         replica->awaits_update = false;
-        env_post(manager->env, &replica->advance_post); /* The high watermark has waited. */
+        env_post(manager->env, &replica->advance_post);
     }
     const struct image_topic *topic = image_topic_by_id(manager->update.image, &key->topic_id);
     if (change->kind == CHANGE_DELETE) {

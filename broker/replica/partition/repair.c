@@ -295,7 +295,10 @@ static bool end_round_on_error(struct repair *repair, enum err error, const stru
     return true;
 }
 
-/* Continues the round at the first damage that is left from `offset` on. */
+/* Continues the round at the first damage that is left from `range_start` on.
+ *
+ * Suppose that offsets 10 to 19 were damaged, and that the patch has only 15 to 19, because no
+ * source supplied the earlier ones. The attempt gives up on 10 to 14 instead of asking again. */
 static void on_patched(struct repair *repair)
 {
     struct replica *replica = repair->replica;
@@ -303,7 +306,7 @@ static void on_patched(struct repair *repair)
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
     if (range != NULL && range->first_offset < repair->offset &&
         range->next_offset <= repair->offset) {
-        give_up(repair, repair->offset); /* The patch came after offsets that no replica has. */
+        give_up(repair, repair->offset);
     } else {
         start_range(repair, repair->range_start);
     }
