@@ -9,7 +9,8 @@ timestamps. It leaves out the time in which the client itself waits for a core: 
 the baseline only one, so on a small machine the ratio would otherwise measure the kernel's time slices.
 
 The light client runs for SECONDS (default 8) beside a process that only uses the CPU, and then for as long beside user "tenant",
-which sends ordinary requests as fast as it can.
+which sends ordinary requests as fast as it can. A real tenant has a host of its own, so both processes stay off the event loop's core.
+Otherwise the kernel sometimes runs the tenant and the loop on one core for seconds, and the loop then waits for the tenant's time slices.
 
 The exit status is 1 if a row misses a target, if a request of the light client fails, or if the tenant did not do its work.
 The longest turn is that of the broker's whole life, including the creation of the row's topics. The data is under $TMPDIR
@@ -353,6 +354,9 @@ def measure(name, options, budget_mb, pool):
     endpoint = Endpoint()
     with helpers.broker(options.broker, *SETTINGS, endpoint.setting, *options.set) as (process, address, _):
         prepare(address, ROWS[name])
+        cores = sorted(os.sched_getaffinity(0))
+        os.sched_setaffinity(process.pid, cores[:1])  # Only the main thread, which runs the event loop.
+        pool.submit(os.sched_setaffinity, 0, cores[-1:]).result()
         light = LightClient(address)
         start = time.monotonic() + 0.5
         hog = pool.submit(run_hog, start + options.seconds)
