@@ -15,7 +15,6 @@ enum {
     UNSHARED_ROUND_US = 5000,
     SHARED_MS = 10000,
     RIVALS_MS = 2000,
-    CONTENDED_MS = 100, /* How long a round that was used up counts as recent. */
     /* An idle client saves up this much time. Turns are measured in elapsed time, so a light client
      * would otherwise lose its place whenever the kernel preempts one of its turns. */
     CREDIT_US = 10000,
@@ -202,9 +201,6 @@ static void charge_share(struct scheduler_client *client, int64_t duration_us)
     if (scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
         scheduler->round_is_over = true;
         scheduler->busy_tenant_id = client->tenant->id;
-        if (scheduler_has_rivals(scheduler->env)) {
-            scheduler->contended_until_ms = env_now_ms(scheduler->env) + CONTENDED_MS;
-        }
     }
 }
 
@@ -482,9 +478,11 @@ void scheduler_on_poll(struct env *env)
 void scheduler_yield_to_job(struct env *env)
 {
     struct scheduler *scheduler = env->scheduler;
-    /* Replication can submit a job in every iteration, so two rounds in a row must not be empty. */
-    bool has_progress = scheduler->round_us > 0 || scheduler->last_round_us > 0;
-    if (has_progress && env_now_ms(env) < scheduler->contended_until_ms) {
+    /* A commit is prepared as soon as the first write waits. If that ended the round, each of the
+     * 64 requests that a producer has pipelined would get a commit of its own. The rule also keeps
+     * two rounds in a row from being empty, although replication can submit a job in each. */
+    int64_t used_us = scheduler->round_us > 0 ? scheduler->round_us : scheduler->last_round_us;
+    if (used_us >= SCHEDULER_TURN_US / 2 && scheduler_has_rivals(env)) {
         scheduler->round_is_over = true;
     }
 }

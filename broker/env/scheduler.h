@@ -100,9 +100,10 @@ void scheduler_free(struct env *env);
 void scheduler_on_crash(struct env *env);
 /* Starts a new round of turns. Call this after each poll for I/O. */
 void scheduler_on_poll(struct env *env);
-/* Ends the round if tenants compete for the loop. Call this while a job waits to run on the loop's
- * own thread. The writes of further turns would miss that commit, and take two more iterations of
- * the loop: one for a separate write, and one for the commit that is prepared meanwhile. */
+/* Ends a round that is half used, if tenants compete for the loop. Call this while a job waits to
+ * run on the loop's own thread. The writes of further turns would miss that commit, and take two
+ * more iterations of the loop: one for a separate write, and one for the commit that is prepared
+ * meanwhile. */
 void scheduler_yield_to_job(struct env *env);
 /* Returns true if no further turn will begin before the next poll. */
 bool scheduler_awaits_poll(const struct env *env);

@@ -66,7 +66,6 @@ struct scheduler {
     int64_t last_round_us;
     uint64_t last_application_id; /* The tenant of the last scheduler_note_application(). */
     int64_t rivals_until_ms;
-    int64_t contended_until_ms; /* Until this time, a rival counts as filling the rounds. */
     int64_t simulated_us;
     int64_t slow_turn_us;
     struct err_text slow_turn;

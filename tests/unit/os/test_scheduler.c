@@ -173,6 +173,23 @@ static void a_shared_round_counts_the_work_outside_turns(void **state)
     assert_in_range(count_of('b'), 20, 35);
 }
 
+static void a_job_does_not_end_a_round_after_its_first_write(void **state)
+{
+    (void)state;
+    struct actor *other = new_actor(0, "other", 'o', 1, 5);
+    struct actor *producer = new_actor(1, "producer", 'p', 1, SCHEDULER_TURN_US);
+    scheduler_note_application(other->client);
+    scheduler_note_application(producer->client);
+    start(other);
+    start(producer);
+    run_rounds(3); /* The producer has recently used up a round. */
+    scheduler_on_poll(env);
+    scheduler_begin_turn(producer->client, "write");
+    scheduler_end_turn(env);
+    scheduler_yield_to_job(env);
+    assert_true(scheduler_may_begin_turn(producer->client));
+}
+
 static void only_competing_tenants_yield_to_a_job(void **state)
 {
     (void)state;
@@ -334,6 +351,7 @@ TEST_MAIN()
         TEST(a_light_client_goes_before_busy_ones),
         TEST(the_loop_polls_between_a_light_tenant_and_a_busy_one),
         TEST(a_shared_round_counts_the_work_outside_turns),
+        TEST(a_job_does_not_end_a_round_after_its_first_write),
         TEST(only_competing_tenants_yield_to_a_job),
         TEST(a_node_does_not_wait_for_clients),
         TEST(a_turn_ends_by_time),
