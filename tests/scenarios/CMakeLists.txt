@@ -1,3 +1,15 @@
 file(GLOB runner CONFIGURE_DEPENDS runner/*.c)
 unit_tests(test_scenarios SOURCES ${runner} ../broker/node_fixture.c ../broker/single_broker_fixture.c USES server simenv)
 target_compile_definitions(test_scenarios PRIVATE SCENARIO_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+
+# A mistake in a file must not turn a step or a state into prose, which nothing would check.
+function(rejected_scenario name text message)
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/${name}.txt "> cluster brokers=1\n${text}\n")
+  add_test(NAME scenario_${name} COMMAND test_scenarios ${name}.txt)
+  set_tests_properties(scenario_${name} PROPERTIES PASS_REGULAR_EXPRESSION "${message}")
+endfunction()
+rejected_scenario(with_misspelled_step ">crash 1" "a step must begin with")
+rejected_scenario(with_indented_step "    > crash 1" "a step must begin with")
+rejected_scenario(with_detached_state "Prose\n    orders-0: leader 9" "must directly follow its step")
+rejected_scenario(with_wrong_state "    orders-0: leader 9" "the state differs")
+rejected_scenario(with_unknown_option "> crash 1 wiat=1s" "does not apply")

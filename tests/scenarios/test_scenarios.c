@@ -75,6 +75,9 @@ static const char *run_step(struct scenario *scenario, struct step *step)
     if ((kind->run == step_cluster) != (scenario->cluster == NULL)) {
         step_fail(step, "the first step, and only that one, must be \"cluster\"");
     }
+    if (kind->run != step_produce) {
+        step_check_distinct_words(step);
+    }
     const char *duration = kind->run != NULL ? step_option(step, "wait", "100ms") : step->words[0];
     if (kind->run != NULL) {
         kind->run(scenario, step);
@@ -107,6 +110,9 @@ static char *read_text(const char *path, struct arena *arena)
     assert_true(feof(file));
     text[size] = '\0';
     fclose(file);
+    if (strcspn(text, "\r\t") != size) {
+        fail_msg("%s contains a tab, a carriage return or a NUL byte; remove it", path);
+    }
     return text;
 }
 
@@ -118,11 +124,28 @@ static void write_text(const char *path, const struct bytes *text)
     assert_int_equal(fclose(file), 0);
 }
 
+/* Returns true if the line is, or was probably meant to be, a step. */
+static bool resembles_step(const char *line)
+{
+    return line[strspn(line, " ")] == '>';
+}
+
+/* A step or a state that passed for prose would never be checked. */
+static void check_prose(const char *place, const char *line)
+{
+    if (resembles_step(line)) {
+        fail_msg("%s: a step must begin with \"" STEP_PREFIX "\" in the first column", place);
+    }
+    if (line[0] == ' ') {
+        fail_msg("%s: an indented line must directly follow its step", place);
+    }
+}
+
 /* Removes the indented lines at the start of *rest, and returns them. */
 static const char *take_state(char **rest, int *line_number, struct arena *arena)
 {
     const char *state = "";
-    while (*rest != NULL && starts_with(*rest, STATE_PREFIX)) {
+    while (*rest != NULL && starts_with(*rest, STATE_PREFIX) && !resembles_step(*rest)) {
         state = arena_printf(arena, "%s%s\n", state, strsep(rest, "\n"));
         (*line_number)++;
     }
@@ -138,10 +161,11 @@ static void run_scenario(const char *path, uint64_t seed, bool rewrites)
         const char *line = strsep(&rest, "\n");
         line_number++;
         bytes_printf(&rewritten, "%s\n", line);
+        const char *place = arena_printf(&scenario.arena, "%s:%d", path, line_number);
         if (!starts_with(line, STEP_PREFIX)) {
+            check_prose(place, line);
             continue;
         }
-        const char *place = arena_printf(&scenario.arena, "%s:%d", path, line_number);
         struct step step = step_parse(place, line + strlen(STEP_PREFIX), &scenario.arena);
         const char *expected = take_state(&rest, &line_number, &scenario.arena);
         const char *actual = run_step(&scenario, &step);

@@ -111,7 +111,11 @@ static struct scenario_node *choose_broker(struct scenario *scenario, struct ste
         return scenario_node(scenario, step, id);
     }
     const struct image_partition *partition = scenario_partition(scenario, topic);
-    if (partition == NULL || partition->leader < 0) {
+    if (partition == NULL) {
+        step_fail(step, "no running controller knows %s; create it with \"topic %s\"", topic,
+                  topic);
+    }
+    if (partition->leader < 0) {
         step_fail(step, "%s-0 has no leader; add broker=ID", topic);
     }
     return scenario_node(scenario, step, arena_printf(&scenario->arena, "%d", partition->leader));

@@ -84,6 +84,11 @@ static void add_nodes(struct scenario *scenario, const struct step *step, struct
         if (scenario->node_count == TEST_NODES_MAX) {
             step_fail(step, "a cluster can have at most %d nodes", TEST_NODES_MAX);
         }
+        for (int k = 0; k < scenario->node_count; k++) {
+            if (scenario->nodes[k].id == ids.items[i]) {
+                step_fail(step, "two nodes have the id %d", ids.items[i]);
+            }
+        }
         struct one_broker *server = nodes_add_host(scenario->cluster);
         remove_slow_operations(server->node);
         scenario->nodes[scenario->node_count++] = (struct scenario_node){
@@ -353,6 +358,9 @@ static bool leads_quorum(void *ctx)
 void step_campaign(struct scenario *scenario, struct step *step)
 {
     struct one_broker *candidate = running_node(scenario, step, step->words[0]);
+    if (!scenario_node(scenario, step, step->words[0])->is_controller) {
+        step_fail(step, "node %s is not a controller", step->words[0]);
+    }
     block_other_candidates(scenario, candidate, true);
     sim_run_until(scenario->cluster->sim, leads_quorum, candidate, 8000, 0);
     block_other_candidates(scenario, candidate, false);
@@ -438,6 +446,7 @@ void step_disk(struct scenario *scenario, struct step *step)
     } else {
         const char *duration = step_option(step, "for", NULL);
         int64_t for_us = duration != NULL ? 1000 * step_duration_ms(step, duration) : FOREVER_US;
-        sim_disk_hang(node, fault == HANG ? SIM_ANY_OP : 1U << SIM_SYNC, NULL, for_us);
+        sim_disk_hang(running_node(scenario, step, step->words[0])->node,
+                      fault == HANG ? SIM_ANY_OP : 1U << SIM_SYNC, NULL, for_us);
     }
 }

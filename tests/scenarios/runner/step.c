@@ -30,16 +30,33 @@ struct step step_parse(const char *place, const char *line, struct arena *arena)
         if (step.word_count + step.option_count == STEP_ARGUMENTS_MAX) {
             step_fail(&step, "a step can have at most %d arguments", STEP_ARGUMENTS_MAX);
         }
+        if (word[0] == '#') {
+            step_fail(&step, "a step has no comments; write prose above it");
+        }
         char *equals = strchr(word, '=');
         if (equals == NULL) {
             step.words[step.word_count++] = word;
         } else {
             *equals = '\0';
+            if (step_option(&step, word, NULL) != NULL) {
+                step_fail(&step, "the option \"%s\" is repeated", word);
+            }
             step.options[step.option_count++] =
                 (struct step_option){.key = word, .value = equals + 1};
         }
     }
     return step;
+}
+
+void step_check_distinct_words(const struct step *step)
+{
+    for (int i = 0; i < step->word_count; i++) {
+        for (int k = 0; k < i; k++) {
+            if (strcmp(step->words[i], step->words[k]) == 0) {
+                step_fail(step, "\"%s\" is repeated", step->words[i]);
+            }
+        }
+    }
 }
 
 const char *step_option(struct step *step, const char *key, const char *fallback)
@@ -79,7 +96,13 @@ int64_t step_duration_ms(const struct step *step, const char *text)
     if (unit == text || number < 0 || (strcmp(unit, "ms") != 0 && strcmp(unit, "s") != 0)) {
         step_fail(step, "\"%s\" is not a duration such as 50ms or 10s", text);
     }
-    return strcmp(unit, "s") == 0 ? number * 1000 : number;
+    enum { HOUR_MS = 3600 * 1000 };
+    int64_t unit_ms = strcmp(unit, "s") == 0 ? 1000 : 1;
+    if (number > HOUR_MS / unit_ms) {
+        step_fail(step, "\"%s\" is longer than an hour; lower a timeout in \"cluster\" instead",
+                  text);
+    }
+    return number * unit_ms;
 }
 
 struct node_ids step_ids(const struct step *step, const char *text)

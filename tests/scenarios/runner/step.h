@@ -48,5 +48,7 @@ int64_t step_duration_ms(const struct step *step, const char *text);
 struct node_ids step_ids(const struct step *step, const char *text);
 /* Returns the next setting at or after *position, which it advances, or NULL. */
 const struct step_option *step_next_setting(struct step *step, int *position);
+/* Fails if a word is repeated, as in "cut 1 1". */
+void step_check_distinct_words(const struct step *step);
 /* Fails if no call has asked for one of the options, so that a misspelled one is not ignored. */
 void step_check_options(const struct step *step);
