@@ -165,7 +165,7 @@ def assign_default_suite(config, items):
     for item in items:
         names = {marker.name for marker in item.iter_markers()}
         if 'long' in names and not names & {'manual', 'interop', *suites}:
-            item.add_marker('scenarios')
+            item.add_marker('other')
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -36,7 +36,7 @@
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root), and the oldest libraries
 #   portable     the tarball in an empty root and on Debian 11 and 13, and the service from it and from the RPM (needs root)
 #   arm64        the unit tests and three nodes of the tarball, cross-built for arm64, under qemu-user (needs root)
-#   scenarios    the long tests that name no other suite; most wait for a default timeout (needs root)
+#   other        the long tests that name no other suite; most wait for a default timeout (needs root)
 #   soak         all features under random faults, checking for lost records and resource leaks
 #
 # Environment variables, with their defaults:
@@ -79,7 +79,7 @@ run_suite() (
     portable) build release --target test_programs && conf/build_packages.sh --portable || exit 1 ;;
     memory | overload) build release && export TMPDIR=${TMPDIR:-/var/tmp} ;; # /tmp is often in memory.
     drills) build release --target test_programs && export PYTEST_ADDOPTS="-n 4 ${PYTEST_ADDOPTS:-}" ;; # A drill mostly waits.
-    scenarios) build release && export PYTEST_ADDOPTS="-n 4 ${PYTEST_ADDOPTS:-}" ;;
+    other) build release && export PYTEST_ADDOPTS="-n 4 ${PYTEST_ADDOPTS:-}" ;;
     *) build release ;;
     esac
     echo "Running the suite $1 with SIM_FIRST=$SEED"
@@ -94,10 +94,10 @@ for suite in "$@"; do
     fi
 done
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|scenarios|soak|testcontainers)\  ]]; then
+if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|other|soak|testcontainers)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
-[[ ! " $* " =~ \ (incidents|scenarios)\  ]] || packages_need nftables || exit 2
+[[ ! " $* " =~ \ (incidents|other)\  ]] || packages_need nftables || exit 2
 failed=
 for suite in "$@"; do
     run_suite "$suite" || failed+=" $suite"
