@@ -183,9 +183,10 @@ static void a_job_does_not_end_a_round_after_its_first_write(void **state)
     start(other);
     start(producer);
     run_rounds(3); /* The producer has recently used up a round. */
-    scheduler_on_poll(env);
-    scheduler_begin_turn(producer->client, "write");
-    scheduler_end_turn(env);
+    producer->turns_left = 1;
+    producer->cost_us = 5;
+    start(producer);
+    run_rounds(1);
     scheduler_yield_to_job(env);
     assert_true(scheduler_may_begin_turn(producer->client));
 }
