@@ -49,7 +49,12 @@ class TransactionalLoad:
 
         def missed_by_group():
             return expected - collections.Counter(read(self.consumed).splitlines())
-        self.cluster.until('the group has every committed record', lambda: not missed_by_group())
+        try:
+            self.cluster.until('the group has every committed record', lambda: not missed_by_group())
+        except AssertionError as error:
+            state = 'is running' if consumer.poll() is None else 'has exited with status %d' % consumer.returncode
+            raise AssertionError('%s\nkcat %s, and lacks %d of %d records. Its last messages:\n%s' % (
+                error, state, len(missed_by_group()), len(expected), read(self.consumed + '.stderr')[-3000:])) from None
         consumer.terminate()
         consumer.wait(60)
         self.processes = []
