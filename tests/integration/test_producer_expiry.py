@@ -4,6 +4,7 @@ Source: that setting's documentation in Apache Kafka 4.4.0. Release 0.12.0 began
 Time passes by moving the clocks of the stopped nodes, because a node believes a downtime of up to an hour.
 """
 import pathlib
+import struct
 import time
 
 import pytest
@@ -52,10 +53,16 @@ def saved_times(node):
     return path.read_bytes() if path.exists() else b''
 
 
+def dated_end(node):
+    """Returns the offset below which the saved times cover the records. broker/log/FORMAT.md describes the 25 entries."""
+    entries = saved_times(node)[2:2 + 25 * 20]
+    return max((entry[0] for entry in struct.iter_unpack('>qiq', entries[:len(entries) // 20 * 20])), default=0)
+
+
 def produce_until_saved(node, producer_id):
-    before = saved_times(node)
+    """An earlier change may also be saved meanwhile, so a changed file does not prove that it has this record's time."""
     offset = produce(node, producer_id)
-    wait_for('the append times', lambda: saved_times(node) != before)
+    wait_for('the append times', lambda: dated_end(node) > offset)
     return offset
 
 
