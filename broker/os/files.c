@@ -421,6 +421,9 @@ static enum err fs_truncate(UNUSED struct env_fs *fs, struct env_file *file, int
     /* The kernel reads the new last page in order to clear its end. */
     struct os_page_load load =
         size > 0 ? os_page_load_begin(file, size - 1, 1) : (struct os_page_load){0};
+    if (load.file == NULL && os_file_size(file) < size) {
+        load = os_page_load_assume(file); /* As in fs_write, zeros may replace validated bytes. */
+    }
     int rc;
     do {
         rc = ftruncate(f->fd, size);

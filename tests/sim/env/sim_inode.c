@@ -81,6 +81,9 @@ void sim_inode_write(struct sim_inode *inode, const uint8_t *data, int64_t size,
 
 void sim_inode_truncate(struct sim_inode *inode, int64_t size)
 {
+    if (size > inode->seen.size) {
+        inode->evicted_end = size + 1; /* As for the hole that a write leaves. */
+    }
     sim_inode_load(inode, size);
     inode->unreadable_end = size > inode->unreadable_at ? inode->unreadable_end : 0;
     inode->modified_ms = now_ms(inode);

@@ -254,6 +254,12 @@ static void test_any_load_ends_trust(void **state)
     assert_int_equal(truncate(path, FROM + SIZE), 0);
     assert_int_equal(env_fs_write(fs, file, &iov, 1, FROM + SIZE + 1, NULL), ERR_NONE);
     assert_true(loads->last_ms >= before_ms);
+
+    /* So does a truncation to the size that the broker believes the file to have. */
+    loads->last_ms = 0;
+    assert_int_equal(truncate(path, FROM + SIZE + 1), 0);
+    assert_int_equal(env_fs_truncate(fs, file, FROM + SIZE + 2, NULL), ERR_NONE);
+    assert_true(loads->last_ms >= before_ms);
     close_file();
 }
 
