@@ -120,6 +120,7 @@ struct group {
     struct group_removal *removal; /* Not NULL while DeleteGroups has deleted only a part. */
     int32_t pin_count;             /* See group_pin. */
     bool was_dropped; /* group_drop_membership has kept the group only because it was pinned. */
+    bool is_loading;  /* The group was read from the log, and group_finish_load has not run yet. */
     int64_t membership_version;
     int64_t created_version; /* The first membership_version, which no other group has had. */
     struct group_events events;
@@ -252,6 +253,9 @@ const struct image_topic *groups_find_topic(const struct groups *service, struct
 struct group *group_find(struct group_shard *shard, struct wire_str id);
 /* A new group has simple_group_type. */
 struct group *group_get_or_create(struct group_shard *shard, struct wire_str id);
+/* Runs the type's `loaded` function, once after each load. A sweep does that for all groups, but
+ * in slices, so a heartbeat that arrives first must call this before it uses the group. */
+void group_finish_load(struct group *group);
 /* Returns true if a group's offsets (MEMORY_OFFSETS) or membership (MEMORY_MEMBERS) may grow by
  * `bytes`, as coordinator_admit does. If the group does not exist, its own size is added. */
 bool group_admit(struct group_shard *shard, struct wire_str id, struct memory_account *account,

@@ -101,6 +101,7 @@ struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
         group->id = coordinator_strdup(id);
         group->shard = shard;
         group->type = &simple_group_type;
+        group->is_loading = shard->base.state == SHARD_LOADING;
         list_init(&group->events.triggers);
         HASH_ADD_KEYPTR(hh, shard->groups, group->id, (unsigned)id.size, group);
         coordinator_charge_init(&group->charge, &shard->base, MEMORY_GROUPS);
@@ -115,6 +116,16 @@ struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
         coordinator_charge_adopt(&group->offsets.charge, &shard->base, shard->base.replay_account);
     }
     return group;
+}
+
+void group_finish_load(struct group *group)
+{
+    ASSERT(group->shard->base.state == SHARD_ACTIVE);
+    bool was_loading = group->is_loading;
+    group->is_loading = false;
+    if (was_loading && group->type->loaded != NULL) {
+        group->type->loaded(group);
+    }
 }
 
 void group_set_membership(struct group *group, const struct group_type *type, void *membership)

@@ -428,9 +428,7 @@ static bool is_stale(void *ctx, const struct committed_offset *offset)
 
 static void clean_up_group(struct group *group, struct offset_position *position)
 {
-    if (group->shard->cleanup_follows_load && !position->is_set && group->type->loaded != NULL) {
-        group->type->loaded(group);
-    }
+    group_finish_load(group);
     if (!position->is_set && group->type->drop_deleted_topics != NULL) {
         group->type->drop_deleted_topics(group);
     }

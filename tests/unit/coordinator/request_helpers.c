@@ -67,7 +67,7 @@ struct uuid topic_id_of(struct fixture *f, const char *name)
     return image_topic_by_name(f->image, name)->id;
 }
 
-void reload_coordinator(struct fixture *f)
+void begin_reloading_coordinator(struct fixture *f)
 {
     struct record_list list = {0};
     struct uuid id = topic_id_of(f, "__consumer_offsets");
@@ -76,6 +76,11 @@ void reload_coordinator(struct fixture *f)
     fixture_run(f, 10);
     put_leader(&list, id, 0, 1);
     fixture_apply(f, &list);
+}
+
+void reload_coordinator(struct fixture *f)
+{
+    begin_reloading_coordinator(f);
     fixture_run(f, 100);
 }
 

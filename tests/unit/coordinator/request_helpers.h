@@ -18,6 +18,8 @@ struct fixture *group_fixture_new(uint64_t seed, const struct groups_config *con
 struct groups_config quick_config(void);
 /* Moves leadership to broker 2 and back, so that the coordinator reloads its state from the log. */
 void reload_coordinator(struct fixture *f);
+/* Returns as soon as this broker is the leader again, before it has loaded the groups. */
+void begin_reloading_coordinator(struct fixture *f);
 struct uuid topic_id_of(struct fixture *f, const char *name);
 
 /* The memory account that new requests carry. It is NULL unless a test sets it. */

@@ -636,6 +636,38 @@ static void test_assignment_follows_a_lost_target(void **state)
     fixture_free(f);
 }
 
+/* The sweep that follows a load reaches "g" last. Seed 109600237 of the simulator sent a heartbeat
+ * before that, and found a revocation without a deadline. */
+static void test_heartbeat_overtakes_the_sweep_after_a_load(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_jobs();
+    for (int i = 0; i < GROUPS; i++) {
+        assert_int_equal(await_commit(commit(f, group_name(i), "", -1, "t", 5)), KAFKA_NONE);
+    }
+    call_free(SEND(f, "a"));
+    expect_targets(f, "2/2 a=4");
+    assert_int_equal(await_heartbeat(SEND(f, "a", .epoch = 1)), KAFKA_NONE);
+    struct modern_member *a = find_member(f, "a");
+    struct current_assignment revoking = {
+        .epoch = 2, .state = MEMBER_REVOKING, .revoking = a->current.assigned};
+    struct modern_batch batch = modern_batch_of(a->group);
+    modern_write_current(&batch, "a", &revoking);
+    assert_int_equal(modern_append(&batch), KAFKA_NONE);
+    fixture_run(f, 100);
+
+    begin_reloading_coordinator(f);
+    enum kafka_error error = KAFKA_NONE;
+    while (groups_find_shard(f->groups, wire_str("g"), &error) == NULL) {
+        assert_true(sim_step(f->sim));
+    }
+    a = find_member(f, "a");
+    assert_null(a->rebalance.shard);
+    call_free(SEND(f, "b"));
+    assert_non_null(a->rebalance.shard);
+    fixture_free(f);
+}
+
 /* Most heartbeats omit the subscription, so the member would stay without partitions. */
 static void test_member_rejoins_after_a_lost_subscription(void **state)
 {
@@ -658,6 +690,7 @@ TEST_MAIN()
         cmocka_unit_test(test_successor_rejoins_after_a_lost_replacement),
         cmocka_unit_test(test_former_static_member_loses_its_instance_id),
         cmocka_unit_test(test_assignment_follows_a_lost_target),
+        cmocka_unit_test(test_heartbeat_overtakes_the_sweep_after_a_load),
         cmocka_unit_test(test_member_rejoins_after_a_lost_subscription),
         cmocka_unit_test(test_member_joins_during_job),
         cmocka_unit_test(test_static_member_is_replaced_during_job),

@@ -124,6 +124,9 @@ struct wire_str modern_field_updated(struct wire_str stored, struct wire_str sen
 enum kafka_error modern_heartbeat_identify(struct modern_heartbeat *h)
 {
     const struct modern_group *group = modern_group_find(h->protocol, h->shard, h->group_id);
+    if (group != NULL) {
+        group_finish_load(group->base);
+    }
     return h->member_epoch == EPOCH_JOIN ? admit(h, group) : identify(h, group);
 }
 
