@@ -385,6 +385,12 @@ static void check_replica(void *ctx, struct replica *replica)
         return; /* Nothing is committed until the topic opens to clients. */
     }
     cursor->high = lowest_next_high_watermark(replica, visit->server, at);
+    /* An excused loss begins at offset 95, and a tiered follower's local log at 106. None of its
+     * local records is still committed, so its truncation restarts the log at the log start. */
+    if (exempt(EXEMPT_RESTARTING_LOG, replica->role != REPLICA_LEADER &&
+                                          log_local_start(replica_log(replica)) > divergence)) {
+        cursor->high = MIN(cursor->high, log_start(replica_log(replica)));
+    }
     if (tracked->compacted && replica->role != REPLICA_LEADER && cursor->high == divergence &&
         log_end(replica_log(replica)) == divergence) {
         int64_t end = find_end_before_gap(visit->server, replica_log(replica));
