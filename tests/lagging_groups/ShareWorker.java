@@ -6,9 +6,13 @@ import java.util.Map;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.errors.InvalidRecordStateException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** A member of a share group (KIP-932). A record counts as processed once the broker has stored its acceptance. */
+/**
+ * A member of a share group (KIP-932). A record that it has accepted counts as processed, unless the broker answers that the lock is gone.
+ * After any other error the outcome is unknown: a broker that stops may have stored the acceptance, and then no member gets the record again.
+ */
 public class ShareWorker extends Consumers {
     static final int RENEWAL_MS = 10_000;
     final Map<String, Double> jobEndsMs = new HashMap<>();
@@ -44,7 +48,9 @@ public class ShareWorker extends Consumers {
             finishBatch();
             consumer.commitSync().forEach((partition, error) -> error.ifPresent(cause -> {
                 reportError(cause);
-                accepted.removeIf(record -> record.partition() == partition.partition());
+                if (cause instanceof InvalidRecordStateException) {
+                    accepted.removeIf(record -> record.partition() == partition.partition());
+                }
             }));
             accepted.forEach(record -> processed.append(' ').append(nameOf(record)));
             reportProcessed();
