@@ -290,11 +290,16 @@ class Run:
         if not failed or self.crashed or self.interrupted:
             return
         print(f"Running {len(failed)} failed test(s) again", flush=True)
+        # A test that passes has its logs removed, but only those of the first attempt can explain its failure.
+        kept = self.options.output / "first-attempt"
+        shutil.rmtree(kept, ignore_errors=True)
+        for logs in list(self.options.output.glob("*/tests.log")):
+            shutil.copytree(logs.parent, kept / logs.parent.name)
         self.options.failed, self.options.resume, self.options.jobs = True, False, 1
         self.execute(methods)
         for name in failed:
             if self.results.status(name) != "failed":
-                print(f"passed at the second attempt: {name}")
+                print(f"passed at the second attempt: {name}; the logs of the first are in {kept}")
 
 
 def summarize(results, methods, output):
