@@ -9,6 +9,7 @@
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 
 __typeof__(replica_classify_failure) __real_replica_classify_failure,
     __wrap_replica_classify_failure;
@@ -130,7 +131,8 @@ void __wrap_replicas_send(struct replica_manager *manager, struct rpc_call *call
 }
 
 /* A leader with a full disk names its successor. It must first ask each better follower for its
- * free space, unless that follower lacks records or has a fault. */
+ * free space, unless that follower lacks records or has a fault, or the leader's own metadata does
+ * not yet show that the successor is worse. */
 static bool is_rejected_by_full_leader(const struct partition_change *change, int32_t id)
 {
     const struct image_partition *before = change->partition;
@@ -145,7 +147,9 @@ static bool is_rejected_by_full_leader(const struct partition_change *change, in
     const struct follower *follower = followers_find(leader, id);
     return sim_now_us(observed->sim) < space_query_deadlines_us[before->leader - 1][id - 1] ||
            follower == NULL || follower->end < log_end(leader->log) ||
-           !follower_is_eligible(leader, follower);
+           !follower_is_eligible(leader, follower) ||
+           exempt(EXEMPT_UNSEEN_MAINTENANCE,
+                  !evacuations_avoid_broker(leader->manager->image, change->successor));
 }
 
 /* A handover that only an evacuation has asked for must serve that evacuation. Nor may a preferred
