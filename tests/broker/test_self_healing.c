@@ -12,6 +12,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/alter_self_healing.h"
 #include "common/wire/messages/create_acls.h"
@@ -812,6 +813,25 @@ static void test_never_fills_a_disk(void **state)
     await_empty(2);
 }
 
+/* Seed 109601737 of the simulator repeated the move once the topic was undeleted. */
+static void test_keeps_the_cancellations_of_a_held_topic(void **state UNUSED)
+{
+    start("aaa", "12 12 12 12", "");
+    alter(HEALING_START, HEALING_FILL, 3);
+    AWAIT(started_count > 0);
+    reassign(describe()->moves.items[0].partition, NULL);
+    AWAIT(stored_table_count(image(), STORED_CANCELLED_MOVES) == 1);
+    struct alter_deleted_topic_request purge = {.topic_id = image_topic_by_name(image(), "t")->id,
+                                                .purge = true};
+    struct wire_str name = wire_str("t");
+    call(WIRE_DELETE_TOPICS, 5,
+         &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000});
+    run(10000);
+    assert_int_equal(stored_table_count(image(), STORED_CANCELLED_MOVES), 1);
+    call(WIRE_ALTER_DELETED_TOPIC, 1, &purge);
+    AWAIT(stored_table_count(image(), STORED_CANCELLED_MOVES) == 0);
+}
+
 static void test_forgets_the_moves_of_a_deleted_topic(void **state)
 {
     (void)state;
@@ -1456,6 +1476,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_preview_stores_nothing_and_may_be_abandoned, stop),
         cmocka_unit_test_teardown(test_replaces_a_destination_that_dies_or_is_drained, stop),
         cmocka_unit_test_teardown(test_never_fills_a_disk, stop),
+        cmocka_unit_test_teardown(test_keeps_the_cancellations_of_a_held_topic, stop),
         cmocka_unit_test_teardown(test_forgets_the_moves_of_a_deleted_topic, stop),
         cmocka_unit_test_teardown(test_does_not_cancel_while_the_partition_is_offline, stop),
         cmocka_unit_test_teardown(test_keeps_the_replica_with_the_only_intact_copy, stop),

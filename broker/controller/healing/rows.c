@@ -1,6 +1,7 @@
 /* The rows of self-healing, apart from those of owned_moves.h. A goal has a row in STORED_DRAINS or
  * STORED_INTENTS. */
 #include "broker/controller/healing/healing_internal.h"
+#include "broker/metadata/held_topics.h"
 #include "common/wire/messages/stored_values.h"
 
 enum { SWEEP_ROWS_MAX = 100 };
@@ -187,7 +188,9 @@ static bool is_goal_over(const struct image *image, struct goal_id id)
 static void sweep_cancellations(struct healing *healing, const struct stored_row *row)
 {
     const struct image *image = healing->controller->image;
-    bool exists = image_partition_of(image, &row->parts.topic_id, row->parts.index) != NULL;
+    /* A held topic may be undeleted, and the operator's cancellation still applies then. */
+    bool exists = image_partition_of(image, &row->parts.topic_id, row->parts.index) != NULL ||
+                  held_topic_exists(image, &row->parts.topic_id);
     struct cancellations list = {0};
     struct cancellations kept = {0};
     read_cancellations(row, &list);
