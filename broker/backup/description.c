@@ -130,6 +130,25 @@ static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset UN
     }
 }
 
+/* The stored description may be the only proof of an outcome. For example, it ends at offset 35
+ * within a committed transaction, the put of a longer chain fails, and compaction passes the
+ * marker. The leader then describes the chain up to 35 again, and must not forget the commit. */
+static void keep_stored_outcomes(struct description_state *description)
+{
+    const struct open_transactions *open = &description->at_end;
+    if (open->count == 0 || description->has_loss || description->may_have_loss) {
+        return; /* After a loss, another transaction may begin at the same offset. */
+    }
+    FOR_EACH_ITEM(stored, description->content.open_transactions) {
+        struct backup_partition_transaction *transaction =
+            ARRAY_SEARCH(&stored->producer_id, open->items, open->count, compare_producer);
+        if (transaction != NULL && transaction->first_offset == stored->first_offset &&
+            transaction->outcome == BACKUP_OUTCOME_UNKNOWN) {
+            transaction->outcome = stored->outcome;
+        }
+    }
+}
+
 /* A transaction that has ended was committed, unless the log has its abort marker. That proves
  * nothing if the marker may have been deleted or compacted away, or if damage hides the batches. */
 static void find_outcomes(struct description_state *description)
@@ -250,6 +269,7 @@ static enum description_step prepare_transactions(struct description_state *desc
         description->uploaded.offset == chain->end_offset) {
         move_transactions(&description->at_end, &description->uploaded);
     }
+    keep_stored_outcomes(description);
     find_outcomes(description);
     return chain->count == 0 || description->at_end.offset == chain->end_offset ? STEP_WRITE
                                                                                 : STEP_REPLAY;

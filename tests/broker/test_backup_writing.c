@@ -487,6 +487,40 @@ static void compaction_during_an_outage_neither_revives_nor_loses_a_key(void **s
     sim_store_watch(t->sim, NULL, NULL);
 }
 
+/* The leader plans a longer chain but cannot describe it, and compaction then replaces its last
+ * segment. It returns to the stored chain, whose commit marker the log can no longer prove. Seed
+ * 109601786 of the simulator restored that transaction as aborted. */
+static void a_chain_that_is_described_again_keeps_its_outcomes(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete"); /* The transaction's record has no key. */
+    brokers_create_topic(t, "__transaction_state");
+    struct txn_fixture f = {.cluster = t, .timeout_ms = 60000};
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    log_roll(leader()->log);
+    assert_int_equal(end_txn(&f, 3, 0, true), KAFKA_NONE);
+    while (described()->open_transactions.count == 0 ||
+           described()->open_transactions.items->outcome != BACKUP_OUTCOME_COMMIT) {
+        assert_true(described()->end_offset <= 1);
+        brokers_run(t, 10);
+    }
+    fail_puts(BACKUP_FOLDER);
+    put("key", "old");
+    put("key", "new");
+    brokers_run(t, 2 * TARGET_MS);
+    configure("cleanup.policy", "compact");
+    while (log_mapped_offset(leader()->log) <= 1) {
+        brokers_run(t, 10);
+    }
+    fail_puts(".log");
+    brokers_run(t, 30000);
+    assert_int_equal(described()->end_offset, 1);
+    assert_int_equal(described()->open_transactions.items->outcome, BACKUP_OUTCOME_COMMIT);
+    arena_free(&f.arena);
+}
+
 static void a_lost_copy_is_replaced(void **state)
 {
     (void)state;
@@ -1411,6 +1445,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(thinning_keeps_a_record_without_a_key, end_cluster),
         cmocka_unit_test_teardown(compaction_during_an_outage_neither_revives_nor_loses_a_key,
                                   end_cluster),
+        cmocka_unit_test_teardown(a_chain_that_is_described_again_keeps_its_outcomes, end_cluster),
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
