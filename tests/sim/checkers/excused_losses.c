@@ -100,7 +100,10 @@ void excused_losses_add(struct simulation *run, int tracked, int64_t first, int6
     struct excused_losses *self = run->excused;
     const struct tracked_log *log = checker_log(run->checker, tracked);
     ASSERT(tracked > 0 && first < next);
-    if (excused_losses_next_kept(run, log->topic, log->partition, first) >= next) {
+    int64_t kept = excused_losses_next_kept(run, log->topic, log->partition, first);
+    bool is_new_lost_start = first == 0 && next != DIVERGED_END &&
+                             next > excused_losses_missing_start(run, log->topic, log->partition);
+    if (kept >= next && !is_new_lost_start) {
         return;
     }
     sim_note(run->sim, "the loss of the offsets [%lld, %lld) of %s is excused", (long long)first,
@@ -175,18 +178,31 @@ int64_t excused_losses_divergence(const struct simulation *run, const char *topi
     return offset;
 }
 
-int64_t excused_losses_next_kept(const struct simulation *run, const char *topic, int32_t partition,
-                                 int64_t offset)
+static int64_t skip_ranges(const struct simulation *run, const char *topic, int32_t partition,
+                           int64_t offset, bool skips_divergence)
 {
     for (int64_t before = -1; before != offset;) {
         before = offset;
         FOR_EACH_ITEM(range, *run->excused) {
-            if (range->first <= offset && is_in_partition(range, topic, partition)) {
+            if (range->first <= offset && (skips_divergence || range->next != DIVERGED_END) &&
+                is_in_partition(range, topic, partition)) {
                 offset = MAX(offset, range->next);
             }
         }
     }
     return offset;
+}
+
+int64_t excused_losses_next_kept(const struct simulation *run, const char *topic, int32_t partition,
+                                 int64_t offset)
+{
+    return skip_ranges(run, topic, partition, offset, true);
+}
+
+int64_t excused_losses_missing_start(const struct simulation *run, const char *topic,
+                                     int32_t partition)
+{
+    return skip_ranges(run, topic, partition, 0, false);
 }
 
 bool excused_losses_explain_error(const struct simulation *run, const char *topic,

@@ -37,6 +37,10 @@ int64_t excused_losses_divergence(const struct simulation *run, const char *topi
 /* Returns the first offset from `offset` on that is not lost, or DIVERGED_END. */
 int64_t excused_losses_next_kept(const struct simulation *run, const char *topic, int32_t partition,
                                  int64_t offset);
+/* Returns the end of the offsets from 0 on that are missing. A divergence does not count, because
+ * other records have taken its offsets. */
+int64_t excused_losses_missing_start(const struct simulation *run, const char *topic,
+                                     int32_t partition);
 /* Returns true if a read has failed with this error because the offset is lost. */
 bool excused_losses_explain_error(const struct simulation *run, const char *topic,
                                   int32_t partition, int64_t offset, int16_t error);

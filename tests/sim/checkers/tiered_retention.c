@@ -104,6 +104,7 @@ int64_t retention_history_first_offset(const struct simulation *run, const char 
                                        int32_t partition)
 {
     int64_t first = first_retained_offset(run, topic, partition);
+    first = MAX(first, excused_losses_missing_start(run, topic, partition));
     int64_t kept = excused_losses_next_kept(run, topic, partition, first);
     return kept < DIVERGED_END ? kept
                                : MAX(first, excused_losses_divergence(run, topic, partition));

@@ -88,8 +88,8 @@ static void delete_lost_start(void *ctx, struct replica *replica)
 {
     struct loss_operator *self = ctx;
     const struct log *log = replica_log(replica);
-    int64_t offset =
-        excused_losses_next_kept(self->actor.simulation, replica->topic, replica->key.partition, 0);
+    int64_t offset = excused_losses_missing_start(self->actor.simulation, replica->topic,
+                                                  replica->key.partition);
     if (replica->role != REPLICA_LEADER || log == NULL || offset <= log_start(log) ||
         offset > log_local_start(log)) {
         return;
