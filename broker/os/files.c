@@ -330,6 +330,18 @@ static enum err write_synced(const struct os_file *f, const struct env_iov *iov,
     return e;
 }
 
+/* Begins a change of the file at `at`, for which the kernel reads the rest of the page before it.
+ * If another program has cut the file below `at`, the change also puts zeros in place of validated
+ * bytes. Those begin at the cut, which may be far away, so no page can be trusted any longer. */
+static struct os_page_load begin_change(const struct env_file *file, int64_t file_size, int64_t at,
+                                        bool is_cached)
+{
+    if (file_size < at) {
+        return os_page_load_assume(file);
+    }
+    return is_cached || at == 0 ? (struct os_page_load){0} : os_page_load_begin(file, at - 1, 1);
+}
+
 static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                          int iov_count, int64_t at, struct err_text *text)
 {
@@ -344,15 +356,9 @@ static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const 
      * test costs a system call, so it is left out for a page that has only just been written,
      * unless a watch would let the page be trusted for long. */
     int64_t now_us = os_monotonic_us();
-    bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US &&
-                                 !open_watch_may_be_active(&f->watch));
-    struct os_page_load load =
-        is_cached ? (struct os_page_load){0} : os_page_load_begin(file, at - 1, 1);
-    if (load.file == NULL && (int64_t)st.stx_size < at) {
-        /* If another program has cut the file, this write puts zeros in place of validated bytes.
-         */
-        load = os_page_load_assume(file);
-    }
+    bool is_cached = at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US &&
+                     !open_watch_may_be_active(&f->watch);
+    struct os_page_load load = begin_change(file, (int64_t)st.stx_size, at, is_cached);
     enum err e = ERR_NONE;
     int i = 0;
     while (e == ERR_NONE && i < iov_count) {
@@ -418,12 +424,7 @@ static enum err fs_truncate(UNUSED struct env_fs *fs, struct env_file *file, int
                             struct err_text *text)
 {
     const struct os_file *f = os_file(file);
-    /* The kernel reads the new last page in order to clear its end. */
-    struct os_page_load load =
-        size > 0 ? os_page_load_begin(file, size - 1, 1) : (struct os_page_load){0};
-    if (load.file == NULL && os_file_size(file) < size) {
-        load = os_page_load_assume(file); /* As in fs_write, zeros may replace validated bytes. */
-    }
+    struct os_page_load load = begin_change(file, os_file_size(file), size, false);
     int rc;
     do {
         rc = ftruncate(f->fd, size);

@@ -322,6 +322,25 @@ static void test_any_other_handle_ends_long_trust(void **state)
     close_file();
 }
 
+/* The page at the cut stays cached, and ends in zeros once the file has its size again. */
+static void test_extending_a_cut_file_ends_trust_at_the_cut(void **state)
+{
+    (void)state;
+    uint8_t byte = 0;
+    struct env_iov iov = {&byte, 1};
+    for (int writes = 0; writes < 2; writes++) {
+        open_watched_file();
+        read_byte(FROM);
+        assert_true(start_old_watch() && is_trusted_for_long(FROM));
+        assert_int_equal(truncate(path, FROM), 0);
+        assert_int_equal(writes ? env_fs_write(os_fs(os), file, &iov, 1, SIZE, NULL)
+                                : env_fs_truncate(os_fs(os), file, SIZE, NULL),
+                         ERR_NONE);
+        assert_false(is_trusted_for_long(FROM));
+        close_file();
+    }
+}
+
 /* Most of these loads are started by the read of a page that is cached already. */
 static void test_readahead_ends_trust_in_the_pages_that_it_loads(void **state)
 {
@@ -412,6 +431,7 @@ TEST_MAIN()
         cmocka_unit_test(test_reloaded_range_is_rechecked),
         cmocka_unit_test(test_any_load_ends_trust),
         cmocka_unit_test(test_any_other_handle_ends_long_trust),
+        cmocka_unit_test(test_extending_a_cut_file_ends_trust_at_the_cut),
         cmocka_unit_test(test_readahead_ends_trust_in_the_pages_that_it_loads),
         cmocka_unit_test(test_load_keeps_trust_in_distant_pages),
         cmocka_unit_test(test_send_that_reads_the_disk_ends_trust),
