@@ -136,8 +136,11 @@ static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset UN
 static void keep_stored_outcomes(struct description_state *description)
 {
     const struct open_transactions *open = &description->at_end;
-    if (open->count == 0 || description->has_loss || description->may_have_loss) {
-        return; /* After a loss, another transaction may begin at the same offset. */
+    /* After a loss, another transaction may begin at the same offset. If only the marker was lost,
+     * the producer's next transaction continues the stored one beyond the stored end. */
+    if (open->count == 0 || description->has_loss || description->may_have_loss ||
+        open->offset > description->content.end_offset) {
+        return;
     }
     FOR_EACH_ITEM(stored, description->content.open_transactions) {
         struct backup_partition_transaction *transaction =
@@ -261,7 +264,10 @@ static bool prepare_chain(struct description_state *description, struct chain *c
     return plan.is_describable;
 }
 
-/* Returns STEP_WRITE if the transactions at the end of the chain are known, or else STEP_REPLAY. */
+/* Returns STEP_WRITE if the transactions at the end of the chain are known, or else STEP_REPLAY.
+ * Returns STEP_NONE if compaction has read a transaction whose outcome the log cannot prove. A
+ * restore would abort it, and also lack the values that it has superseded. The stored description
+ * then stays until the chain includes the marker. */
 static enum description_step prepare_transactions(struct description_state *description,
                                                   const struct chain *chain)
 {
@@ -271,8 +277,17 @@ static enum description_step prepare_transactions(struct description_state *desc
     }
     keep_stored_outcomes(description);
     find_outcomes(description);
-    return chain->count == 0 || description->at_end.offset == chain->end_offset ? STEP_WRITE
-                                                                                : STEP_REPLAY;
+    const struct open_transactions *open = &description->at_end;
+    if (chain->count == 0) {
+        return STEP_WRITE;
+    }
+    if (open->offset != chain->end_offset) {
+        return STEP_REPLAY;
+    }
+    bool lacks_outcome = ARRAY_ANY(transaction, open->items, open->count,
+                                   transaction->outcome == BACKUP_OUTCOME_UNKNOWN &&
+                                       transaction->first_offset < chain->mapped_offset);
+    return lacks_outcome ? STEP_NONE : STEP_WRITE;
 }
 
 static void note_limits(struct description_state *description)

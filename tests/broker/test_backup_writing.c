@@ -3,6 +3,7 @@
 #include "broker/backup/backup_internal.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/log_internal.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/replica/statistics.h"
@@ -518,6 +519,45 @@ static void a_chain_that_is_described_again_keeps_its_outcomes(void **state UNUS
     brokers_run(t, 30000);
     assert_int_equal(described()->end_offset, 1);
     assert_int_equal(described()->open_transactions.items->outcome, BACKUP_OUTCOME_COMMIT);
+    arena_free(&f.arena);
+}
+
+/* Compaction has read the transaction at offset 1, and damage after its marker leaves the
+ * log without proof of the outcome.
+ */
+static void a_compacted_transaction_is_not_described_without_its_outcome(void **state UNUSED)
+{
+    enum { MARKER_BYTES = 78 };
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    brokers_create_topic(t, "__transaction_state");
+    struct txn_fixture f = {.cluster = t, .timeout_ms = 60000};
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    tiered_set_outage(t, true);
+    put("key", "value");
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    log_roll(leader()->log);
+    assert_int_equal(end_txn(&f, 3, 0, true), KAFKA_NONE);
+    log_adopt_mapped_offset(leader()->log, 0, 2);
+    brokers_run(t, 300);
+    put("other", "value");
+    brokers_run(t, 3000);
+    const char *folder = arena_strdup(&arena, leader()->log->path);
+    brokers_stop(t, 1); /* After a crash, the journal would repair the batch. */
+    struct sim_node *node = brokers_get(t, 1)->node;
+    assert_true(sim_disk_flip(node, arena_printf(&arena, "%s/%020d.log", folder, 2),
+                              MARKER_BYTES + BATCH_HEADER_BYTES - 9, 0x40));
+    static const char *const derived[] = {"2.snapshot", "4.snapshot"};
+    FOR_EACH(name, derived, ARRAY_LENGTH(derived)) {
+        sim_disk_remove(node, arena_printf(&arena, "%s/%019d%s", folder, 0, *name));
+    }
+    tiered_set_outage(t, false);
+    brokers_start(t, 1);
+    brokers_run(t, 20000);
+    assert_false(log_knows_transactions(leader()->log));
+    assert_non_null(tiered_find_object(t, "t-", ".log"));
+    assert_int_equal(described()->end_offset, 0);
     arena_free(&f.arena);
 }
 
@@ -1446,6 +1486,8 @@ TEST_MAIN()
         cmocka_unit_test_teardown(compaction_during_an_outage_neither_revives_nor_loses_a_key,
                                   end_cluster),
         cmocka_unit_test_teardown(a_chain_that_is_described_again_keeps_its_outcomes, end_cluster),
+        cmocka_unit_test_teardown(a_compacted_transaction_is_not_described_without_its_outcome,
+                                  end_cluster),
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
