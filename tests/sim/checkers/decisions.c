@@ -133,7 +133,8 @@ void __wrap_replicas_send(struct replica_manager *manager, struct rpc_call *call
 /* A leader with a full disk names its successor. It must first ask each better follower for its
  * free space, unless that follower lacks records or has a fault, or the leader's own metadata does
  * not yet show that the successor is worse. */
-static bool is_rejected_by_full_leader(const struct partition_change *change, int32_t id)
+static bool is_rejected_by_full_leader(const struct partition_change *change, int32_t elected,
+                                       int32_t id)
 {
     const struct image_partition *before = change->partition;
     if (!change->is_from_leader || change->successor == NO_BROKER) {
@@ -149,7 +150,8 @@ static bool is_rejected_by_full_leader(const struct partition_change *change, in
            follower == NULL || follower->end < log_end(leader->log) ||
            !follower_is_eligible(leader, follower) ||
            exempt(EXEMPT_UNSEEN_MAINTENANCE,
-                  !evacuations_avoid_broker(leader->manager->image, change->successor));
+                  elected == change->successor &&
+                      !evacuations_avoid_broker(leader->manager->image, elected));
 }
 
 /* A handover that only an evacuation has asked for must serve that evacuation. Nor may a preferred
@@ -189,7 +191,8 @@ void decisions_check_election(const struct partition_change *change,
         return;
     }
     FOR_EACH(id, after->isr.ids, after->isr.count) {
-        if (could_take_over(change, *id) && !is_rejected_by_full_leader(change, *id)) {
+        if (could_take_over(change, *id) &&
+            !is_rejected_by_full_leader(change, after->leader, *id)) {
             report_violation(
                 &observed->status,
                 "broker %d is in maintenance, but is elected for %s-%d instead of broker %d",
