@@ -333,6 +333,22 @@ static int64_t lowest_next_high_watermark(const struct replica *replica,
     return may_fall ? 0 : retained_high_watermark(replica);
 }
 
+/* A follower that truncates an excused loss may have to fall below the start of that loss. */
+static void allow_truncation_of_loss(struct cursor *cursor, const struct tracked_log *tracked,
+                                     const struct server *server, const struct log *log,
+                                     int64_t divergence)
+{
+    /* The loss begins at offset 95, and a tiered follower's local log at 106. None of its local
+     * records is still committed, so its truncation restarts the log at the log start. */
+    if (exempt(EXEMPT_RESTARTING_LOG, log_local_start(log) > divergence)) {
+        cursor->high = MIN(cursor->high, log_start(log));
+    }
+    if (tracked->compacted && cursor->high == divergence && log_end(log) == divergence) {
+        int64_t end = find_end_before_gap(server, log);
+        cursor->high = exempt(EXEMPT_TRUNCATION_INTO_GAP, end < divergence) ? end : divergence;
+    }
+}
+
 /* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
 static void skip_below_log_start(struct tracked_log *tracked, struct cursor *cursor,
                                  const struct log *log)
@@ -385,16 +401,8 @@ static void check_replica(void *ctx, struct replica *replica)
         return; /* Nothing is committed until the topic opens to clients. */
     }
     cursor->high = lowest_next_high_watermark(replica, visit->server, at);
-    /* An excused loss begins at offset 95, and a tiered follower's local log at 106. None of its
-     * local records is still committed, so its truncation restarts the log at the log start. */
-    if (exempt(EXEMPT_RESTARTING_LOG, replica->role != REPLICA_LEADER &&
-                                          log_local_start(replica_log(replica)) > divergence)) {
-        cursor->high = MIN(cursor->high, log_start(replica_log(replica)));
-    }
-    if (tracked->compacted && replica->role != REPLICA_LEADER && cursor->high == divergence &&
-        log_end(replica_log(replica)) == divergence) {
-        int64_t end = find_end_before_gap(visit->server, replica_log(replica));
-        cursor->high = exempt(EXEMPT_TRUNCATION_INTO_GAP, end < divergence) ? end : divergence;
+    if (replica->role != REPLICA_LEADER) {
+        allow_truncation_of_loss(cursor, tracked, visit->server, replica_log(replica), divergence);
     }
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
