@@ -117,7 +117,7 @@ struct replica {
     /* True once a directory left by a deleted topic of the same name has been renamed to
      * "-stray". */
     bool stray_removed;
-    bool is_repair_by_copy; /* The running repair has found that the log missed a compaction. */
+    bool is_repair_by_copy; /* The running repair has found that no patch can fit the log. */
     bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
     enum replica_role role; /* Only replica_change_role() assigns it. */
     const struct replica_settings *settings;

@@ -7,6 +7,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/transaction_fixture.h"
 #include "tests/support/replica_access.h"
 #include "tests/support/test_main.h"
@@ -1046,6 +1047,51 @@ static void test_missing_segment_is_not_deleted_elsewhere(void **state)
 }
 
 /* Returns a cluster in which broker 1 leads the compacted topic "t", with segments of 5 records. */
+static void produce_batch_of_three(struct three_brokers *t)
+{
+    LOCAL_ARENA(arena);
+    LOCAL_BYTES(batch);
+    struct batch_builder builder;
+    struct wire_bytes none = {NULL, -1};
+    batch_builder_init(&builder);
+    for (int i = 0; i < 3; i++) {
+        batch_builder_add(&builder, 1000, none, none, NULL, 0);
+    }
+    assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
+    batch_builder_free(&builder);
+    struct produce_request *request = new_produce_request(&arena, -1, 1);
+    request->topic_data.items->partition_data.items->records.data = batch.data;
+    request->topic_data.items->partition_data.items->records.size = (int32_t)batch.size;
+    struct raw_conn *c = raw_conn_new(brokers_get(t, brokers_leader(t, "t")));
+    assert_int_equal(produce_error(raw_conn_call(c, WIRE_PRODUCE, 9, request, &arena)), KAFKA_NONE);
+    raw_conn_free(c);
+}
+
+/* The placeholder of the lost segment begins at offset 1, so the batch of the offsets 0 to 2 cannot
+ * go into it. Seed 109700112 of "sim --disaster --transactions" left that damage for ever. */
+static void test_lost_first_segment_with_the_log_start_inside_a_batch(void **state UNUSED)
+{
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    produce_batch_of_three(t);
+    int32_t id = brokers_leader(t, "t");
+    log_roll(replica_log(brokers_replica(t, id, "t")));
+    brokers_produce(t, "t", 1);
+    log_advance_start(replica_log(brokers_replica(t, id, "t")), 1);
+    brokers_produce(t, "t", 1);
+    await_checkpoints(t);
+    brokers_stop(t, id);
+    assert_true(brokers_segment(t, id, "t", removed_path, sizeof removed_path));
+    sim_disk_remove(brokers_get(t, id)->node, removed_path);
+    brokers_start(t, id);
+    brokers_run(t, 30000);
+    const struct log *log = replica_log(brokers_replica(t, id, "t"));
+    assert_int_equal(log_damage_count(log), 0);
+    assert_int_equal(log_start(log), 1);
+    assert_true(same_log(t, id, other_than(id, id), "t"));
+    three_brokers_free(t);
+}
+
 static struct three_brokers *create_compacted_topic(int broker_count, int32_t replica_count)
 {
     struct three_brokers *t = three_brokers_new(2, broker_count);
@@ -1377,6 +1423,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_recovering_leader_reports_an_accepted_loss)),
         cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),
         cmocka_unit_test(test_copy_without_spare_replica),
+        cmocka_unit_test(test_lost_first_segment_with_the_log_start_inside_a_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,9 @@
  *   and then answers INELIGIBLE_REPLICA, which shows that it cannot be elected while it is empty.
  *   If that setting needs every replica, all the others must be in sync, and writes with acks=all
  *   fail during the copy. An older or Apache Kafka controller then puts the follower in the ELR
- *   (KIP-966), so it keeps its log and rejoins the ISR. */
+ *   (KIP-966), so it keeps its log and rejoins the ISR.
+ *   The repair also asks for such a copy if the log start offset is inside a batch of a lost
+ * segment. */
 #include "broker/replica/follower/compaction_copy.h"
 
 #include "broker/log/cleaner/removal.h"
@@ -235,8 +237,8 @@ bool compaction_on_copy_allowed(struct replica *replica)
         return false;
     }
     replica_log_line(replica, LOGGER_WARN,
-                     "%s-%d: the log is damaged, and the other replicas have removed tombstones or "
-                     "transaction markers that it has not applied; copying the partition again",
+                     "%s-%d: the log is damaged, and the other replicas' batches do not fit into "
+                     "it; copying the partition again",
                      replica->topic, replica->key.partition);
     copy_again(replica, replica->high_watermark);
     return true;

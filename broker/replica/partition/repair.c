@@ -58,7 +58,8 @@ struct repair {
     int64_t resume_at; /* The lowest offset at which one of them is intact again. */
     bool unanswered;   /* A replica that may have a copy did not respond. */
     int64_t unanswered_since_ms;
-    int32_t compacted_source; /* A replica that has the range, but has compacted too far, or -1. */
+    int32_t
+        copy_source; /* A replica with the range, which only a new copy can take from it, or -1. */
     bool has_outdated_source; /* A replica has the range, but has missed a compaction. */
     bool is_stored_elsewhere; /* A source has bytes for the range, although they are unusable. */
     int64_t handoff_due_ms;
@@ -139,7 +140,7 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
                   "the end of this range with kafka-delete-records.sh; do not skip the range"
                 : "Restore the file from a saved copy, or give up these records with "
                   "\"barnabas partition skip-damage\"";
-    } else if (repair->compacted_source >= 0) {
+    } else if (repair->copy_source >= 0) {
         problem = "only a new copy of the partition can replace them";
         remedy = "The copy starts once min.insync.replicas other replicas, or all of them, are in "
                  "sync; if it does not, add a replica or lower the setting";
@@ -194,7 +195,7 @@ static void accept_gap(struct repair *repair, int64_t end_offset, int64_t now_ms
     }
     bool is_plausible = range->next_offset <= log_clean_offset(replica->log);
     bool has_waited = now_ms - repair->unanswered_since_ms >= SOURCE_WAIT_MS;
-    if (repair->compacted_source >= 0 || (repair->unanswered && !(is_plausible && has_waited))) {
+    if (repair->copy_source >= 0 || (repair->unanswered && !(is_plausible && has_waited))) {
         return;
     }
     replica_log_line(replica, is_plausible && !repair->unanswered ? LOGGER_INFO : LOGGER_WARN,
@@ -208,7 +209,7 @@ static void accept_gap(struct repair *repair, int64_t end_offset, int64_t now_ms
     replica_fire_watches(replica);
 }
 
-/* Begins to replace a damaged log that has missed a compaction. Broker `source_id` has the damaged
+/* Begins to replace a damaged log that no patch can repair. Broker `source_id` has the damaged
  * offsets. Call this repeatedly: a leader can hand over only while that broker is in sync. */
 static void request_copy(struct replica *replica, int32_t source_id)
 {
@@ -232,9 +233,9 @@ static void give_up(struct repair *repair, int64_t end_offset)
     if (repair->unanswered && repair->unanswered_since_ms < 0) {
         repair->unanswered_since_ms = now_ms;
     }
-    if (repair->compacted_source >= 0) {
+    if (repair->copy_source >= 0) {
         replica->is_repair_by_copy = true;
-        request_copy(replica, repair->compacted_source);
+        request_copy(replica, repair->copy_source);
     }
     accept_gap(repair, end_offset, now_ms);
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
@@ -390,6 +391,29 @@ static bool is_unfit_for_gap(const struct repair *repair,
            log_damage_is_unconfirmed(range) && range->next_offset <= log_clean_offset(log);
 }
 
+/* Returns true if the source's batch begins before the segment that would have to hold it. That
+ * happens if DeleteRecords has moved the log start offset to 268, inside the batch 264 to 273, and
+ * the first segment file then vanishes. Its placeholder begins at 268. */
+static bool begins_before_placeholder(const struct repair *repair,
+                                      const struct fetch_response_partition *part)
+{
+    const struct log *log = repair->replica->log;
+    const struct log_damage *range = log_damage_from(log, repair->offset);
+    struct batch batch;
+    return part->error_code == KAFKA_NONE && part->records.size > 0 && range != NULL &&
+           range->missing && range->segment_base_offset == repair->offset &&
+           repair->offset == log_start(log) &&
+           batch_parse(part->records.data, (size_t)part->records.size, &batch, NULL) == ERR_NONE &&
+           batch.base_offset < repair->offset && batch_crc_ok(part->records.data, &batch);
+}
+
+static void note_copy_source(struct repair *repair, int32_t broker_id)
+{
+    if (repair->copy_source < 0 || isr_has(repair->replica, broker_id)) {
+        repair->copy_source = broker_id;
+    }
+}
+
 /* Notes why a replica has returned no records. */
 static void note_refusal(struct repair *repair, const struct fetch_response_partition *part)
 {
@@ -426,6 +450,9 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         note_reason(repair, false,
                     result->error != ERR_NONE ? result->error_message
                                               : kafka_error_name(response->error_code));
+    } else if (begins_before_placeholder(repair, part)) {
+        note_copy_source(repair, call->broker_id);
+        note_reason(repair, false, "its first batch begins before the log start offset");
     } else if (is_unfit_for_gap(repair, part)) {
         note_reason(repair, true, "it does not report how far it has compacted");
     } else if (part->error_code == KAFKA_NONE &&
@@ -440,9 +467,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                                size_before_divergence(repair, part), on_repaired, repair);
             return;
         }
-        if (is_behind &&
-            (repair->compacted_source < 0 || isr_has(repair->replica, call->broker_id))) {
-            repair->compacted_source = call->broker_id;
+        if (is_behind) {
+            note_copy_source(repair, call->broker_id);
         }
         note_reason(repair, false,
                     "one of the two replicas has missed a compaction, so its batches could restore "
@@ -665,7 +691,7 @@ static void start_range(struct repair *repair, int64_t offset)
     repair->asked_remote = false;
     repair->resume_at = INT64_MAX;
     repair->unanswered = false;
-    repair->compacted_source = -1;
+    repair->copy_source = -1;
     repair->has_outdated_source = false;
     repair->is_stored_elsewhere = false;
     prefer_complete_leader(repair);
