@@ -58,8 +58,9 @@ struct repair {
     int64_t resume_at; /* The lowest offset at which one of them is intact again. */
     bool unanswered;   /* A replica that may have a copy did not respond. */
     int64_t unanswered_since_ms;
-    int32_t
-        copy_source; /* A replica with the range, which only a new copy can take from it, or -1. */
+    /* A replica whose batches for the range do not fit into this log, so that the whole log must be
+     * copied again. -1 if there is none. */
+    int32_t copy_source;
     bool has_outdated_source; /* A replica has the range, but has missed a compaction. */
     bool is_stored_elsewhere; /* A source has bytes for the range, although they are unusable. */
     int64_t handoff_due_ms;
