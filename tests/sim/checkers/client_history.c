@@ -122,10 +122,6 @@ static void check_stream(struct client_history *history, int part, int writer, i
     n->offset = offset;
     bool late = number > 0 && n[-1].offset >= 0 && n[-1].offset >= offset;
     bool early = (size_t)number + 1 < stream->count && n[1].offset >= 0 && n[1].offset <= offset;
-    /* Records 75 and 76 are lost on every replica. Only 76 was acknowledged, so only 75 is sent
-     * again. No consumer can then read the successor that precedes it. */
-    early =
-        early && !exempt(EXEMPT_RETRY_OF_LOST_BATCH, n->was_lost && n[1].was_lost && n[1].acked);
     if (late || early) {
         report_violation(
             history->status,
@@ -271,9 +267,6 @@ void client_history_lost(struct client_history *history, const char *name, int64
             const struct client_history_entry *entry = &p->entries[offset];
             struct client_history_record *n =
                 entry->writer >= 0 ? &p->streams[entry->writer].numbers[entry->number] : NULL;
-            if (n != NULL && n->offset == offset) {
-                n->was_lost = true;
-            }
             if (n != NULL && !n->acked && n->offset == offset) {
                 exemption_count(EXEMPT_RETRY_OF_LOST_BATCH);
                 n->offset = -1;

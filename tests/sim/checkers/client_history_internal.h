@@ -16,7 +16,6 @@ struct client_history_record {
     int32_t attempts; /* Produce attempts that were not rejected. */
     int32_t copies;   /* Number of offsets at which the record was seen. */
     bool acked;
-    bool was_lost; /* No replica could read the record at its first offset. */
 };
 
 /* One producer's records in one partition. */

@@ -338,11 +338,6 @@ static void allow_truncation_of_loss(struct cursor *cursor, const struct tracked
                                      const struct server *server, const struct log *log,
                                      int64_t divergence)
 {
-    /* The loss begins at offset 95, and a tiered follower's local log at 106. None of its local
-     * records is still committed, so its truncation restarts the log at the log start. */
-    if (exempt(EXEMPT_RESTARTING_LOG, log_local_start(log) > divergence)) {
-        cursor->high = MIN(cursor->high, log_start(log));
-    }
     if (tracked->compacted && cursor->high == divergence && log_end(log) == divergence) {
         int64_t end = find_end_before_gap(server, log);
         cursor->high = exempt(EXEMPT_TRUNCATION_INTO_GAP, end < divergence) ? end : divergence;
