@@ -104,7 +104,6 @@ int64_t retention_history_first_offset(const struct simulation *run, const char 
                                        int32_t partition)
 {
     int64_t first = first_retained_offset(run, topic, partition);
-    first = MAX(first, excused_losses_missing_start(run, topic, partition));
     int64_t kept = excused_losses_next_kept(run, topic, partition, first);
     return kept < DIVERGED_END ? kept
                                : MAX(first, excused_losses_divergence(run, topic, partition));
@@ -136,6 +135,15 @@ static void check_partition(struct simulation *run, int32_t partition, bool may_
                          "data loss: server %d has advanced the log start offset of " EXPIRING_TOPIC
                          "-%d to %lld, but offset %lld is inside retention",
                          server_id, partition, (long long)start_offset, (long long)first);
+    }
+}
+
+void retention_history_release(struct simulation *run, const char *topic, int32_t partition,
+                               int64_t offset)
+{
+    if (strcmp(topic, EXPIRING_TOPIC) == 0) {
+        struct expiring_partition *known = &run->tiering->retention.partitions[partition];
+        known->released_offset = MAX(known->released_offset, offset);
     }
 }
 

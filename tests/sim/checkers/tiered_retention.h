@@ -35,6 +35,9 @@ void retention_history_read(struct simulation *run, int32_t partition, const str
 /* Call this for each committed batch of the cluster's metadata, once the image includes it. */
 void retention_history_on_metadata(struct simulation *run, const uint8_t *data,
                                    const struct batch *batch);
+/* Records that a client sends DeleteRecords for the records below `offset`. */
+void retention_history_release(struct simulation *run, const char *topic, int32_t partition,
+                               int64_t offset);
 /* Notes the replicas' end offsets, and checks their log start offsets. */
 void retention_history_check(struct simulation *run);
 /* Returns the first offset that must be readable, which is 0 unless the topic is EXPIRING_TOPIC or

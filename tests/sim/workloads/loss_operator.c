@@ -22,6 +22,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/checkers/tiered_retention.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
 
@@ -94,6 +95,8 @@ static void delete_lost_start(void *ctx, struct replica *replica)
         offset > log_local_start(log)) {
         return;
     }
+    retention_history_release(self->actor.simulation, replica->topic, replica->key.partition,
+                              offset);
     struct call *call = call_new(self->actor.client, WIRE_DELETE_RECORDS, 2, on_response, self);
     struct delete_records_request *body = call->body;
     body->timeout_ms = TIMEOUT_MS / 2;

@@ -300,7 +300,7 @@ static void delete_records(struct tiering_admin *admin)
     struct delete_records_request *body = call->body;
     struct delete_records_request_topic *topic = ALLOC_ITEMS(&call->arena, body->topics, 1);
     int64_t offset = random_below(run, known->max_end_offset + 1);
-    known->released_offset = offset > known->released_offset ? offset : known->released_offset;
+    retention_history_release(run, EXPIRING_TOPIC, index, offset);
     body->timeout_ms = TIERING_REQUEST_TIMEOUT_MS / 2;
     topic->name = wire_str(EXPIRING_TOPIC);
     *ALLOC_ITEMS(&call->arena, topic->partitions, 1) =
