@@ -1,5 +1,6 @@
 /* Tests leadership and availability when disks are full. */
 #include "broker/log/log_internal.h"
+#include "broker/metadata/evacuations.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_self_healing.h"
@@ -110,33 +111,51 @@ static void test_full_leader_hands_off(void **state)
     three_brokers_free(t);
 }
 
-static void test_handoff_tries_a_broker_in_maintenance_last(void **state)
+static void begin_maintenance(struct three_brokers *t, int32_t id)
+{
+    LOCAL_ARENA(arena);
+    struct alter_self_healing_request request = {.operation = HEALING_BEGIN_MAINTENANCE,
+                                                 .broker_ids = {&id, 1}};
+    struct raw_conn *conn = raw_conn_new(brokers_get(t, id));
+    const struct alter_self_healing_response *response =
+        raw_conn_call(conn, WIRE_ALTER_SELF_HEALING, 0, &request, &arena);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    raw_conn_free(conn);
+}
+
+/* If the maintenance begins after the disk has filled up, the leader cannot store that record. */
+static void test_handoff_prefers_a_broker_without_maintenance(void **state)
 {
     (void)state;
-    for (int is_other_full = 0; is_other_full < 2; is_other_full++) {
-        LOCAL_ARENA(arena);
+    static const struct {
+        bool is_marked_late;
+        bool is_other_full;
+    } cases[] = {{false, false}, {false, true}, {true, false}, {true, true}};
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
         brokers_create_topic(t, "b");
         brokers_produce(t, "b", 1);
         int32_t first = brokers_leader(t, "b");
         int32_t marked = first == 1 ? 2 : 1;
         int32_t other = 6 - first - marked;
-        struct alter_self_healing_request request = {.operation = HEALING_BEGIN_MAINTENANCE,
-                                                     .broker_ids = {&marked, 1}};
-        struct raw_conn *conn = raw_conn_new(brokers_get(t, first));
-        const struct alter_self_healing_response *response =
-            raw_conn_call(conn, WIRE_ALTER_SELF_HEALING, 0, &request, &arena);
-        assert_int_equal(response->error_code, KAFKA_NONE);
-        raw_conn_free(conn);
+        if (!c->is_marked_late) {
+            begin_maintenance(t, marked);
+        }
         brokers_run(t, 1000);
         brokers_set_free_space(t, first, 0);
-        if (is_other_full) {
+        if (c->is_other_full) {
             brokers_set_free_space(t, other, 20000);
         }
         brokers_run(t, 6000);
+        if (c->is_marked_late) {
+            begin_maintenance(t, marked);
+        }
         assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
         brokers_run(t, 10000);
-        assert_int_equal(brokers_partition(t, marked, "b")->leader, is_other_full ? marked : other);
+        assert_int_equal(evacuations_avoid_broker(brokers_get(t, first)->broker->image, marked),
+                         !c->is_marked_late);
+        assert_int_equal(brokers_partition(t, marked, "b")->leader,
+                         c->is_other_full ? marked : other);
         three_brokers_free(t);
     }
 }
@@ -425,7 +444,7 @@ TEST_MAIN()
         cmocka_unit_test(test_new_partitions_avoid_a_much_fuller_disk),
         cmocka_unit_test(test_full_directory_does_not_block_others),
         cmocka_unit_test(test_full_leader_hands_off),
-        cmocka_unit_test(test_handoff_tries_a_broker_in_maintenance_last),
+        cmocka_unit_test(test_handoff_prefers_a_broker_without_maintenance),
         cmocka_unit_test(test_no_handoff_if_all_are_full),
         cmocka_unit_test(test_no_handoff_to_full_follower),
         cmocka_unit_test(test_no_handoff_to_lagging_follower),

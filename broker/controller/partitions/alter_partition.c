@@ -161,6 +161,25 @@ static bool can_take_over(const struct isr_update *isr_update,
            !directory_is_offline(current, image_broker(isr_update->controller->image, id));
 }
 
+/* Returns the best of the first `offered_count` members of an ISR that the leader has left. Only
+ * the leader knows which followers have free space, no damage and all of its records.
+ * check_proposal() has accepted the first member, which is the only one that release 0.12.0 offers.
+ */
+static int32_t choose_successor(const struct isr_update *isr_update,
+                                const struct image_partition *current, struct image_ids isr,
+                                int32_t offered_count)
+{
+    int32_t *ids = arena_array(isr_update->call->arena, (size_t)isr.count, sizeof *ids);
+    int32_t count = 0;
+    FOR_EACH(id, isr.ids, MAX(1, MIN(offered_count, isr.count))) {
+        if (can_take_over(isr_update, current, *id)) {
+            ids[count++] = *id;
+        }
+    }
+    ASSERT(count > 0);
+    return election_choose(isr_update->controller, current, (struct image_ids){ids, count});
+}
+
 static struct image_ids requested_isr(const struct isr_update *isr_update,
                                       const struct alter_partition_request_partition *requested)
 {
@@ -257,7 +276,9 @@ static enum kafka_error alter_isr(struct isr_update *isr_update,
     change.isr = isr;
     change.is_from_leader = true;
     change.unclean = requested->discarding_replica;
-    change.successor = ids_contain(isr, current->leader) ? NO_BROKER : isr.ids[0];
+    if (!ids_contain(isr, current->leader)) {
+        change.successor = choose_successor(isr_update, current, isr, requested->successor_count);
+    }
     change.recovery = (enum image_recovery)requested->leader_recovery_state;
     if (requested->is_leader_unreachable && reachability_choose_leader(&change)) {
         change.reason = "the followers cannot reach the leader";

@@ -2,8 +2,10 @@
  * Kafka gets a similar result by taking the log directory offline.
  *
  * Happy path: shortly after an append is rejected, the leader queries each in-sync follower's free
- * space (DescribeLogDirs, KIP-827). It then proposes an ISR without itself, and the controller
- * elects the first member of that ISR.
+ * space (DescribeLogDirs, KIP-827). It then proposes an ISR without itself, which begins with the
+ * followers that have space and all records. The controller elects the best of those. The leader
+ * does not choose, because its metadata log may be on the full disk: it would then not know that
+ * broker 2 has entered maintenance since.
  *
  * Failure modes: the search stops if local space is freed. A follower that does not respond is
  * skipped. If no follower has space, leadership stays and the search repeats with backoff. The same
@@ -45,7 +47,8 @@ static bool could_lead(const struct replica *replica, int32_t id)
            follower->end >= log_end(replica->log);
 }
 
-/* Brokers are tried in ID order, and evacuated ones last. */
+/* Brokers are tried in ID order, and evacuated ones last. A controller of release 0.12.0 elects the
+ * first that has space. */
 static bool is_tried_before(const struct image *image, int32_t first, int32_t second)
 {
     int order =
@@ -53,20 +56,31 @@ static bool is_tried_before(const struct image *image, int32_t first, int32_t se
     return order != 0 ? order < 0 : first < second;
 }
 
+/* Returns the first follower after broker `previous` that could take over the partition, or -1. If
+ * `previous` is -1, the search begins with the first follower. */
+static int32_t next_follower(const struct replica *replica, int32_t previous)
+{
+    const struct image *image = replica->manager->image;
+    int32_t next = -1;
+    FOR_EACH(id, replica->isr.ids, replica->isr.count) {
+        if (could_lead(replica, *id) && (previous < 0 || is_tried_before(image, previous, *id)) &&
+            (next < 0 || is_tried_before(image, *id, next))) {
+            next = *id;
+        }
+    }
+    return next;
+}
+
 /* Returns the next broker that could take over a partition from the full disk. Returns -1 once all
  * such brokers have been tried. */
 static int32_t next_candidate(const struct replica_manager *manager)
 {
-    int32_t previous = manager->handoff.candidate;
     int32_t next = -1;
     for (const struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        for (int32_t i = 0; i < replica->isr.count && is_ready_for_handoff(replica); i++) {
-            int32_t id = replica->isr.ids[i];
-            if (id != next && could_lead(replica, id) &&
-                (previous < 0 || is_tried_before(manager->image, previous, id)) &&
-                (next < 0 || is_tried_before(manager->image, id, next))) {
-                next = id;
-            }
+        int32_t id =
+            is_ready_for_handoff(replica) ? next_follower(replica, manager->handoff.candidate) : -1;
+        if (id >= 0 && (next < 0 || is_tried_before(manager->image, id, next))) {
+            next = id;
         }
     }
     return next;
@@ -127,6 +141,9 @@ static void continue_search(struct replica_manager *manager)
     handoff->candidate = -1;
     bool any_waiting = false;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
+        FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
+            follower->has_free_space = false;
+        }
         bool leads = replica->needs_handoff && replica->role == REPLICA_LEADER;
         if (leads && !log_dir_full(replica->dir)) {
             replica->needs_handoff = false;
@@ -149,41 +166,62 @@ static bool has_free_space(const struct describe_log_dirs_response_result *dir)
     return dir->error_code == KAFKA_NONE && dir->total_bytes > 0 && dir->usable_bytes >= enough;
 }
 
-static int32_t hand_off_partitions(struct replica_manager *manager,
-                                   const struct describe_log_dirs_response_topic *topic)
+static void record_free_space(struct replica_manager *manager,
+                              const struct describe_log_dirs_response_topic *topic)
 {
     const struct image_topic *known =
         image_topic_by_text(manager->image, topic->name.data, (size_t)topic->name.size);
-    int32_t count = 0;
     for (int32_t i = 0; known != NULL && i < topic->partitions.count; i++) {
         struct replica *replica =
             replicas_find(manager, &known->id, topic->partitions.items[i].partition_index);
         if (replica != NULL && !topic->partitions.items[i].is_future_key &&
             is_ready_for_handoff(replica) && could_lead(replica, manager->handoff.candidate)) {
-            isr_propose_handoff(replica, manager->handoff.candidate);
-            count++;
+            followers_find(replica, manager->handoff.candidate)->has_free_space = true;
         }
     }
-    return count;
+}
+
+/* Proposes the followers that have reported free space. Returns false if there is none. */
+static bool propose_successors(struct replica *replica)
+{
+    LOCAL_ARENA(arena);
+    int32_t *ids = arena_array(&arena, (size_t)replica->isr.count, sizeof *ids);
+    int32_t count = 0;
+    for (int32_t id = next_follower(replica, -1); id >= 0; id = next_follower(replica, id)) {
+        if (followers_find(replica, id)->has_free_space) {
+            ids[count++] = id;
+        }
+    }
+    if (count > 0) {
+        isr_propose_handoff(replica, ids, count);
+    }
+    return count > 0;
 }
 
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, handoff.call);
     const struct describe_log_dirs_response *response = result->response;
-    int32_t count = 0;
     manager->handoff.sent = false;
     for (int32_t i = 0; result->error == ERR_NONE && i < response->results.count; i++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[i];
         for (int32_t k = 0; has_free_space(dir) && k < dir->topics.count; k++) {
-            count += hand_off_partitions(manager, &dir->topics.items[k]);
+            record_free_space(manager, &dir->topics.items[k]);
+        }
+    }
+    /* A partition waits only for its own followers, not for the whole search. */
+    int32_t count = 0;
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
+        if (is_ready_for_handoff(replica) &&
+            next_follower(replica, manager->handoff.candidate) < 0) {
+            count += propose_successors(replica);
         }
     }
     if (count > 0) {
-        env_warn(
-            manager->env,
-            "disk is full; handing leadership to broker %d, which has free space (partitions: %d)",
-            manager->handoff.candidate, count);
+        env_warn(manager->env,
+                 "disk is full; handing leadership to followers that have free space "
+                 "(partitions: %d)",
+                 count);
     }
     continue_search(manager);
 }

@@ -39,6 +39,7 @@ struct follower {
     int64_t behind_since_ms;
     int64_t broker_epoch;
     enum follower_fault fault;
+    bool has_free_space;   /* As reported to the running search in disk_full_handoff.c. */
     int64_t disk_full_end; /* The value of `end` when the full disk was detected. */
     /* The time of the latest request in the follower's fetch session. It keeps the follower in the
      * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the

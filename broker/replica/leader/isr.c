@@ -38,6 +38,7 @@ static void drop_change(struct isr *isr)
     list_remove(&isr->queue);
     MEM_FREE_AND_NULL(isr->proposed);
     isr->proposed_count = 0;
+    isr->successor_count = 0;
     isr->change = ISR_STEADY;
     isr->awaits_metadata = false;
     isr->round = 0;
@@ -111,19 +112,22 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
     propose_change(replica, ISR_EXPANDING, ids, isr->count + 1);
 }
 
-void isr_propose_handoff(struct replica *replica, int32_t successor)
+void isr_propose_handoff(struct replica *replica, const int32_t *successors,
+                         int32_t successor_count)
 {
-    const struct isr *isr = &replica->isr;
+    struct isr *isr = &replica->isr;
+    ASSERT(successor_count > 0 && successor_count < isr->count);
     int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
-    int32_t count = 0;
-    ids[count++] = successor;
+    memcpy(ids, successors, (size_t)successor_count * sizeof *ids);
+    int32_t count = successor_count;
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = followers_find(replica, isr->ids[i]);
-        if (follower != NULL && follower->id != successor &&
+        if (follower != NULL && !ids_contain((struct image_ids){ids, count}, follower->id) &&
             follower_caught_up(replica, follower)) {
             ids[count++] = follower->id;
         }
     }
+    isr->successor_count = successor_count;
     propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
@@ -442,6 +446,7 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     part->leader_epoch = replica->leader_epoch;
     part->partition_epoch = replica->partition_epoch;
     part->is_leader_unreachable = isr->change == ISR_MOVING_LEADER;
+    part->successor_count = isr->successor_count;
     part->discarding_replica = compaction_discarding_follower(replica);
     if (isr->change == ISR_ENDING_HANDOVER && replica->handover != NULL) {
         part->handover_outcome = (int8_t)replica->handover->outcome;

@@ -25,6 +25,7 @@ struct isr {
     enum isr_change change;
     int32_t *proposed;
     int32_t proposed_count;
+    int32_t successor_count; /* In a handoff, this many of the first `proposed` ids may lead. */
     /* True if the leader is waiting for a metadata update to learn the outcome of its
      * AlterPartition request. The ISR change is not resent meanwhile. */
     bool awaits_metadata;
@@ -58,9 +59,11 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower);
  * ISR would fall below min.insync.replicas. *logged counts the messages, of which only the first
  * few are warnings. */
 void isr_maybe_shrink(struct replica *replica, int *logged);
-/* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
+/* Proposes an ISR without this broker, and lets the controller elect one of `successors`, which
+ * are in-sync followers. A controller of release 0.12.0 elects the first. The ids are copied. No
  * other ISR change may be pending. */
-void isr_propose_handoff(struct replica *replica, int32_t successor);
+void isr_propose_handoff(struct replica *replica, const int32_t *successors,
+                         int32_t successor_count);
 /* Queues a request that repeats the ISR, so that a controller which does not know its tags changes
  * nothing. No other ISR change may be pending. */
 void isr_propose_unchanged(struct replica *replica, enum isr_change change);

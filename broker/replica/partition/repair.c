@@ -220,7 +220,7 @@ static void request_copy(struct replica *replica, int32_t source_id)
         fetcher_mark_changed(replica);
     } else if (source != NULL && replica->isr.change == ISR_STEADY && isr_has(replica, source_id) &&
                follower_is_eligible(replica, source) && follower_caught_up(replica, source)) {
-        isr_propose_handoff(replica, source_id);
+        isr_propose_handoff(replica, &source_id, 1);
     }
 }
 
@@ -659,17 +659,23 @@ static void prefer_complete_leader(struct repair *repair)
         now_ms < repair->handoff_due_ms) {
         return;
     }
+    LOCAL_ARENA(arena);
+    int32_t *ids = arena_array(&arena, (size_t)replica->isr.count, sizeof *ids);
+    int32_t count = 0;
     FOR_EACH_ITEM(follower, replica->followers) {
         if (!follower->is_damaged && follower->end >= replica->high_watermark &&
             isr_has(replica, follower->id) && follower_is_eligible(replica, follower) &&
             follower_caught_up(replica, follower)) {
-            replica_log_line(replica, LOGGER_WARN,
-                             "%s-%d: the log is still damaged; handing leadership to broker %d",
-                             replica->topic, replica->key.partition, follower->id);
-            isr_propose_handoff(replica, follower->id);
-            repair->handoff_due_ms = now_ms + HANDOFF_RETRY_MS;
-            return;
+            ids[count++] = follower->id;
         }
+    }
+    if (count > 0) {
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: the log is still damaged; handing leadership to a follower that "
+                         "reports no damage",
+                         replica->topic, replica->key.partition);
+        isr_propose_handoff(replica, ids, count);
+        repair->handoff_due_ms = now_ms + HANDOFF_RETRY_MS;
     }
 }
 

@@ -16,6 +16,7 @@ request alter_partition_request versions 2-3 flexible 0- key 56
       discarding_replica int32 3- default -1 tag 10021 3- ignorable  # leaves the ISR to copy its log again, so it must not enter the ELR
       handover_outcome int8 3- tag 10022 3- ignorable  # an enum handover_outcome
       slow_follower int32 3- default -1 tag 10023 3- ignorable  # the follower that the outcome concerns
+      successor_count int32 3- tag 10024 3- ignorable  # if the leader leaves the ISR, this many of the first members may succeed it
 response alter_partition_response versions 2-3 flexible 0- key 56
   throttle_time_ms int32 0-
   error_code int16 0-

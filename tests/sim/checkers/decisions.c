@@ -9,7 +9,6 @@
 #include "broker/replica/partition/leader_recovery.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "tests/sim/checkers/exemptions.h"
 
 __typeof__(replica_classify_failure) __real_replica_classify_failure,
     __wrap_replica_classify_failure;
@@ -130,11 +129,9 @@ void __wrap_replicas_send(struct replica_manager *manager, struct rpc_call *call
     }
 }
 
-/* A leader with a full disk names its successor. It must first ask each better follower for its
- * free space, unless that follower lacks records or has a fault, or the leader's own metadata does
- * not yet show that the successor is worse. */
-static bool is_rejected_by_full_leader(const struct partition_change *change, int32_t elected,
-                                       int32_t id)
+/* A leader with a full disk offers its possible successors. It must first ask each better follower
+ * for its free space, unless that follower lacks records or has a fault. */
+static bool is_rejected_by_full_leader(const struct partition_change *change, int32_t id)
 {
     const struct image_partition *before = change->partition;
     if (!change->is_from_leader || change->successor == NO_BROKER) {
@@ -142,16 +139,14 @@ static bool is_rejected_by_full_leader(const struct partition_change *change, in
     }
     const struct replica *leader = server_find_replica(&observed->servers[before->leader - 1],
                                                        change->topic->name, before->partition);
-    if (leader == NULL || leader->role != REPLICA_LEADER || !leader->needs_handoff) {
+    if (leader == NULL || leader->role != REPLICA_LEADER || !leader->needs_handoff ||
+        ids_contain((struct image_ids){leader->isr.proposed, leader->isr.successor_count}, id)) {
         return false;
     }
     const struct follower *follower = followers_find(leader, id);
     return sim_now_us(observed->sim) < space_query_deadlines_us[before->leader - 1][id - 1] ||
            follower == NULL || follower->end < log_end(leader->log) ||
-           !follower_is_eligible(leader, follower) ||
-           exempt(EXEMPT_UNSEEN_MAINTENANCE,
-                  elected == change->successor &&
-                      !evacuations_avoid_broker(leader->manager->image, elected));
+           !follower_is_eligible(leader, follower);
 }
 
 /* A handover that only an evacuation has asked for must serve that evacuation. Nor may a preferred
@@ -191,8 +186,7 @@ void decisions_check_election(const struct partition_change *change,
         return;
     }
     FOR_EACH(id, after->isr.ids, after->isr.count) {
-        if (could_take_over(change, *id) &&
-            !is_rejected_by_full_leader(change, after->leader, *id)) {
+        if (could_take_over(change, *id) && !is_rejected_by_full_leader(change, *id)) {
             report_violation(
                 &observed->status,
                 "broker %d is in maintenance, but is elected for %s-%d instead of broker %d",

@@ -48,8 +48,6 @@
     LIMIT(CANCELLED_LEADER, EXCUSED, "../replica/README.md#limit-cancelled-leader",                \
           "A cancellation removes a new replica that leads at once if an original one is not in "  \
           "sync.")                                                                                 \
-    LIMIT(UNSEEN_MAINTENANCE, EXCUSED, "../controller/README.md#limit-unseen-maintenance",         \
-          "A leader with a full disk names its successor by the metadata that it could store.")    \
     /* Responses to clients */                                                                     \
     X(REPEATED_CREATE, EXCUSED,                                                                    \
       "The client or a forwarding broker may have sent CreateTopics twice.")                       \

@@ -48,6 +48,7 @@ struct request_params {
     int32_t partition;
     bool other_topic;
     bool is_leader_unreachable;
+    int32_t successor_count;
 };
 
 /* Sends the request and returns the top-level error. On success, `out` receives the partition's
@@ -70,6 +71,7 @@ static int16_t alter_isr(struct cluster *cluster, const struct request_params *p
         partition_state(cluster)->partition_epoch + params->partition_epoch_delta;
     part.leader_recovery_state = params->recovery;
     part.is_leader_unreachable = params->is_leader_unreachable;
+    part.successor_count = params->successor_count;
     int32_t count = 0;
     int32_t ids[MEMBERS_MAX] = {0};
     __typeof__(part.new_isr_with_epochs.items[0]) members[MEMBERS_MAX] = {{0}};
@@ -411,6 +413,28 @@ static void leadership_moves_only_if_followers_confirm(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+/* Broker 3 is offered first, but its metadata disk hangs. Broker 2 may lead only if it is offered,
+ * because it could otherwise lack acks=1 records. */
+static void best_offered_successor_is_elected(void **state)
+{
+    (void)state;
+    static const struct {
+        int32_t successor_count;
+        int32_t leader;
+    } offers[] = {{-1, 3}, {0, 3}, {1, 3}, {2, 2}, {INT32_MAX, 2}};
+    FOR_EACH(c, offers, ARRAY_LENGTH(offers)) {
+        struct cluster cluster;
+        cluster_start(&cluster);
+        fixture_configure(&cluster.fixture, 2, "a", "min.insync.replicas", "3");
+        report_unreachable(&cluster, 3, 1, true);
+        struct request_params leaving = {
+            .version = 3, .broker = 1, .isr = {3, 2}, .successor_count = c->successor_count};
+        assert_int_equal(alter_error(&cluster, &leaving), KAFKA_NEW_LEADER_ELECTED);
+        assert_int_equal(partition_state(&cluster)->leader, c->leader);
+        fixture_stop(&cluster.fixture);
+    }
+}
+
 static void leadership_does_not_move_to_hung_disk(void **state)
 {
     (void)state;
@@ -434,6 +458,7 @@ TEST_MAIN()
         cmocka_unit_test(leader_can_hand_over_by_leaving_isr),
         cmocka_unit_test(broker_in_controlled_shutdown_cannot_join_isr),
         cmocka_unit_test(leadership_moves_only_if_followers_confirm),
+        cmocka_unit_test(best_offered_successor_is_elected),
         cmocka_unit_test(leadership_does_not_move_to_hung_disk),
         cmocka_unit_test(stale_broker_epoch_is_rejected),
         cmocka_unit_test(inactive_controller_returns_not_controller),
