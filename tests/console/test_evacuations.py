@@ -71,6 +71,7 @@ def start(tmp_path):
         cluster.close()
 
 
+@pytest.mark.slow
 def test_two_evacuations_end_in_either_order_from_any_machine(start):
     ops = start(4, controllers=3)
     ops.create('orders', 24, 3)
@@ -160,6 +161,7 @@ def test_former_commands_and_undo_set_and_clear_the_same_mark(start):
     assert ops.replicas() == before
 
 
+@pytest.mark.slow
 def test_an_undo_does_not_end_an_earlier_mark(start):
     ops = start(3)
     ops.create('orders', 3, 3)
@@ -172,6 +174,7 @@ def test_an_undo_does_not_end_an_earlier_mark(start):
         ops.await_preferred()
 
 
+@pytest.mark.slow
 def test_a_return_says_if_the_replicas_are_still_reordered(start):
     ops = start(3)
     ops.create('orders', 6, 3)

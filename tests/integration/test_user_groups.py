@@ -278,6 +278,7 @@ def test_an_older_controller_decides_nothing_for_groups(software):
     assert cluster.log_in(node).create_topic('unknown-groups', 1, 1) == 0  # The controller skips that tagged field.
 
 
+@pytest.mark.slow
 def test_the_console_understands_groups(sso):
     assert 'groups.claim.name' in sso.change_acls('create Group:shop write topic:orders')
     sso.change_acls('create --deny Group:contractors write topic:orders')
