@@ -179,6 +179,10 @@ static long send_file(void *offload)
 
 static void test_event_loop_does_not_read_from_disk(void **state)
 {
+    /* The first send also pages in the program's code, which the kernel counts as reads too. */
+    (void)open_evicted_file();
+    (void)send_file(*state);
+    close_file();
     bool evicted = open_evicted_file();
     long blocks = send_file(*state);
     assert_true(all_good);
