@@ -80,6 +80,7 @@ class Status(unittest.TestCase):
         self.follow_advice('purge')
         self.wait_for('ok')
 
+    @pytest.mark.slow
     def test_unwritable_cluster_description(self):
         node = self.start().broker(1)
         self.fill()

@@ -69,6 +69,7 @@ class Journal(RecordsTest):
         self.assertRegex(self.barnabas('change', 'undo', 'last', '--dry-run'), 'not undone.*' + what)
         self.assertRegex(self.barnabas('change', 'undo', 'last'), 'Not undone: .*' + what)
 
+    @pytest.mark.slow
     def test_lasting_effects(self):
         self.create()
         self.produce('a', 'b', 'c')

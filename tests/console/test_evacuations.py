@@ -141,6 +141,7 @@ def test_a_partition_without_a_successor_is_reported_and_moves_later(start):
     ops.await_preferred()
 
 
+@pytest.mark.slow
 def test_former_commands_and_undo_set_and_clear_the_same_mark(start):
     ops = start(3)
     ops.create('orders', 12, 3)

@@ -110,12 +110,14 @@ def test_a_rotation_names_the_older_node_that_keeps_its_sessions(site):
     assert '(node 1) runs release 0.12.0' in site.roll_out('--rotate', 'admin')
 
 
+@pytest.mark.slow
 def test_a_command_that_sets_up_nothing_finishes_no_stage(site):
     site.create(1, nodes=[1])
     output = site.roll_out('--rotate', 'metrics', '--node-timeout', '1', before='exit 0', status=1)
     assert '(node 1) does not use its current files' in output and site.layout()['credentials']['stage'] == 1
 
 
+@pytest.mark.slow
 def test_a_command_that_sets_up_nothing_renews_nothing(site):
     site.create(1, nodes=[1])
     served = site.served_certificate(1)
@@ -178,6 +180,7 @@ def test_a_repeated_replacement_keeps_the_successor(site):
     assert site.files('prod') == written
 
 
+@pytest.mark.slow
 def test_only_one_of_two_copies_advances_a_rotation(site):
     site.create(1, nodes=[1])
     shutil.copytree(site.root / 'prod', site.root / 'other')

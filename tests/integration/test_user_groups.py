@@ -190,6 +190,7 @@ def test_a_denial_for_a_group_stops_no_node_that_logs_in_with_oauth():
     assert forger.call('Envelope', 0, RequestData=b'', RequestPrincipal=b'', ClientHostAddress=bytes(4))['ErrorCode'] == CLUSTER_DENIED
 
 
+@pytest.mark.slow
 def test_removing_the_claim_ends_no_denial():
     cluster = SingleSignOnCluster(1, 'allow.everyone.if.no.acl.found=true')
     node = cluster.add_listener(*cluster.brokers).start().broker(1)
@@ -205,6 +206,7 @@ def test_removing_the_claim_ends_no_denial():
     assert write(cluster.log_in(node, contractor, groups=['contractors'])) == TOPIC_DENIED
 
 
+@pytest.mark.slow
 def test_a_reauthentication_applies_to_share_sessions_and_group_members(sso):
     def share_fetch(epoch):
         topics = [dict(TopicId=topic_id, Partitions=[dict(PartitionIndex=0)])] if epoch == 0 else []
@@ -223,6 +225,7 @@ def test_a_reauthentication_applies_to_share_sessions_and_group_members(sso):
     assert share_fetch(2)[0] == conn.call('Heartbeat', 1, GroupId='g', GenerationId=1, MemberId='m')['ErrorCode'] == GROUP_DENIED
 
 
+@pytest.mark.slow
 def test_monitoring_producers_needs_no_read_but_obeys_its_denial(sso):
     def describe():
         response = conn.call('DescribeProducers', 0, Topics=[dict(Name='orders', PartitionIndexes=[0])])
