@@ -111,6 +111,27 @@ static void test_full_leader_hands_off(void **state)
     three_brokers_free(t);
 }
 
+/* The follower with the higher id keeps fetching, but the leader's query does not reach it. */
+static void test_silent_follower_delays_handoff_briefly(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", 1);
+    int32_t first = brokers_leader(t, "b");
+    int32_t next = first == 1 ? 2 : 1;
+    int32_t silent = 6 - first - next;
+    brokers_set_free_space(t, first, 0);
+    brokers_run(t, 6000);
+    sim_block_port(brokers_get(t, first)->node, brokers_get(t, silent)->node, 9092);
+    assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 2800);
+    assert_int_equal(brokers_partition(t, next, "b")->leader, first);
+    brokers_run(t, 1500);
+    assert_int_equal(brokers_partition(t, next, "b")->leader, next);
+    three_brokers_free(t);
+}
+
 static void begin_maintenance(struct three_brokers *t, int32_t id)
 {
     LOCAL_ARENA(arena);
@@ -444,6 +465,7 @@ TEST_MAIN()
         cmocka_unit_test(test_new_partitions_avoid_a_much_fuller_disk),
         cmocka_unit_test(test_full_directory_does_not_block_others),
         cmocka_unit_test(test_full_leader_hands_off),
+        cmocka_unit_test(test_silent_follower_delays_handoff_briefly),
         cmocka_unit_test(test_handoff_prefers_a_broker_without_maintenance),
         cmocka_unit_test(test_no_handoff_if_all_are_full),
         cmocka_unit_test(test_no_handoff_to_full_follower),

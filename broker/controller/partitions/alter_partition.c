@@ -13,8 +13,8 @@
  * - NEW_LEADER_ELECTED: the change was made, but the sender is no longer the leader. Its log
  *   directory is lost, a completed reassignment removed it, or it left the ISR.
  *
- * A leader whose disk is full hands over leadership by proposing an ISR without itself; the first
- * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
+ * A leader whose disk is full hands over leadership by proposing an ISR without itself; see
+ * choose_successor(). Apache Kafka rejects such a request. A leader that its followers
  * cannot reach lets the controller choose (reachability.c). A private tag carries the
  * outcome of a planned handover (handover.c). */
 #include "broker/controller/brokers/broker_failover.h"
@@ -161,10 +161,9 @@ static bool can_take_over(const struct isr_update *isr_update,
            !directory_is_offline(current, image_broker(isr_update->controller->image, id));
 }
 
-/* Returns the best of the first `offered_count` members of an ISR that the leader has left. Only
- * the leader knows which followers have free space, no damage and all of its records.
- * check_proposal() has accepted the first member, which is the only one that release 0.12.0 offers.
- */
+/* Returns the best of the first `offered_count` members of an ISR that the leader has left. The
+ * others may lack acks=1 records or free space, which only the leader knows. check_proposal() has
+ * accepted the first member, which is the only one that release 0.12.0 offers. */
 static int32_t choose_successor(const struct isr_update *isr_update,
                                 const struct image_partition *current, struct image_ids isr,
                                 int32_t offered_count)

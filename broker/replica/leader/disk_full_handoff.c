@@ -8,8 +8,9 @@
  * broker 2 has entered maintenance since.
  *
  * Failure modes: the search stops if local space is freed. A follower that does not respond is
- * skipped. If no follower has space, leadership stays and the search repeats with backoff. The same
- * happens with an Apache Kafka controller, which rejects an ISR without the leader. */
+ * skipped, after only a second if another one has already reported space. If no follower has space,
+ * leadership stays and the search repeats with backoff. The same happens with an Apache Kafka
+ * controller, which rejects an ISR without the leader. */
 #include "broker/replica/leader/disk_full_handoff.h"
 
 #include "broker/metadata/evacuations.h"
@@ -23,6 +24,8 @@ enum {
      * space. It must not end at a whole second: the directory then retries its writes, and briefly
      * does not count as full. */
     INITIAL_DELAY_MS = 2200,
+    /* How long a follower may take to respond once a successor is known. Writes fail meanwhile. */
+    ALTERNATIVE_WAIT_MS = 1000,
     DOUBLINGS_MAX = 5,            /* The retry delay doubles up to five times, to about a minute. */
     DESCRIBE_LOG_DIRS_VERSION = 4 /* The first version that reports free space. */
 };
@@ -119,6 +122,11 @@ static void query_free_space(struct replica_manager *manager, int32_t id)
     ITEMS_RESERVE_EXACT(&handoff->arena, request->topics, manager->count);
     request->topics.count = 0;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
+        if (is_ready_for_handoff(replica) &&
+            ARRAY_ANY(follower, replica->followers.items, replica->followers.count,
+                      follower->has_free_space)) {
+            env_timer_after(manager->env, &handoff->timer, ALTERNATIVE_WAIT_MS);
+        }
         if (is_ready_for_handoff(replica) && could_lead(replica, id)) {
             request->topics.items[request->topics.count++] =
                 free_space_topic(replica, &handoff->arena);
@@ -128,6 +136,13 @@ static void query_free_space(struct replica_manager *manager, int32_t id)
     handoff->sent = true;
     handoff->call = free_space_call(id, request, on_response);
     replicas_send(manager, &handoff->call);
+}
+
+static void forget_free_space(struct replica *replica)
+{
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
+        follower->has_free_space = false;
+    }
 }
 
 static void continue_search(struct replica_manager *manager)
@@ -141,9 +156,7 @@ static void continue_search(struct replica_manager *manager)
     handoff->candidate = -1;
     bool any_waiting = false;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
-            follower->has_free_space = false;
-        }
+        forget_free_space(replica);
         bool leads = replica->needs_handoff && replica->role == REPLICA_LEADER;
         if (leads && !log_dir_full(replica->dir)) {
             replica->needs_handoff = false;
@@ -194,22 +207,16 @@ static bool propose_successors(struct replica *replica)
     }
     if (count > 0) {
         isr_propose_handoff(replica, ids, count);
+        forget_free_space(replica); /* A rejected proposal waits for the next search. */
     }
     return count > 0;
 }
 
-static void on_response(struct rpc_call *call, const struct client_result *result)
+/* Hands off the partitions whose followers have all been asked, and asks the next broker. */
+static void end_query(struct replica_manager *manager)
 {
-    struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, handoff.call);
-    const struct describe_log_dirs_response *response = result->response;
     manager->handoff.sent = false;
-    for (int32_t i = 0; result->error == ERR_NONE && i < response->results.count; i++) {
-        const struct describe_log_dirs_response_result *dir = &response->results.items[i];
-        for (int32_t k = 0; has_free_space(dir) && k < dir->topics.count; k++) {
-            record_free_space(manager, &dir->topics.items[k]);
-        }
-    }
-    /* A partition waits only for its own followers, not for the whole search. */
+    env_timer_cancel(manager->env, &manager->handoff.timer);
     int32_t count = 0;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (is_ready_for_handoff(replica) &&
@@ -226,9 +233,28 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     continue_search(manager);
 }
 
+static void on_response(struct rpc_call *call, const struct client_result *result)
+{
+    struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, handoff.call);
+    const struct describe_log_dirs_response *response = result->response;
+    for (int32_t i = 0; result->error == ERR_NONE && i < response->results.count; i++) {
+        const struct describe_log_dirs_response_result *dir = &response->results.items[i];
+        for (int32_t k = 0; has_free_space(dir) && k < dir->topics.count; k++) {
+            record_free_space(manager, &dir->topics.items[k]);
+        }
+    }
+    end_query(manager);
+}
+
 static void on_timer(struct env_timer *timer)
 {
-    continue_search(CONTAINER_OF(timer, struct replica_manager, handoff.timer));
+    struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, handoff.timer);
+    if (manager->handoff.sent) {
+        rpc_cancel(&manager->handoff.call);
+        end_query(manager);
+    } else {
+        continue_search(manager);
+    }
 }
 
 void handoff_request(struct replica *replica)

@@ -10,7 +10,7 @@ struct replica_manager;
 
 /* The state of the search for brokers that can take over leadership while a local disk is full. */
 struct handoff {
-    struct env_timer timer;
+    struct env_timer timer; /* Starts the next search, or while `sent`, abandons the query. */
     struct rpc_call call;
     struct arena arena;
     bool sent;

@@ -662,10 +662,13 @@ static void prefer_complete_leader(struct repair *repair)
     LOCAL_ARENA(arena);
     int32_t *ids = arena_array(&arena, (size_t)replica->isr.count, sizeof *ids);
     int32_t count = 0;
+    int64_t required_end = replica->high_watermark;
     FOR_EACH_ITEM(follower, replica->followers) {
-        if (!follower->is_damaged && follower->end >= replica->high_watermark &&
+        if (!follower->is_damaged && follower->end >= required_end &&
             isr_has(replica, follower->id) && follower_is_eligible(replica, follower) &&
             follower_caught_up(replica, follower)) {
+            /* An alternative to the first follower must not cost more acks=1 records. */
+            required_end = count == 0 ? follower->end : required_end;
             ids[count++] = follower->id;
         }
     }
