@@ -175,12 +175,19 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
     return patch->batches.size > 0 ? ERR_NONE : ERR_CORRUPT;
 }
 
+/* If the checkpoint and the batch at offset 0 are both damaged, the cache begins at offset 1. Every
+ * stored batch needs an epoch, and 0 is the only one that cannot be later than the lost one. */
+static int32_t epoch_for_new_batch(const struct epochs *epochs, int64_t offset)
+{
+    return MAX(epochs_at(epochs, offset), 0);
+}
+
 static void add_empty_batch(struct patch *patch, const struct epochs *epochs, int64_t offset)
 {
     uint8_t header[BATCH_HEADER_BYTES];
     struct batch batch = {.base_offset = offset,
                           .size = BATCH_HEADER_BYTES,
-                          .partition_leader_epoch = epochs_at(epochs, offset),
+                          .partition_leader_epoch = epoch_for_new_batch(epochs, offset),
                           .magic = 2,
                           .base_timestamp = -1,
                           .max_timestamp = -1,
@@ -220,7 +227,7 @@ static void add_abort_marker(struct patch *patch, const struct epochs *epochs,
     }
     txn_marker_build(&marker, &bytes);
     batch_set_base_offset(bytes.data, txn->last_offset);
-    batch_set_leader_epoch(bytes.data, epochs_at(epochs, txn->last_offset));
+    batch_set_leader_epoch(bytes.data, epoch_for_new_batch(epochs, txn->last_offset));
     enum err parsed = batch_parse(bytes.data, bytes.size, &batch, NULL);
     ASSERT(parsed == ERR_NONE);
     add_batch(patch, bytes.data, &batch);

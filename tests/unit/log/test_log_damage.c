@@ -10,6 +10,7 @@
 
 #include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/log/repair/patch.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/log/write/txn_marker.h"
 #include "common/base/mem.h"
@@ -1716,9 +1717,29 @@ static void test_unlisted_damage_does_not_shorten_retention(void **state UNUSED)
     fixture_free(fx);
 }
 
+/* The checkpoint is lost, and so the cache begins after the damaged batches. Source: the
+ * simulator's seed 115 with --tiering --servers 1, whose skipped range got the epoch -1. */
+static void test_skipped_range_without_known_epoch_gets_epoch_zero(void **state)
+{
+    (void)state;
+    struct epochs epochs = {0};
+    struct producers producers = {0};
+    struct patch patch;
+    struct batch batch;
+    assert_true(epochs_assign(&epochs, 18, 3));
+    patch_for_skip(&patch, &(struct log_damage){.first_offset = 0, .next_offset = 3}, &epochs,
+                   &producers);
+    assert_int_equal(batch_parse(patch.batches.data, patch.batches.size, &batch, NULL), ERR_NONE);
+    assert_int_equal(batch.base_offset, 2);
+    assert_int_equal(batch.partition_leader_epoch, 0);
+    bytes_free(&patch.batches);
+    epochs_free(&epochs);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_skipped_range_without_known_epoch_gets_epoch_zero),
         cmocka_unit_test(test_first_segment_and_epochs_are_missing),
         cmocka_unit_test(test_repair_during_truncation_keeps_timestamps_and_epochs),
         cmocka_unit_test(test_compacted_copy_keeps_its_start),
