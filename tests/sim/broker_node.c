@@ -673,6 +673,12 @@ struct replica *server_find_replica(const struct server *server, const char *top
 
 void server_wipe(struct server *server)
 {
+    const struct simulation *run = server->simulation;
+    for (int i = 0; i < run->actor_count; i++) {
+        if (run->actors[i]->ops->before_wipe != NULL) {
+            run->actors[i]->ops->before_wipe(run->actors[i]);
+        }
+    }
     server_crash(server, SIM_POWER);
     faults_disk_set_dir_lost(server, false); /* The disks are new. */
     sim_disk_remove(server->node, SERVER_METADATA_DIR);

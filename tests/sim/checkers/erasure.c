@@ -12,12 +12,26 @@ struct search {
     struct simulation *run;
     const char *marker;
     const char *place;
+    char found_path[256]; /* Set by find_file(). */
 };
+
+static bool has_marker(const struct search *search, const uint8_t *data, size_t size)
+{
+    return size > 0 && memmem(data, size, search->marker, strlen(search->marker)) != NULL;
+}
+
+static void find_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct search *search = ctx;
+    if (has_marker(search, data, size)) {
+        snprintf(search->found_path, sizeof search->found_path, "%s", path);
+    }
+}
 
 static void search_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     const struct search *search = ctx;
-    if (size > 0 && memmem(data, size, search->marker, strlen(search->marker)) != NULL) {
+    if (has_marker(search, data, size)) {
         report_violation(&search->run->status,
                          "erasure: the purge is confirmed, but %s has a record %s in %s",
                          search->place, search->marker, path);
@@ -38,12 +52,18 @@ static bool read_purge(const struct image *image, const struct uuid *id, struct 
                            purge);
 }
 
+/* A lost directory's disk has been taken out of the broker. */
+static const char *root_of(const struct server *server)
+{
+    return server->disk.has_lost_dir ? SERVER_METADATA_DIR : "/data";
+}
+
 void erasure_check_step(struct simulation *run, const struct uuid *id, struct erasure_check *check)
 {
     LOCAL_ARENA(arena);
     const struct image *image = checker_committed_image(run->checker);
     struct stored_topic_purge purge;
-    struct search search = {run, check->marker, "the object store"};
+    struct search search = {.run = run, .marker = check->marker, .place = "the object store"};
     bool is_purged = read_purge(image, id, &arena, &purge);
     if (is_purged && purge.finished_offset > 0 && !check->is_finished) {
         check->is_finished = true;
@@ -58,8 +78,8 @@ void erasure_check_step(struct simulation *run, const struct uuid *id, struct er
             is_registered && (!is_purged || ARRAY_ANY(one, purge.pending.items, purge.pending.count,
                                                       one->id == server->id));
         if (is_registered && !is_awaited && (check->awaited_brokers & bit) != 0) {
-            /* A lost directory's disk has been taken out of the broker. */
-            const char *root = server->disk.has_lost_dir ? SERVER_METADATA_DIR : "/data";
+            const char *root = root_of(server);
+            check->confirmed_brokers |= bit;
             search.place = arena_printf(&arena, "broker %d", (int)server->id);
             sim_disk_walk(server->node, root, search_file, &search);
             search.place = arena_printf(&arena, "after a power failure %s", search.place);
@@ -69,7 +89,8 @@ void erasure_check_step(struct simulation *run, const struct uuid *id, struct er
     }
 }
 
-const char *erasure_check_pending(struct simulation *run, const struct uuid *id)
+const char *erasure_check_pending(struct simulation *run, const struct uuid *id,
+                                  const struct erasure_check *check)
 {
     static char text[600];
     LOCAL_ARENA(arena);
@@ -85,6 +106,19 @@ const char *erasure_check_pending(struct simulation *run, const struct uuid *id)
                         remote_history_has_dead_upload(run, id))) {
             snprintf(text, sizeof text, "broker %d has not finished a purge: %s", (int)one->id,
                      remains);
+            return text;
+        }
+    }
+    uint64_t brokers = check->confirmed_brokers & ~check->awaited_brokers;
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct server *server = &run->servers[i];
+        struct search search = {.run = run, .marker = check->marker};
+        if ((brokers & UINT64_C(1) << i) != 0 && !server_is_absent(server)) {
+            sim_disk_walk(server->node, root_of(server), find_file, &search);
+        }
+        if (search.found_path[0] != '\0') {
+            snprintf(text, sizeof text, "broker %d has not erased a purged record again: %s in %s",
+                     (int)server->id, check->marker, search.found_path);
             return text;
         }
     }

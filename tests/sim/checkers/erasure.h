@@ -7,11 +7,14 @@
 struct erasure_check {
     char marker[16];
     uint64_t awaited_brokers; /* a bit for each index of a server */
+    uint64_t confirmed_brokers;
     bool is_finished;
 };
 
 /* Searches the disk of each broker that has confirmed since the last call, as it is and as a power
  * failure could leave it. Searches the object store once all have confirmed. */
 void erasure_check_step(struct simulation *run, const struct uuid *id, struct erasure_check *check);
-/* Returns why the purge is unfinished although no operator is needed, or NULL. */
-const char *erasure_check_pending(struct simulation *run, const struct uuid *id);
+/* Returns why the purge is unfinished although no operator is needed, or NULL. A broker that has
+ * confirmed it, and has since been restored from an older copy, must erase the records again. */
+const char *erasure_check_pending(struct simulation *run, const struct uuid *id,
+                                  const struct erasure_check *check);

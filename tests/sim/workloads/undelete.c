@@ -11,7 +11,8 @@
  * - Records are reported as lost, or need an unclean election, only after a fault of one of their
  *   disks, from which the partition has not recovered.
  * - A deleted topic's backup has those records too, unless it is listed as incomplete.
- * - Finally no broker keeps the files of a purged topic. */
+ * - Finally no broker keeps the files of a purged topic, even if its disks were restored from a
+ *   copy that is older than the purge. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -734,7 +735,7 @@ static const char *wind_up(struct undelete_workload *w, struct generation *live)
     }
     stored_table_each(image_of(w), STORED_HELD_TOPICS, "", purge_row, w);
     FOR_EACH(g, w->generations, w->count) {
-        const char *pending = erasure_check_pending(run, &g->id);
+        const char *pending = erasure_check_pending(run, &g->id, &g->erasure);
         if (pending != NULL) {
             return pending;
         }
@@ -793,6 +794,16 @@ static void step(struct actor *actor)
     }
 }
 
+/* A broker may have confirmed a purge since the last step. New disks would hide a record that it
+ * has failed to erase, and an old copy would show one that it has erased. */
+static void before_wipe(struct actor *actor)
+{
+    struct undelete_workload *w = CONTAINER_OF(actor, struct undelete_workload, actor);
+    FOR_EACH_MUTABLE(g, w->generations, w->count) {
+        erasure_check_step(actor->simulation, &g->id, &g->erasure);
+    }
+}
+
 static bool finished(struct actor *actor)
 {
     const struct undelete_workload *w = CONTAINER_OF(actor, struct undelete_workload, actor);
@@ -813,8 +824,11 @@ static void undelete_free(struct actor *actor)
 
 struct actor *undelete_workload_new(struct simulation *run)
 {
-    static const struct actor_ops ops = {
-        .step = step, .finished = finished, .describe = describe, .free = undelete_free};
+    static const struct actor_ops ops = {.step = step,
+                                         .finished = finished,
+                                         .describe = describe,
+                                         .before_wipe = before_wipe,
+                                         .free = undelete_free};
     struct undelete_workload *w = mem_zalloc(sizeof *w);
     w->producer_id = -1;
     w->txn = 1;
