@@ -1167,12 +1167,23 @@ static void add_unless_records(void *ctx, const char *path, UNUSED const uint8_t
     }
 }
 
-/* The leader loses its first segment, and every file that shows how far the log was synced. */
+/* Removes the first segment, and every file that shows how far the log was synced. */
+static void remove_start_and_checkpoints(struct sim_node *node, const char *dir, bool keeps_epochs)
+{
+    LOCAL_BYTES(paths);
+    sim_disk_walk(node, dir, add_unless_records, &paths);
+    for (size_t at = 0; at < paths.size; at += strlen((char *)paths.data + at) + 1) {
+        const char *path = (char *)paths.data + at;
+        if (!keeps_epochs || strstr(path, "leader-epoch") == NULL) {
+            sim_disk_remove(node, path);
+        }
+    }
+}
+
 static void lose_start_and_checkpoints(int lost_records, bool keeps_epochs)
 {
     struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
     struct sim_node *node = brokers_get(t, 1)->node;
-    LOCAL_BYTES(paths);
     brokers_create_topic(t, "t");
     brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
     brokers_run(t, 1000);
@@ -1186,13 +1197,7 @@ static void lose_start_and_checkpoints(int lost_records, bool keeps_epochs)
         brokers_stop(t, 2);
     }
     brokers_stop(t, 1);
-    sim_disk_walk(node, "/data/b", add_unless_records, &paths);
-    for (size_t at = 0; at < paths.size; at += strlen((char *)paths.data + at) + 1) {
-        const char *path = (char *)paths.data + at;
-        if (!keeps_epochs || strstr(path, "leader-epoch") == NULL) {
-            sim_disk_remove(node, path);
-        }
-    }
+    remove_start_and_checkpoints(node, "/data/b", keeps_epochs);
     if (lost_records == RECORDS) { /* The first write to the new segment has failed. */
         sim_disk_put(node, "/data/b/t-0/00000000000000000020.log", "", 0);
     }
@@ -1224,6 +1229,59 @@ static void test_start_before_empty_segment_is_repaired_without_epochs(void **st
 {
     (void)state;
     lose_start_and_checkpoints(RECORDS, false);
+}
+
+/* Returns a cluster whose leader 1 has only an empty segment at offset RECORDS, and no file that
+ * shows why. Either all records were deleted, or broker 2 has lost them in the same way. */
+static struct three_brokers *forget_start_of_empty_log(bool is_deleted)
+{
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    LOCAL_ARENA(arena);
+    brokers_create_topic(t, "t");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", RECORDS);
+    if (is_deleted) {
+        assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &(int64_t){RECORDS}),
+                         KAFKA_NONE);
+    }
+    brokers_run(t, 1000);
+    for (int32_t id = 2; id >= 1; id--) {
+        struct sim_node *node = brokers_get(t, id)->node;
+        const char *dir = arena_strdup(&arena, log_dir_path(brokers_replica(t, id, "t")->dir));
+        brokers_stop(t, id);
+        if (id == 1 || !is_deleted) {
+            remove_start_and_checkpoints(node, dir, false);
+            sim_disk_put(node, arena_printf(&arena, "%s/t-0/%020d.log", dir, RECORDS), "", 0);
+        }
+    }
+    brokers_start(t, 1);
+    brokers_start(t, 2);
+    brokers_run(t, 2000); /* A leader that is still damaged hands over after five seconds. */
+    assert_int_equal(brokers_leader(t, "t"), 1);
+    return t;
+}
+
+/* Found by sim --healing --unsynced --seed 106. */
+static void test_empty_log_learns_its_start_from_another_replica(void **state UNUSED)
+{
+    struct three_brokers *t = forget_start_of_empty_log(true);
+    const struct log *log = replica_log(brokers_replica(t, 1, "t"));
+    assert_int_equal(log_damage_count(log), 0);
+    assert_int_equal(log_start(log), RECORDS);
+    brokers_produce(t, "t", 1);
+    assert_int_equal(brokers_read(t, 1, "t", RECORDS), 1);
+    three_brokers_free(t);
+}
+
+static void test_loss_of_all_records_on_all_replicas_is_reported(void **state UNUSED)
+{
+    struct three_brokers *t = forget_start_of_empty_log(false);
+    const struct log *log = replica_log(brokers_replica(t, 1, "t"));
+    assert_int_equal(log_start(log), 0);
+    assert_int_equal(log_damage_count(log), 1);
+    assert_int_equal(log_damage_at(log, 0)->state, LOG_DAMAGE_NO_COPY);
+    three_brokers_free(t);
 }
 
 /* The copy that replaces a removed one must survive a power failure. */
@@ -1417,6 +1475,8 @@ TEST_MAIN()
         cmocka_unit_test(test_unknown_start_is_not_adopted_by_followers),
         cmocka_unit_test(test_start_before_empty_segment_is_repaired),
         cmocka_unit_test(test_start_before_empty_segment_is_repaired_without_epochs),
+        cmocka_unit_test(test_empty_log_learns_its_start_from_another_replica),
+        cmocka_unit_test(test_loss_of_all_records_on_all_replicas_is_reported),
         cmocka_unit_test(test_new_copy_of_meta_properties_is_durable),
         cmocka_unit_test(test_follower_restarts_during_copy),
         SLOW_TEST(cmocka_unit_test(test_recovering_leader_meets_damaged_source)),

@@ -33,6 +33,7 @@ bool fetch_repair_check(struct fetch_part *part)
         part->requested.fetch_offset >= log_assigned_end(log)) {
         fetch_part_fail(part, KAFKA_OFFSET_OUT_OF_RANGE);
         part->result->out.damage_end_offset = log_local_start(log);
+        part->result->out.log_start_offset = log_start(log);
         return false;
     }
     part->result->out.high_watermark = replica_high_watermark(replica);

@@ -61,8 +61,9 @@ struct repair {
     /* A replica whose batches for the range do not fit into this log, so that the whole log must be
      * copied again. -1 if there is none. */
     int32_t copy_source;
-    bool has_outdated_source; /* A replica has the range, but has missed a compaction. */
-    bool is_stored_elsewhere; /* A source has bytes for the range, although they are unusable. */
+    bool has_outdated_source;    /* A replica has the range, but has missed a compaction. */
+    bool is_stored_elsewhere;    /* A source has bytes for the range, although they are unusable. */
+    int64_t source_start_offset; /* The highest log start offset of a replica without the range. */
     int64_t handoff_due_ms;
     struct err_text reasons; /* Why each replica could not help. */
     bool asked_remote;       /* Remote storage has been asked for `offset`. */
@@ -167,6 +168,17 @@ static bool may_start_after(const struct log *log, const struct log_damage *rang
                                         next.base_offset == range->next_offset));
 }
 
+/* Returns true if retention or an operator may have deleted the range, as far as its end shows.
+ *
+ * Suppose that a log has only an empty segment at offset 15, and has lost its checkpoints. Either
+ * all its records have expired, or the files of all of them were removed. The second must be
+ * reported as a loss, so it takes another replica whose log starts at 15 to prove the first. */
+static bool may_be_deleted(const struct repair *repair, const struct log_damage *range)
+{
+    return range->next_offset < log_end(repair->replica->log) ||
+           range->next_offset <= repair->source_start_offset;
+}
+
 /* If no replica has the first segments any more, retention or an operator has deleted them. The log
  * then starts after them, as Kafka's does. Followers adopt that offset, so none of them may have
  * the files. */
@@ -243,7 +255,7 @@ static void give_up(struct repair *repair, int64_t end_offset)
     if (range != NULL && range->missing && may_start_after(replica->log, range) &&
         state == LOG_DAMAGE_NO_COPY && !repair->is_stored_elsewhere &&
         range->first_offset <= log_local_start(replica->log) && range->next_offset <= end_offset &&
-        range->next_offset < log_end(replica->log)) {
+        may_be_deleted(repair, range)) {
         start_after_missing_segments(replica, range);
         range = log_damage_from(replica->log, repair->range_start);
     }
@@ -425,6 +437,7 @@ static void note_refusal(struct repair *repair, const struct fetch_response_part
                         ? "its copy is damaged too"
                         : "its log does not contain the offset");
         repair->is_stored_elsewhere |= part->error_code == KAFKA_CORRUPT_MESSAGE;
+        repair->source_start_offset = MAX(repair->source_start_offset, part->log_start_offset);
         if (part->damage_end_offset > repair->offset &&
             part->damage_end_offset < repair->resume_at) {
             repair->resume_at = part->damage_end_offset;
@@ -704,6 +717,7 @@ static void start_range(struct repair *repair, int64_t offset)
     repair->copy_source = -1;
     repair->has_outdated_source = false;
     repair->is_stored_elsewhere = false;
+    repair->source_start_offset = -1;
     prefer_complete_leader(repair);
     repair->reasons.text[0] = '\0';
     repair->tried_locally = false;
