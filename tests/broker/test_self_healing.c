@@ -1019,6 +1019,29 @@ static void test_a_cancelled_rack_repair_hides_no_new_violation(void **state)
     AWAIT(goal(HEALING_RACK, CLUSTER)->state == HEALING_GOAL_PROPOSED);
 }
 
+/* Broker 1 reports that it waits for the log of broker 3. The silent broker 4 delays the end of
+ * that round of reports until the wait is over and t-0 has moved into one rack. The search that
+ * uses the round skips t-0, and no later metadata record causes another search. */
+static void test_a_waiting_leader_hides_no_rack_violation(void **state UNUSED)
+{
+    start("aabb", "13", "self.healing.fill.mode=off");
+    kill_broker(3);
+    kill_broker(1);
+    sim_disk_remove(node(1)->node, "/data/t-0");
+    restart(1);
+    AWAIT(is_blocked(HEALING_REBUILD, 3, "may have lost records"));
+    const struct healing *healing = node(0)->broker->controller->healing;
+    AWAIT(healing->plan.awaits_sizes);
+    sim_partition(node(0)->node, node(4)->node, true);
+    run(3000);
+    restart(3);
+    reassign(0, "12");
+    AWAIT(replicas_on(3) == 0);
+    sim_partition(node(0)->node, node(4)->node, false);
+    AWAIT(healing->plan.may_hide_rack_violation);
+    AWAIT(goal(HEALING_RACK, CLUSTER)->state == HEALING_GOAL_PROPOSED);
+}
+
 static void test_rebalances_on_request(void **state)
 {
     (void)state;
@@ -1491,6 +1514,7 @@ TEST_MAIN()
         TEST(test_counts_the_failure_of_a_broker_that_was_empty),
         SLOW_TEST(TEST(test_checks_the_threshold_again_before_a_move)),
         TEST(test_a_cancelled_rack_repair_hides_no_new_violation),
+        TEST(test_a_waiting_leader_hides_no_rack_violation),
         TEST(test_rebalances_on_request),
         SLOW_TEST(TEST(test_random_requests_and_failures)),
         TEST(test_a_rebuild_overtakes_a_slow_drain),
