@@ -111,10 +111,15 @@ static void expect_departure(struct planner *p, const struct item *it, int at, b
     }
 }
 
+static bool is_offline(const struct placement_partition *partition)
+{
+    return partition->leader < 0 || partition->cannot_be_copied;
+}
+
 /* Returns true if the reassignment may wait for a broker that never returns. */
 static bool is_stalled(const struct planner *p, const struct placement_partition *partition)
 {
-    bool stalled = partition->leader < 0;
+    bool stalled = is_offline(partition);
     FOR_EACH(r, partition->replicas, partition->replica_count) {
         int broker = index_of(p, r->broker);
         stalled |= r->adding && (r->lost || broker == NONE || !p->nodes[broker].broker->alive);
@@ -158,7 +163,7 @@ static void load_partition(struct planner *p, struct item *it)
     }
     bool invalid = it->count == 0 || it->count < from->replica_count;
     it->obstacle = reassigning        ? PLACEMENT_CAUSE_REASSIGNING
-                   : from->leader < 0 ? PLACEMENT_CAUSE_OFFLINE
+                   : is_offline(from) ? PLACEMENT_CAUSE_OFFLINE
                    : invalid          ? PLACEMENT_CAUSE_INVALID
                    : from->pinned     ? PLACEMENT_CAUSE_PINNED
                                       : PLACEMENT_CAUSE_NONE;

@@ -54,6 +54,9 @@ struct placement_partition {
     int64_t bytes_per_second;                 /* The write rate; 0 or less if unknown. */
     const struct placement_replica *replicas; /* In assignment order. */
     int replica_count;
+    /* No new replica could copy from the leader, so the partition counts as offline. The leader has
+     * all committed records, so a reassignment can still be cancelled. */
+    bool cannot_be_copied;
     bool pinned;            /* Leave it alone. Offline and reassigning partitions always are. */
     bool selected;          /* For the goals that apply to selected partitions. */
     int min_isr;            /* Only for PLACEMENT_SURVIVE. */

@@ -19,6 +19,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_self_healing.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/stored_values.h"
@@ -1282,6 +1283,44 @@ static void test_starts_no_move_from_a_leader_that_awaits_remote_metadata(void *
     expect_drain_to_wait_for_remote_metadata(0);
 }
 
+/* A cancellation copies nothing. Found by sim --healing --tiering --unsynced --seed 434. */
+static void test_a_drain_cancels_a_reassignment_without_remote_metadata(void **state UNUSED)
+{
+    start_with_unreadable_remote_metadata("12");
+    kill_broker(4);
+    reassign(0, "14");
+    run(10000);
+    alter(HEALING_START, HEALING_DRAIN, 4);
+    AWAIT(replicas_on(4) == 0);
+    assert_int_equal(replicas_on(2), 1);
+}
+
+/* The leader's power fails before it has synced records that the destination may have. */
+static void test_a_drain_cancels_no_reassignment_of_a_recovering_leader(void **state UNUSED)
+{
+    start_with_unreadable_remote_metadata("1");
+    struct incremental_alter_configs_request_config config = {.name = wire_str("flush.messages"),
+                                                              .value = wire_str("1000")};
+    struct incremental_alter_configs_request_resource topic = {.resource_type =
+                                                                   IMAGE_RESOURCE_TOPIC,
+                                                               .resource_name = wire_str("t"),
+                                                               .configs = {&config, 1}};
+    call(WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+         &(struct incremental_alter_configs_request){.resources = {&topic, 1}});
+    kill_broker(4);
+    reassign(0, "4");
+    run(1000);
+    assert_int_equal(produce(0), KAFKA_NONE);
+    sim_node_crash(node(1)->node, SIM_POWER);
+    RELEASE_AND_NULL(broker_free, node(1)->broker);
+    restart(1);
+    run(10000);
+    assert_true(partition(0)->leader > 0 && partition(0)->recovery == IMAGE_RECOVERING);
+    alter(HEALING_START, HEALING_DRAIN, 4);
+    run(DELAY_MS);
+    assert_int_equal(replicas_on(4), 1);
+}
+
 /* The move starts before the restarted leader has found the metadata unreadable. */
 static void test_names_remote_metadata_as_the_cause_of_a_stall(void **state)
 {
@@ -1527,6 +1566,8 @@ TEST_MAIN()
         TEST(test_starts_no_move_while_remote_metadata_is_unreadable),
         TEST(test_starts_no_move_from_a_leader_that_awaits_remote_metadata),
         TEST(test_names_remote_metadata_as_the_cause_of_a_stall),
+        TEST(test_a_drain_cancels_a_reassignment_without_remote_metadata),
+        TEST(test_a_drain_cancels_no_reassignment_of_a_recovering_leader),
         SLOW_TEST(TEST(test_relief_counts_replicas_that_await_deletion)),
         TEST(test_reserves_space_for_growth),
         TEST(test_a_new_rate_repeats_no_cancelled_move),

@@ -136,11 +136,16 @@ static void load_topic(struct plan_job *job, const struct image_topic *topic)
         int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i);
         int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i);
         /* A move from such a leader would copy nothing, and would keep others from starting. */
-        int32_t leader = bytes <= REPLICA_SIZE_WAITING_LEADER ? NO_BROKER : partition->leader;
-        job->has_waiting_leader |= leader != partition->leader;
+        bool is_waiting = bytes <= REPLICA_SIZE_WAITING_LEADER && partition->leader != NO_BROKER;
+        /* A recovering leader may lack records that only a stopped new replica has, and a
+         * cancellation would delete that replica. */
+        bool may_lack_records = is_waiting && (bytes == REPLICA_SIZE_WAITING_LEADER ||
+                                               partition->recovery == IMAGE_RECOVERING);
+        job->has_waiting_leader |= is_waiting;
         job->partitions[at] = (struct placement_partition){
             .topic = first,
-            .leader = leader,
+            .leader = may_lack_records ? NO_BROKER : partition->leader,
+            .cannot_be_copied = is_waiting,
             .size_bytes = bytes,
             .bytes_per_second =
                 before < 0 || bytes < 0 ? 0 : (bytes - before) / job->previous_age_s,
