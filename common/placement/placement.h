@@ -54,8 +54,8 @@ struct placement_partition {
     int64_t bytes_per_second;                 /* The write rate; 0 or less if unknown. */
     const struct placement_replica *replicas; /* In assignment order. */
     int replica_count;
-    /* No new replica could copy from the leader, so the partition counts as offline. The leader has
-     * all committed records, so a reassignment can still be cancelled. */
+    /* No new replica could copy from the leader, so the partition counts as offline. A cancellation
+     * copies nothing, so it is still possible. */
     bool cannot_be_copied;
     bool pinned;            /* Leave it alone. Offline and reassigning partitions always are. */
     bool selected;          /* For the goals that apply to selected partitions. */

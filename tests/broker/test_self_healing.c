@@ -863,6 +863,30 @@ static void test_does_not_cancel_while_the_partition_is_offline(void **state)
     await_empty(1);
 }
 
+/* The only replica loses its log while the destination, which has a part of it, is down. */
+static void test_does_not_cancel_while_the_leader_is_recovering(void **state UNUSED)
+{
+    start("aa", "2", "self.healing.fill.mode=off");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count > 0);
+    run(3000);
+    struct uuid topic_id = image_topic_by_name(image(), "t")->id;
+    int64_t copied_end =
+        log_end(replica_log(replicas_find(node(1)->broker->replicas, &topic_id, 0)));
+    assert_true(copied_end > 0);
+    kill_broker(1);
+    kill_broker(2);
+    sim_disk_remove(node(2)->node, "/data/t-0");
+    restart(2);
+    AWAIT(partition(0)->leader == 2 && partition(0)->recovery == IMAGE_RECOVERING);
+    run(3 * DELAY_MS);
+    assert_int_equal(destination(0), 1);
+    restart(1);
+    await_empty(2);
+    assert_int_equal(log_end(replica_log(replicas_find(node(1)->broker->replicas, &topic_id, 0))),
+                     copied_end);
+}
+
 static void test_keeps_the_replica_with_the_only_intact_copy(void **state)
 {
     (void)state;
@@ -1541,6 +1565,7 @@ TEST_MAIN()
         TEST(test_keeps_the_cancellations_of_a_held_topic),
         TEST(test_forgets_the_moves_of_a_deleted_topic),
         TEST(test_does_not_cancel_while_the_partition_is_offline),
+        TEST(test_does_not_cancel_while_the_leader_is_recovering),
         TEST(test_keeps_the_replica_with_the_only_intact_copy),
         SLOW_TEST(TEST(test_reports_a_rate_below_the_write_rate)),
         TEST(test_repairs_racks_when_a_rack_returns),

@@ -262,7 +262,12 @@ static bool needs_new_replica(const struct image_partition *partition)
 }
 
 /* Starts a reassignment, or cancels it if `target` is NULL. Returns false, and adds no record, if
- * the partition has no healthy leader. */
+ * the partition has no healthy leader.
+ *
+ * It does not cancel while the leader is recovering either. Suppose that the destination has copied
+ * the offsets 0 to 5 and stopped, and that the only other replica has then lost its log. That
+ * leader waits for the destination. After a cancellation it would have nobody to wait for, and
+ * would assign offset 0 again although no operator has accepted the loss. */
 static bool reassign(struct healing *healing, const struct image_topic *topic,
                      const struct image_partition *partition, const struct image_ids *target)
 {
@@ -270,7 +275,8 @@ static bool reassign(struct healing *healing, const struct image_topic *topic,
     struct partition_change change = partition_change_of(
         healing->controller, topic, partition, &arena,
         target != NULL ? "self-healing started a move" : "self-healing cancelled a move");
-    bool has_leader = partition_change_may_elect(&change, partition->leader);
+    bool has_leader = partition_change_may_elect(&change, partition->leader) &&
+                      (target != NULL || partition->recovery != IMAGE_RECOVERING);
     if (has_leader) {
         if (target != NULL) {
             reassign_to(&change, *target);

@@ -137,14 +137,13 @@ static void load_topic(struct plan_job *job, const struct image_topic *topic)
         int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i);
         /* A move from such a leader would copy nothing, and would keep others from starting. */
         bool is_waiting = bytes <= REPLICA_SIZE_WAITING_LEADER && partition->leader != NO_BROKER;
-        /* A recovering leader may lack records that only a stopped new replica has, and a
-         * cancellation would delete that replica. */
-        bool may_lack_records = is_waiting && (bytes == REPLICA_SIZE_WAITING_LEADER ||
-                                               partition->recovery == IMAGE_RECOVERING);
+        /* Without a leader, the planner proposes no cancellation; see reassign() in moves.c. */
+        bool needs_new_replica =
+            partition->recovery == IMAGE_RECOVERING && is_reassigning(partition);
         job->has_waiting_leader |= is_waiting;
         job->partitions[at] = (struct placement_partition){
             .topic = first,
-            .leader = may_lack_records ? NO_BROKER : partition->leader,
+            .leader = needs_new_replica ? NO_BROKER : partition->leader,
             .cannot_be_copied = is_waiting,
             .size_bytes = bytes,
             .bytes_per_second =

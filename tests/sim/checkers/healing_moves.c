@@ -396,6 +396,9 @@ static void check_end(struct healing_moves *self, const struct change *change)
         outcome = has_row ? HEALING_STAT_CANCELLED : HEALING_STAT_WITHDRAWN;
     }
     run->stats->healing[outcome]++;
+    forbid(self, change,
+           outcome == HEALING_STAT_WITHDRAWN && change->before->recovery == IMAGE_RECOVERING,
+           "was cancelled while its leader might need the destination's records");
     if (outcome == HEALING_STAT_COMPLETED || outcome == HEALING_STAT_WITHDRAWN) {
         check_availability(self, change);
         return;
