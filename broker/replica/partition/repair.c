@@ -168,12 +168,12 @@ static bool may_start_after(const struct log *log, const struct log_damage *rang
                                         next.base_offset == range->next_offset));
 }
 
-/* Returns true if retention or an operator may have deleted the range, as far as its end shows.
+/* Returns true if retention or an operator may have deleted the missing range.
  *
  * Suppose that a log has only an empty segment at offset 15, and has lost its checkpoints. Either
- * all its records have expired, or the files of all of them were removed. The second must be
- * reported as a loss, so it takes another replica whose log starts at 15 to prove the first. */
-static bool may_be_deleted(const struct repair *repair, const struct log_damage *range)
+ * all its records have expired, or the files of all of them were removed. The log assumes the
+ * first only if another replica's log starts at 15 too, and otherwise reports a loss. */
+static bool may_have_been_deleted(const struct repair *repair, const struct log_damage *range)
 {
     return range->next_offset < log_end(repair->replica->log) ||
            range->next_offset <= repair->source_start_offset;
@@ -255,7 +255,7 @@ static void give_up(struct repair *repair, int64_t end_offset)
     if (range != NULL && range->missing && may_start_after(replica->log, range) &&
         state == LOG_DAMAGE_NO_COPY && !repair->is_stored_elsewhere &&
         range->first_offset <= log_local_start(replica->log) && range->next_offset <= end_offset &&
-        may_be_deleted(repair, range)) {
+        may_have_been_deleted(repair, range)) {
         start_after_missing_segments(replica, range);
         range = log_damage_from(replica->log, repair->range_start);
     }
