@@ -676,7 +676,7 @@ void server_wipe(struct server *server)
     const struct simulation *run = server->simulation;
     for (int i = 0; i < run->actor_count; i++) {
         if (run->actors[i]->ops->before_wipe != NULL) {
-            run->actors[i]->ops->before_wipe(run->actors[i]);
+            run->actors[i]->ops->before_wipe(run->actors[i], server);
         }
     }
     server_crash(server, SIM_POWER);

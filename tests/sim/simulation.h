@@ -146,8 +146,8 @@ struct actor_ops {
     bool writes; /* The workload is a producer; other workloads wait for it to finish. */
     /* Describes what the workload is waiting for, for the timeout message. */
     void (*describe)(struct actor *actor, char *out, size_t size);
-    /* Optional. Runs the checks that read the disks, just before a server's disks are replaced. */
-    void (*before_wipe)(struct actor *actor);
+    /* Optional. Runs the checks that read the server's disks, just before they are replaced. */
+    void (*before_wipe)(struct actor *actor, const struct server *server);
     void (*free)(struct actor *actor);
 };
 

@@ -58,34 +58,43 @@ static const char *root_of(const struct server *server)
     return server->disk.has_lost_dir ? SERVER_METADATA_DIR : "/data";
 }
 
+void erasure_check_broker(const struct server *server, const struct uuid *id,
+                          struct erasure_check *check)
+{
+    LOCAL_ARENA(arena);
+    struct simulation *run = server->simulation;
+    const struct image *image = checker_committed_image(run->checker);
+    struct stored_topic_purge purge;
+    bool is_purged = read_purge(image, id, &arena, &purge);
+    uint64_t bit = UINT64_C(1) << (server - run->servers);
+    bool is_registered = image_broker(image, server->id) != NULL;
+    bool is_awaited =
+        is_registered && (!is_purged || ARRAY_ANY(one, purge.pending.items, purge.pending.count,
+                                                  one->id == server->id));
+    if (is_registered && !is_awaited && (check->awaited_brokers & bit) != 0) {
+        struct search search = {.run = run, .marker = check->marker};
+        check->confirmed_brokers |= bit;
+        search.place = arena_printf(&arena, "broker %d", (int)server->id);
+        sim_disk_walk(server->node, root_of(server), search_file, &search);
+        search.place = arena_printf(&arena, "after a power failure %s", search.place);
+        sim_disk_walk_durable(server->node, root_of(server), search_file, &search);
+    }
+    check->awaited_brokers = (check->awaited_brokers & ~bit) | (is_awaited ? bit : 0);
+}
+
 void erasure_check_step(struct simulation *run, const struct uuid *id, struct erasure_check *check)
 {
     LOCAL_ARENA(arena);
-    const struct image *image = checker_committed_image(run->checker);
     struct stored_topic_purge purge;
     struct search search = {.run = run, .marker = check->marker, .place = "the object store"};
-    bool is_purged = read_purge(image, id, &arena, &purge);
-    if (is_purged && purge.finished_offset > 0 && !check->is_finished) {
+    if (read_purge(checker_committed_image(run->checker), id, &arena, &purge) &&
+        purge.finished_offset > 0 && !check->is_finished) {
         check->is_finished = true;
         run->stats->confirmed_purges++;
         sim_store_walk(run->sim, search_object, &search);
     }
-    for (int i = 0; i < run->broker_count; i++) {
-        const struct server *server = &run->servers[i];
-        uint64_t bit = UINT64_C(1) << i;
-        bool is_registered = image_broker(image, server->id) != NULL;
-        bool is_awaited =
-            is_registered && (!is_purged || ARRAY_ANY(one, purge.pending.items, purge.pending.count,
-                                                      one->id == server->id));
-        if (is_registered && !is_awaited && (check->awaited_brokers & bit) != 0) {
-            const char *root = root_of(server);
-            check->confirmed_brokers |= bit;
-            search.place = arena_printf(&arena, "broker %d", (int)server->id);
-            sim_disk_walk(server->node, root, search_file, &search);
-            search.place = arena_printf(&arena, "after a power failure %s", search.place);
-            sim_disk_walk_durable(server->node, root, search_file, &search);
-        }
-        check->awaited_brokers = (check->awaited_brokers & ~bit) | (is_awaited ? bit : 0);
+    FOR_EACH(server, run->servers, run->broker_count) {
+        erasure_check_broker(server, id, check);
     }
 }
 
@@ -117,7 +126,7 @@ const char *erasure_check_pending(struct simulation *run, const struct uuid *id,
             sim_disk_walk(server->node, root_of(server), find_file, &search);
         }
         if (search.found_path[0] != '\0') {
-            snprintf(text, sizeof text, "broker %d has not erased a purged record again: %s in %s",
+            snprintf(text, sizeof text, "broker %d still has a purged record %s in %s",
                      (int)server->id, check->marker, search.found_path);
             return text;
         }

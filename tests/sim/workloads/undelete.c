@@ -796,11 +796,11 @@ static void step(struct actor *actor)
 
 /* A broker may have confirmed a purge since the last step. New disks would hide a record that it
  * has failed to erase, and an old copy would show one that it has erased. */
-static void before_wipe(struct actor *actor)
+static void before_wipe(struct actor *actor, const struct server *server)
 {
     struct undelete_workload *w = CONTAINER_OF(actor, struct undelete_workload, actor);
     FOR_EACH_MUTABLE(g, w->generations, w->count) {
-        erasure_check_step(actor->simulation, &g->id, &g->erasure);
+        erasure_check_broker(server, &g->id, &g->erasure);
     }
 }
 
