@@ -1533,6 +1533,18 @@ static void test_relief_does_not_count_on_stalled_reassignments(void **state)
 
 #define TEST(f) cmocka_unit_test_teardown(f, stop)
 
+static int run_tiered_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_starts_no_move_while_remote_metadata_is_unreadable),
+        TEST(test_starts_no_move_from_a_leader_that_awaits_remote_metadata),
+        TEST(test_names_remote_metadata_as_the_cause_of_a_stall),
+        TEST(test_a_drain_cancels_a_reassignment_without_remote_metadata),
+        TEST(test_a_drain_cancels_no_reassignment_of_a_recovering_leader),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -1588,11 +1600,6 @@ TEST_MAIN()
         SLOW_TEST(TEST(test_a_fill_balances_the_leaders)),
         TEST(test_a_failure_lifts_only_an_earlier_throttle_of_a_drain),
         TEST(test_names_the_remedy_for_an_empty_leader),
-        TEST(test_starts_no_move_while_remote_metadata_is_unreadable),
-        TEST(test_starts_no_move_from_a_leader_that_awaits_remote_metadata),
-        TEST(test_names_remote_metadata_as_the_cause_of_a_stall),
-        TEST(test_a_drain_cancels_a_reassignment_without_remote_metadata),
-        TEST(test_a_drain_cancels_no_reassignment_of_a_recovering_leader),
         SLOW_TEST(TEST(test_relief_counts_replicas_that_await_deletion)),
         TEST(test_reserves_space_for_growth),
         TEST(test_a_new_rate_repeats_no_cancelled_move),
@@ -1603,5 +1610,5 @@ TEST_MAIN()
         TEST(test_reports_space_that_a_stalled_reassignment_reserves),
         TEST(test_relief_does_not_count_on_stalled_reassignments),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL) + run_tiered_tests();
 }
