@@ -1,4 +1,5 @@
 """A crash logs the version, the build id and a stack, and the process dies by its signal (common/base/crash.h)."""
+import ctypes
 import fcntl
 import os
 import re
@@ -56,12 +57,17 @@ def test_the_broker_reports_a_signal():
         wait_for('thread %s accepts SIGSEGV' % task,
                  lambda: not int(re.search(r'SigBlk:\s+(\w+)', read(tasks + task + '/status'))[1], 16) >> (signal.SIGSEGV - 1) & 1)
     wait_for('the history', lambda: os.path.exists(broker.data + '/.barnabas-history'))
-    broker.process.send_signal(signal.SIGSEGV)
+    # Another thread would take a signal for the whole process while the main one blocks all signals to start a thread.
+    assert ctypes.CDLL(None).tgkill(broker.process.pid, broker.process.pid, signal.SIGSEGV) == 0
     assert broker.process.wait(60) == -signal.SIGSEGV
     version = subprocess.check_output([BARNABASD, '--version'], text=True).strip()
     build_id = re.search(r'Build ID: (\w+)', subprocess.check_output(['readelf', '-n', BARNABASD], text=True))[1]
     for text in version + ' crashed: SIGSEGV', 'build id ' + build_id, 'sent by process %d' % os.getpid(), ' main (main.c:':
         assert text in broker.log()
+    frames = re.findall(r'^  #\d+ (\S+) (\S+) \(.*:(\d+)\)$', broker.log(), re.MULTILINE)
+    logged = ' '.join(address if function == '?' else function + ':' + line for address, function, line in frames)
     with broker.start().connect() as conn:
-        assert re.search(r'node 1 crashed with SIGSEGV in version \S+ stack: .* os_run:\d', str(conn.call('DescribeHistory', 0)))
+        stored = re.search(r"node 1 crashed with SIGSEGV in version \S+ stack: ([^']*)", str(conn.call('DescribeHistory', 0)))[1]
+    # The history keeps only the beginning of a deep stack (CRASH_SUMMARY_BYTES).
+    assert logged.startswith(stored) and len(stored) >= min(len(logged), 350), (stored, logged)
     assert 'damaged' not in broker.log()

@@ -1,4 +1,5 @@
 """Runs the tarball in an empty root, and with an older glibc (2.31, Debian 11) and a newer one (2.41, Debian 13)."""
+import ctypes
 import re
 import shlex
 import shutil
@@ -99,7 +100,7 @@ def test_a_crash_after_an_upgrade_names_its_frames(root):
     node, _ = start_node(root, 'PLAINTEXT://127.0.0.1')
     program = root.path / TREE[1:] / 'lib/barnabas/barnabasd'
     moved = program.rename(program.with_name('old'))
-    node.send_signal(signal.SIGABRT)
+    assert ctypes.CDLL(None).tgkill(node.pid, node.pid, signal.SIGABRT) == 0  # Only the main thread's stack has main().
     report = node.stderr.read()
     moved.rename(program)
     assert re.search(r'(?s)build id [0-9a-f]{16}.*barnabasd\+0x\w+ main \(main\.c:\d+\)', report), report
