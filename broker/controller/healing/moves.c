@@ -266,7 +266,7 @@ static bool needs_new_replica(const struct image_partition *partition)
  *
  * It does not cancel while the leader is recovering either. Suppose that the destination has copied
  * the offsets 0 to 5 and stopped, and that the only other replica has then lost its log. That
- * leader waits for the destination. After a cancellation it would have nobody to wait for, and
+ * leader waits for the destination. After a cancellation it would no longer wait, and
  * would assign offset 0 again although no operator has accepted the loss. */
 static bool reassign(struct healing *healing, const struct image_topic *topic,
                      const struct image_partition *partition, const struct image_ids *target)

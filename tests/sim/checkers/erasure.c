@@ -2,9 +2,7 @@
 
 #include <string.h>
 
-#include "broker/log/set_aside/set_aside.h"
 #include "broker/metadata/held_topics.h"
-#include "broker/server/server_internal.h"
 #include "common/wire/messages/stored_values.h"
 #include "tests/sim/env/sim_object_store.h"
 #include "tests/sim/checkers/exemptions.h"
@@ -14,8 +12,7 @@ struct search {
     struct simulation *run;
     const char *marker;
     const char *place;
-    const struct server *server; /* These two are for find_file(). */
-    char found_path[256];
+    char found_path[256]; /* Set by find_file(). */
 };
 
 static bool has_marker(const struct search *search, const uint8_t *data, size_t size)
@@ -23,24 +20,10 @@ static bool has_marker(const struct search *search, const uint8_t *data, size_t 
     return size > 0 && memmem(data, size, search->marker, strlen(search->marker)) != NULL;
 }
 
-/* Returns true if `barnabas set-aside list` shows the file as a damaged journal. */
-static bool is_listed_journal(const struct server *server, const char *path)
-{
-    for (int i = 0; server->ready && i < server->broker->dir_count; i++) {
-        const struct set_aside_item *item =
-            set_aside_find(server->broker->dirs[i], strrchr(path, '/') + 1);
-        if (item != NULL && item->kind == SET_ASIDE_JOURNAL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void find_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     struct search *search = ctx;
-    if (has_marker(search, data, size) &&
-        !exempt(EXEMPT_RESTORED_JOURNAL, is_listed_journal(search->server, path))) {
+    if (has_marker(search, data, size)) {
         snprintf(search->found_path, sizeof search->found_path, "%s", path);
     }
 }
@@ -138,7 +121,7 @@ const char *erasure_check_pending(struct simulation *run, const struct uuid *id,
     uint64_t brokers = check->confirmed_brokers & ~check->awaited_brokers;
     for (int i = 0; i < run->broker_count; i++) {
         const struct server *server = &run->servers[i];
-        struct search search = {.run = run, .marker = check->marker, .server = server};
+        struct search search = {.run = run, .marker = check->marker};
         if ((brokers & UINT64_C(1) << i) != 0 && !server_is_absent(server)) {
             sim_disk_walk(server->node, root_of(server), find_file, &search);
         }
