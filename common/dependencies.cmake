@@ -1,12 +1,12 @@
 # The libraries and tools that the programs need, and their oldest supported versions, which are no newer than those of
 # Ubuntu 22.04 and RHEL 9. tests/service/oldest_libraries.sh builds and tests with these versions.
 find_package(PkgConfig REQUIRED)
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 find_package(Threads REQUIRED)
 include(CheckSymbolExists)
 
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 11)
-  message(FATAL_ERROR "GCC ${CMAKE_C_COMPILER_VERSION} is too old. Set CMAKE_C_COMPILER to GCC 11 or newer.")
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "GCC ${CMAKE_C_COMPILER_VERSION} is too old. Set CMAKE_C_COMPILER to GCC 16 or newer.")
 endif()
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
   check_symbol_exists(closefrom unistd.h HAVE_GLIBC_2_34)
@@ -130,12 +130,11 @@ if(BARNABAS_BROKER)
     PROGRAMS barnabasd FEATURE "The metrics and health endpoint (metrics.listener)")
 endif()
 
-# libbacktrace comes with the GCC of Debian and Ubuntu. Its header is copied, because Clang cannot use the other headers
-# in that directory.
-execute_process(COMMAND ${CMAKE_C_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc)
-get_filename_component(gcc_dir "${libgcc}" DIRECTORY)
-find_library(BACKTRACE_LIBRARY backtrace HINTS ${gcc_dir})
-find_file(BACKTRACE_HEADER backtrace.h HINTS ${gcc_dir}/include)
+# libbacktrace comes with the GCC of Debian and Ubuntu, which need not be the compiler in use. Its header is copied, because
+# another compiler cannot use the other headers in that directory.
+file(GLOB gcc_dirs /usr/lib/gcc/${CMAKE_SYSTEM_PROCESSOR}-linux-gnu/* /usr/lib/gcc-cross/${CMAKE_SYSTEM_PROCESSOR}-linux-gnu/*)
+find_library(BACKTRACE_LIBRARY backtrace HINTS ${gcc_dirs})
+find_file(BACKTRACE_HEADER backtrace.h HINTS ${gcc_dirs} PATH_SUFFIXES include)
 if(BACKTRACE_LIBRARY AND BACKTRACE_HEADER)
   set(BACKTRACE_FOUND ON)
   configure_file(${BACKTRACE_HEADER} ${PROJECT_BINARY_DIR}/generated/backtrace.h COPYONLY)

@@ -7,10 +7,6 @@ set(BARNABAS_WARNINGS
   -Werror=enum-conversion -Werror=enum-compare)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
   list(APPEND BARNABAS_WARNINGS -Wlogical-op -Wduplicated-cond -Wduplicated-branches)
-  # GCC 11 mistakes the size of an array argument for that of the argument before it, if both are in one struct.
-  if(CMAKE_C_COMPILER_VERSION VERSION_LESS 12)
-    list(APPEND BARNABAS_WARNINGS -Wno-error=stringop-overread -Wno-error=stringop-overflow)
-  endif()
 endif()
 
 add_library(barnabas_flags INTERFACE)
@@ -33,11 +29,7 @@ if(BARNABAS_SANITIZE)
 endif()
 # Every optimized build is hardened, also without the preset. Some compilers define _FORTIFY_SOURCE themselves.
 if(CMAKE_BUILD_TYPE MATCHES "Rel" AND NOT BARNABAS_SANITIZE)
-  set(fortify_level 3)
-  if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 12)
-    set(fortify_level 2) # glibc would warn in every file that this compiler lacks level 3.
-  endif()
-  add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=${fortify_level} -fstack-protector-strong)
+  add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -fstack-protector-strong)
   include(CheckCCompilerFlag)
   # -fcf-protection is for x86-64, and -mbranch-protection for arm64. clang accepts the last flag from release 16 on.
   foreach(flag -fstack-clash-protection -fcf-protection -mbranch-protection=standard -ftrivial-auto-var-init=zero)

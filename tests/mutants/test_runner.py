@@ -8,7 +8,7 @@ from tests.mutants import run
 
 PROJECT = {
     'CMakeLists.txt': '''
-        cmake_minimum_required(VERSION 3.22)
+        cmake_minimum_required(VERSION 4.4)
         project(example C)
         set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
         include_directories(.)
