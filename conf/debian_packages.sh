@@ -12,10 +12,10 @@ PACKAGES_DEB='binutils dpkg-dev file'
 # Tools and data for the tarball and the RPM.
 PACKAGES_PORTABLE='binutils patchelf rpm ncurses-base'
 PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount
-    curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1 python3-pytest python3-pytest-xdist python3-pytest-timeout'
+    curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1'
 # Additional packages for tests/run.sh --ci and --all, and for tests/long.sh.
-PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 lld-14 systemd systemd-container debootstrap lintian
-    clang-tools-14 ccache python3-pip zsh'
+PACKAGES_TEST_ALL='clang-22 clang-tidy-22 libclang-rt-22-dev clang-format-22 llvm-22 lld-22 systemd systemd-container debootstrap lintian
+    clang-tools-22 ccache shellcheck zsh'
 if grep -qsx UBUNTU_CODENAME=jammy /etc/os-release; then
     PACKAGES_DEMO=kafkacat${PACKAGES_DEMO#kcat} PACKAGES_TEST=kafkacat${PACKAGES_TEST#kcat}
     PATH=$PATH:$PWD/conf/demo/ubuntu-22.04

@@ -30,9 +30,11 @@ packages)
     ;;
 test)
     . conf/debian_packages.sh
-    packages_need kcat tmux rpm iproute2 openssl python3-pytest python3-pytest-xdist python3-pytest-timeout
-    /usr/bin/python3 -B -m pytest --verbose -m long tests/service/test_portable{,_service,_sbom}.py
-    [ "$(uname -m)" != aarch64 ] || /usr/bin/python3 -B -m pytest -m long tests/service/test_portable_arm64.py
+    . tests/python_environment.sh
+    packages_need kcat tmux rpm iproute2 openssl
+    use_python_environment
+    python3 -B -m pytest --verbose -m long tests/service/test_portable{,_service,_sbom}.py
+    [ "$(uname -m)" != aarch64 ] || python3 -B -m pytest -m long tests/service/test_portable_arm64.py
     ;;
 image)
     export COMPOSE_FILE=conf/container/compose.yaml COMPOSE_PROJECT_NAME=barnabas-release

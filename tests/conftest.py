@@ -21,7 +21,6 @@ from xdist.scheduler import LoadFileScheduling
 from tests.summary import DEFERRED
 from tests.support import resources
 from tests.support.cluster import ALWAYS_OFFLOAD, CLOSED_LOGS, DEFAULT_SETTINGS, KAFKA_TIMEOUTS, Broker, Cluster, open_logs
-from tests.support.old_python import add_note, extend_unittest, path_argument, path_of
 from tests.support.programs import BARNABASD, is_sanitized, need
 from tests.support.tmux_driver import STATE
 from tests.support.variants import Variant
@@ -64,23 +63,9 @@ def pytest_addoption(parser):
                      help='replace a constant of the test files with a Python literal, such as KILLS=50')
 
 
-def pytest_configure(config):
-    extend_unittest()
-    if not config.option.tx:
-        config.option.dist = 'no'  # xdist 2 rejects --dist without -n.
-    # pytest 7 ends a test at its first failed subtest, but does not say which one that was.
-    unittest.TestCase.subTest = named_subtest
+def pytest_configure():
     if threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGTERM, signal.default_int_handler)  # The cleanup then runs, as it does after Ctrl-C.
-
-
-@contextlib.contextmanager
-def named_subtest(_, msg='', **parameters):
-    try:
-        yield
-    except Exception as error:
-        add_note(error, 'in the subtest %s %s' % (msg, parameters or ''))
-        raise
 
 
 def constant_options(config):
@@ -103,8 +88,8 @@ def pytest_xdist_make_scheduler(config, log):
 def pytest_make_collect_report(collector):
     """Lets one worker compile a file, and the others wait for the cached result."""
     with contextlib.ExitStack() as stack:
-        if isinstance(collector, pytest.Module) and path_of(collector).is_file():
-            fcntl.flock(stack.enter_context(open(path_of(collector))), fcntl.LOCK_EX)
+        if isinstance(collector, pytest.Module) and collector.path.is_file():
+            fcntl.flock(stack.enter_context(open(collector.path)), fcntl.LOCK_EX)
         yield
 
 
@@ -139,7 +124,7 @@ def pytest_pycollect_makeitem(collector, name, obj):
     for path in *obj.only, *obj.constants:
         operator.attrgetter(path)(collector.module)  # A misspelt name must fail even if the variant does not run.
     node = VariantModule.from_parent(collector.parent, nodeid='%s::%s' % (collector.nodeid, name),
-                                     original=collector.module, variant=obj, **path_argument(collector))
+                                     original=collector.module, variant=obj, path=collector.path)
     node.name = name
     return node
 
@@ -174,7 +159,7 @@ def pytest_collection_modifyitems(config, items):
     assign_default_suite(config, items)
     if config.getoption('start_within') is None:
         ranks = {name: rank for rank, name in enumerate(config.getini('first_files'))}
-        items.sort(key=lambda item: ranks.get(path_of(item).stem, len(ranks)))
+        items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
     unsanitized = [item for item in items if item.get_closest_marker('unsanitized')]
     if unsanitized and os.path.exists(BARNABASD) and is_sanitized(BARNABASD):
         config.hook.pytest_deselected(items=unsanitized)

@@ -59,6 +59,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. tests/python_environment.sh
 
 SUITES=$(sed -nE 's/^#   ([a-z][a-z0-9-]*) .*/\1/p' tests/long.sh | xargs)
 export SEED=${SIM_FIRST:-$(date +%s)}
@@ -85,7 +86,7 @@ run_suite() (
     *) build release ;;
     esac
     echo "Running the suite $1 with SIM_FIRST=$SEED"
-    exec /usr/bin/python3 -B -m pytest tests --verbose -m "$markers"
+    exec python3 -B -m pytest tests --verbose -m "$markers"
 )
 
 [ $# -gt 0 ] || set -- $SUITES
@@ -95,7 +96,7 @@ for suite in "$@"; do
         exit 2
     fi
 done
-packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
+packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos && use_python_environment || exit 2
 if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|other|soak|testcontainers)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi

@@ -15,6 +15,7 @@
 set -u -o pipefail
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. tests/python_environment.sh
 
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 [[ ${CI:-} != true && ${1:-} != --ci && ${1:-} != --all ]] || BARNABAS_WERROR=ON
@@ -27,7 +28,7 @@ trap 'rm -rf "$WORK"' EXIT
 
 # install_packages [NAME...]: installs these packages and those of the quick suite, or exits.
 install_packages() {
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST "$@" && packages_unpack_kerberos || exit 2
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST "$@" && packages_unpack_kerberos && use_python_environment || exit 2
 }
 
 # configure PRESET: this takes seconds, so it is left to Ninja unless the presets or the options have changed.
@@ -56,7 +57,7 @@ run_ctest() {
 
 # run_pytest PRESET [PYTEST_ARG...]
 run_pytest() {
-    BARNABAS_BUILD=build/$1 pytest-3 --junitxml "$(mktemp "$WORK/pytest.XXXXXX").xml" --maxprocesses 16 "${@:2}"
+    BARNABAS_BUILD=build/$1 pytest --junitxml "$(mktemp "$WORK/pytest.XXXXXX").xml" --maxprocesses 16 "${@:2}"
 }
 
 # step COMMAND...: runs the command, and records its status and time for the summary. Returns that status.
@@ -99,7 +100,7 @@ quick_c_tests() {
 # Every worker imports all the files that it is given, so those without a quick test are left out first.
 quick_python_tests() {
     local tests
-    tests=$(BARNABAS_BUILD=build/$1 pytest-3 tests -m "$QUICK" --collect-only -q) || { echo "$tests" && return 1; }
+    tests=$(BARNABAS_BUILD=build/$1 pytest tests -m "$QUICK" --collect-only -q) || { echo "$tests" && return 1; }
     run_pytest "$1" $(sed -n 's|::.*||; T; s|^|tests/|p' <<<"$tests" | sort -u) -m "$QUICK" -n "$2" --setting "$SMALL_JOURNAL"
 }
 

@@ -33,7 +33,7 @@ jobs:
             command: >-
               cmake --preset asan && cmake --build --preset asan &&
               ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -LE exhaustive &&
-              BARNABAS_BUILD=build/asan pytest-3 tests/integration tests/console -n "$(nproc)" -m 'not interop and not long'
+              BARNABAS_BUILD=build/asan pytest tests/integration tests/console -n "$(nproc)" -m 'not interop and not long'
           - name: ThreadSanitizer
             command: tests/integration/tsan.sh
     runs-on: ubuntu-24.04

@@ -3,6 +3,8 @@
 set -eu
 cd "$(dirname "$0")/../.."
 . conf/debian_packages.sh
+. tests/python_environment.sh
+use_python_environment tests/bench/requirements.txt
 export BARNABAS_BUILD=$PWD/build/release
 
 if [ "${1:-}" = faults ]; then
@@ -14,7 +16,7 @@ if [ "${1:-}" = faults ]; then
 fi
 
 package=suite targets='barnabasd' baselines='--baseline=e036bfd --sync-baseline=048d64cc' output=build/bench
-programs='bench_client bench_floor' packages=python3-matplotlib
+programs='bench_client bench_floor' packages=
 if [ "${1:-}" = scale ]; then
     shift
     package=scale targets='barnabasd barnabas' baselines='--baseline=62735d98' output=build/bench/scale
@@ -50,5 +52,5 @@ if [[ " $*" != *' --baseline'[\ =]* ]]; then
         set -- "$option" "$tree/build/release/broker/barnabasd" "$@"
     done
 fi
-# Debian installs matplotlib for its own interpreter only. /tmp is often in memory, where fsync costs nothing.
-TMPDIR=${TMPDIR:-/var/tmp} exec /usr/bin/python3 -B -m tests.bench.$package --output $output "$@"
+# /tmp is often in memory, where fsync costs nothing.
+TMPDIR=${TMPDIR:-/var/tmp} exec python3 -B -m tests.bench.$package --output $output "$@"

@@ -16,7 +16,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / 'build/clang'
 PASSED = Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache') / 'barnabas-clang-tidy'
-CLANG_TIDY = ['clang-tidy-14', '-p', BUILD, '--quiet', '--checks=clang-diagnostic-*']
+CLANG_TIDY = ['clang-tidy-22', '-p', BUILD, '--quiet', '--checks=clang-diagnostic-*']
 
 
 def output_of(*command):

@@ -76,7 +76,7 @@ def fill_homebrew(prefix):
 
 def name_clashes(sdk, build):
     """Apple's linker takes a function from the first library that has it, which may be the system's."""
-    ours = output_of('llvm-nm-14', '--extern-only', '--defined-only', '--just-symbol-name', *build.rglob('*.a')).split()
+    ours = output_of('llvm-nm-22', '--extern-only', '--defined-only', '--just-symbol-name', *build.rglob('*.a')).split()
     return sorted(set(ours) & set(re.findall(r'\b_\w+', (sdk / 'usr/lib/libSystem.tbd').read_text())))
 
 
@@ -88,8 +88,8 @@ def main(architecture='arm64'):
     if cache.exists() and str(homebrew) not in cache.read_text():
         shutil.rmtree(build)
     settings = {'CMAKE_SYSTEM_NAME': 'Darwin', 'CMAKE_SYSTEM_VERSION': '23.0.0', 'CMAKE_SYSTEM_PROCESSOR': architecture,
-                'CMAKE_OSX_SYSROOT': sdk, 'CMAKE_C_COMPILER': 'clang-14', 'CMAKE_C_COMPILER_TARGET': architecture + '-apple-macos13',
-                'CMAKE_INSTALL_NAME_TOOL': 'llvm-install-name-tool-14', 'CMAKE_C_FLAGS_RELEASE': '-O0',
+                'CMAKE_OSX_SYSROOT': sdk, 'CMAKE_C_COMPILER': 'clang-22', 'CMAKE_C_COMPILER_TARGET': architecture + '-apple-macos13',
+                'CMAKE_INSTALL_NAME_TOOL': 'llvm-install-name-tool-22', 'CMAKE_C_FLAGS_RELEASE': '-O0',
                 'CMAKE_EXE_LINKER_FLAGS': '-fuse-ld=lld', 'HOMEBREW_PREFIX': homebrew, 'BARNABAS_TESTS': 'ON', 'BARNABAS_WERROR': 'ON',
                 'BARNABAS_WITHOUT': 'backtrace'}  # Homebrew has no libbacktrace.
     without_host_libraries = 'env', 'PKG_CONFIG_PATH=', f'PKG_CONFIG_LIBDIR={sdk}'

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from common.wire import schema
 
-CLANG_QUERY = 'clang-query-14'
+CLANG_QUERY = 'clang-query-22'
 LISTED = 'tests/lint/unread_request_fields.txt'
 
 # A field is read if it is part of an expression that is const, is loaded, or becomes a pointer to const. Loading an array's count
@@ -116,7 +116,7 @@ def findings(fields, read, listing):
 
 def skip_without_clang():
     if shutil.which(CLANG_QUERY) is None:
-        print(f'skipped: needs {CLANG_QUERY}, which is in the package clang-tools-14')
+        print(f'skipped: needs {CLANG_QUERY}, which is in the package clang-tools-22')
         sys.exit(77)
 
 

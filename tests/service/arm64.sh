@@ -9,8 +9,10 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/service/debian_tree.sh
+. tests/python_environment.sh
 
-begin_test qemu-user-static kcat python3-pytest python3-pytest-xdist python3-pytest-timeout
+begin_test qemu-user-static kcat
+use_python_environment || exit 2
 make_workstation bookworm
 as_user 'sudo dpkg --add-architecture arm64; . conf/debian_packages.sh
     packages_need $(packages_for_arm64 $PACKAGES_BUILD libcmocka-dev librdkafka-dev openssl)' || fail 'cannot install the cross compiler'
@@ -20,7 +22,7 @@ as_user 'cmake --preset dev --log-level=WARNING -DBARNABAS_WERROR=ON --toolchain
     GZIP_LEVEL=1 conf/build_packages.sh --portable --arm64 --build-dir build/dev' || fail 'the build for arm64 failed'
 rm -f build/packages/*-aarch64.tar.gz
 install -D -m 644 -t build/packages "$TREE"/home/tester/barnabas/build/packages/*.tar.gz || exit 1
-/usr/bin/python3 -B -m pytest -m long tests/service/test_portable_arm64.py || fail 'the tarball failed on arm64'
+python3 -B -m pytest -m long tests/service/test_portable_arm64.py || fail 'the tarball failed on arm64'
 [ "${1:-}" != --no-unit-tests ] || exit 0
 as_user "cmake --build --preset dev --target tests/unit/all
     ctest --test-dir build/dev --output-on-failure --no-tests=error -j $(nproc) -L unit ${*@Q}" || fail 'the unit tests failed on arm64'

@@ -8,15 +8,17 @@
 set -u
 BUILD=$(realpath -e "${1:?usage: kubernetes.sh BUILD [COMMAND...]}") || exit 2
 shift
-[ $# -gt 0 ] || set -- /usr/bin/python3 -B -u -m tests.service.kubernetes.checks
+[ $# -gt 0 ] || set -- python3 -B -u -m tests.service.kubernetes.checks
 cd "$(dirname "$0")/../.." || exit 1
 . tests/service/image_build.sh
+. tests/python_environment.sh
+use_python_environment || exit 2
 
 # containerd is only unpacked, because its package would start a service.
 install_programs() {
     hash micromamba || skip 'micromamba is missing'
     local folders package
-    folders=$(/usr/bin/python3 -B -m tests.service.kubernetes.programs) || return 1
+    folders=$(python3 -B -m tests.service.kubernetes.programs) || return 1
     (cd "$WORK" && apt-get -qq -o APT::Sandbox::User=root download containerd runc containernetworking-plugins) || return 1
     for package in "$WORK"/*.deb; do
         dpkg-deb -x "$package" "$WORK/programs" || return 1
