@@ -34,6 +34,7 @@ static int64_t first_from(const struct share_state_batch *batch, int64_t offset)
 static struct share_state_batch next_run(const struct share_state_batch *a,
                                          const struct share_state_batch *b, int64_t offset)
 {
+    ASSERT(a != NULL || b != NULL);
     bool b_leads = a == NULL || (b != NULL && (first_from(b, offset) != first_from(a, offset)
                                                    ? first_from(b, offset) < first_from(a, offset)
                                                    : compare_rank(b, a) > 0));
