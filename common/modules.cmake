@@ -7,6 +7,9 @@ set(BARNABAS_WARNINGS
   -Werror=enum-conversion -Werror=enum-compare)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
   list(APPEND BARNABAS_WARNINGS -Wlogical-op -Wduplicated-cond -Wduplicated-branches)
+else()
+  # In C23, clang's -Wenum-conversion also covers arithmetic on the constants of an enum, such as the sum of two counts.
+  list(APPEND BARNABAS_WARNINGS -Wno-enum-enum-conversion -Wno-enum-float-conversion)
 endif()
 
 add_library(barnabas_flags INTERFACE)

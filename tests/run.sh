@@ -5,6 +5,7 @@
 #   tests/run.sh PATH [PYTEST_ARG...]   the Python tests in a file or folder; PATH::NAME selects one test
 #   tests/run.sh -k NAME | -m MARKER    the Python tests with that name or marker; long ones run only with "-m long"
 #   tests/run.sh CTEST_ARG...           some C tests, such as "-R quorum" or "-L unit" (labels are folder names)
+#   tests/run.sh --lint [--format]      the usual checkers on new files, which --format formats; see tests/lint/new_files.py
 #   tests/run.sh --ci                   what every change must pass, in 20 minutes; see run_ci below; needs root and Debian 12
 #   tests/run.sh --all                  everything but the long tests; see run_all below; needs root and Debian 12
 #   tests/run.sh --coverage             the quick suite, then line coverage; the report is build/coverage/report/index.html
@@ -124,6 +125,7 @@ selected_slow_tests() {
 }
 
 run_ci() {
+    step tests/lint/new_files.py || finish
     step select_slow_tests && step build asan && step build release installed_files sim unit_test_programs || finish
     # The cases marked SLOW_TEST and the long scenarios would take half of the budget under sanitizers, so only the release build runs them.
     local scenarios='^sim_(disaster|old_disks|undelete|hung_disk|producer_expiry|disk_loss|revert|copy|full_disks|link_faults|healing|full_follower)$'
@@ -143,6 +145,7 @@ seeds_and_static_analysis() {
 }
 
 run_all() {
+    step tests/lint/new_files.py
     step build asan && step build release installed_files sim unsanitized_tests && step build dev barnabasd barnabas || finish
     step run_ctest asan -LE exhaustive
     step run_ctest release -L unsanitized
@@ -164,6 +167,10 @@ case ${1:-} in
 '')
     install_packages
     run_quick dev
+    ;;
+--lint)
+    install_packages $PACKAGES_TEST_ALL
+    step tests/lint/new_files.py "${@:2}"
     ;;
 --ci)
     install_packages $PACKAGES_TEST_ALL

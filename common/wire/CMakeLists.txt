@@ -7,6 +7,7 @@ add_custom_command(
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated}
           ${CMAKE_CURRENT_SOURCE_DIR}/api_versions.txt ${schemas}
   DEPENDS generate.py schema.py api_versions.txt ${schemas}
+  CODEGEN DEPENDS_EXPLICIT_ONLY
   COMMENT "Generating messages from schemas"
   VERBATIM)
 

@@ -24,7 +24,7 @@ Version = collections.namedtuple("Version", "commit functions cycles")
 def git(tree, *arguments, check=True):
     """Naming the repository keeps git from using an enclosing one, and from refusing one that another user owns."""
     return subprocess.run(["git", "--git-dir=.git", "--work-tree=.", "--no-optional-locks", *arguments],
-                          cwd=tree.root, capture_output=True, text=True, check=check)
+                          cwd=tree.root, capture_output=True, text=True, errors="replace", check=check)
 
 
 def log(tree, *arguments):

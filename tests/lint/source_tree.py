@@ -160,8 +160,8 @@ class Tree:
                 if p.endswith(TEXT_ENDINGS) or p.startswith(".ci/")]
 
     def shell_files(self):
-        for path in self.text_files():
-            if path.endswith(".sh") or re.match(r"#!.*\b(ba)?sh\b", self.text(path)):
+        for path in self.files:
+            if path.endswith((".sh", ".bash")) or re.match(r"#!.*\b(ba|da)?sh\b", self.text(path)):
                 yield path
 
     def python_files(self):
