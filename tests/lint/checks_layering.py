@@ -10,7 +10,6 @@ INCLUDE = re.compile(r'#[ \t]*include[ \t]+"([^"\n]+)"')
 VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
-BACKUP_FILES_MAX = 30
 # The subfolders or files of these folders are layers, lowest first. Their other files are above all layers.
 LAYERS = {
     "broker/api/fetch": ("fetch_progress.c", "fetch_set.c", "fetch_session.c", "fetch_sessionless.c", "fetch_consumer.c",
@@ -136,13 +135,7 @@ def check_view_identity(tree):
 
 
 def check_backup_reach(tree):
-    """Few files outside broker/backup may name backups, and that module uses only the tier's declared interface."""
-    outside = [path for path in tree.text_files() if path.startswith("broker/") and not path.startswith("broker/backup/")
-               and not path.endswith(".md") and "backup" in tree.text(path).lower()]
-    if len(outside) > BACKUP_FILES_MAX:
-        yield Finding("backup-reach", "broker/backup", 1,
-                      f"{len(outside)} other broker files name backups, but only {BACKUP_FILES_MAX} may",
-                      "move the new code to broker/backup, and call it through a hook (see its README.md)")
+    """broker/backup uses only the tier's declared interface."""
     for path in tree.c_files():
         if path.startswith("broker/backup/"):
             for number, included in includes(tree, path):

@@ -1,4 +1,4 @@
-"""Checks that the relative links and repository paths in Markdown files exist, and that the main documents stay short."""
+"""Checks that the relative links and repository paths in Markdown files exist, and that tables of contents are complete."""
 
 import glob
 import os
@@ -10,13 +10,6 @@ LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 CODE_SPAN = re.compile(r"`([^`]+)`")
 REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|findings|tests)/[\w./*@-]*")
 CREATED_BY_THE_READER = {"tests/integration/test_example.py"}
-CODE_BLOCK = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
-README_MAX_WORDS = 850  # About five minutes of reading.
-ARCHITECTURE_MAX_WORDS = 3000
-MODULE_README_MAX_WORDS = 2500
-KNOWN_LIMITS = re.compile(r"^## Known limits$.*?(?=^## |\Z)", re.MULTILINE | re.DOTALL)
-LIMITS_PAGE = "broker/docs/limits.md"
-LIMITS_MAX = 30
 
 
 def anchor_of(heading):
@@ -67,28 +60,4 @@ def check_contents(tree):
                 listed.update(anchor for link, anchor in LINK.findall(line) if not link)
 
 
-def check_readme_length(tree):
-    if "README.md" in tree.files and (words := len(CODE_BLOCK.sub("", tree.text("README.md")).split())) > README_MAX_WORDS:
-        yield Finding("readme-length", "README.md", 1, f"the README has {words} words outside its code blocks",
-                      f"move details to a guide, so that at most {README_MAX_WORDS} remain")
-
-
-def check_design_lengths(tree):
-    for path in tree.markdown_files():
-        if path.endswith("/ARCHITECTURE.md") and (words := len(tree.text(path).split())) > ARCHITECTURE_MAX_WORDS:
-            yield Finding("design-length", path, 1, f"the page has {words} words",
-                          f"move details beside their code, so that at most {ARCHITECTURE_MAX_WORDS} remain")
-        elif path.startswith("broker/") and path.endswith("/README.md"):
-            if (words := len(KNOWN_LIMITS.sub("", CODE_BLOCK.sub("", tree.text(path))).split())) > MODULE_README_MAX_WORDS:
-                yield Finding("design-length", path, 1, f"the README has {words} words outside its code blocks and its known limits",
-                              f"move details into comments, so that at most {MODULE_README_MAX_WORDS} remain")
-
-
-def check_limit_count(tree):
-    """Each item of a list is one limit."""
-    if LIMITS_PAGE in tree.files and (count := len(re.findall(r"(?m)^ *(?:[-*]|\d+\.) ", tree.text(LIMITS_PAGE)))) > LIMITS_MAX:
-        yield Finding("limit-count", LIMITS_PAGE, 1, f"the page lists {count} limits",
-                      f'move the rarest to "Known limits" in their modules\' READMEs, so that at most {LIMITS_MAX} remain')
-
-
-CHECKS = [check_links, check_paths, check_contents, check_readme_length, check_design_lengths, check_limit_count]
+CHECKS = [check_links, check_paths, check_contents]

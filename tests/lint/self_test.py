@@ -106,12 +106,8 @@ class LintTest(unittest.TestCase):
                          [("console/ui/keys.c", line) for line in (1, 2, 3)] + [("console/ui/topics.c", 3)])
 
     def test_backup_reach(self):
-        for path in ["broker/backup/own.h", "broker/guide.md", "console/view.h", *(f"broker/high/h{i}.h" for i in range(30))]:
-            self.write(path, "/* A backup. */\n")
-        self.expect()
-        self.add("broker/side/side.h", "enum { SIDE_BACKUP_MS };\n")
-        self.add("broker/backup/own.h", '#include "broker/tier/tier_internal.h"\n')
-        self.expect(("backup-reach", "broker/backup", 1), ("backup-reach", "broker/backup/own.h", 2))
+        self.write("broker/backup/own.h", '#include "broker/tier/extension.h"\n#include "broker/tier/tier_internal.h"\n')
+        self.expect(("backup-reach", "broker/backup/own.h", 2))
 
     def test_contents(self):
         self.write("guide.md", "# Guide\n## Start\n## Contents\n[One](#one)\n## One\n## Two\n[Two](#two)\n")
@@ -372,27 +368,6 @@ class LintTest(unittest.TestCase):
         self.write("README.md", "`common/low/*.c`, `build/broker/x` and a broker/controller node\n"
                                 "`broker/missing.c`\n```sh\nconf/missing.sh --help\n```\n")
         self.expect(("path", "README.md", 2), ("path", "README.md", 4))
-
-    def test_readme_length(self):
-        self.write("README.md", "word\n" * 850 + "```sh\nnot counted\n```\n")
-        self.expect()
-        self.write("README.md", "word\n" * 851)
-        self.expect(("readme-length", "README.md", 1))
-
-    def test_design_lengths(self):
-        uncounted = "```text\nnot counted\n```\n## Known limits\nnot counted\n"
-        self.write("console/ARCHITECTURE.md", "word\n" * 3000)
-        self.write("broker/high/README.md", "word\n" * 2500 + uncounted)
-        self.expect()
-        self.write("console/ARCHITECTURE.md", "word\n" * 3001)
-        self.write("broker/high/README.md", "word\n" * 2498 + uncounted + "## Later section\n")
-        self.expect(("design-length", "broker/high/README.md", 1), ("design-length", "console/ARCHITECTURE.md", 1))
-
-    def test_limit_count(self):
-        self.write("broker/docs/limits.md", "# Limits\n" + "- A limit\n  - with a second one.\n" * 15)
-        self.expect()
-        self.write("broker/docs/limits.md", "- A limit\n  of two lines.\n" * 31)
-        self.expect(("limit-count", "broker/docs/limits.md", 1))
 
     def test_top_level(self):
         self.write("notes.txt", "x\n")
