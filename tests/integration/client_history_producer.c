@@ -46,8 +46,8 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void 
         return;
     }
     /* Only these errors prove that nothing was appended. NOT_LEADER_OR_FOLLOWER and timeouts can
-     * occur after the append. The former causes another attempt even with retries=0; see
-     * findings/librdkafka-resends-although-retries-is-zero.sh. */
+     * occur after the append. After the former, librdkafka 2.0.2 and 2.15.0 send the record again
+     * even with retries=0. */
     int is_first_attempt = rd_kafka_message_latency(message) < RETRY_BACKOFF_MIN_US;
     int rejected = (message->err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS && is_first_attempt) ||
                    message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;

@@ -247,7 +247,7 @@ def compare_resets(s):
               *(case(offset, '--to-offset %s' % offset) for offset in (0, 10, 11, 2 ** 63 - 1, 2 ** 63, '3x')),
               *(case('%+d' % shift, '--shift-by %d' % shift) for shift in (2, -2, 100, -100, 0)),
               *(case(text, '--to-datetime ' + text) for text in times),
-              # The tool drops the minutes of this form of zone; see findings/.
+              # Kafka 4.4.0's tool drops the minutes of a zone without a colon, and so reads +0530 as +05.
               case(iso(at, ZONE_OFFSET, '+0530'), '--to-datetime ' + iso(at)),
               case(iso(at, ZONE_OFFSET)[:-4], '--to-datetime ' + iso(at)),
               *(case(text, '--by-duration ' + text) for text in ('PT2H45M', 'P1D', 'PT0S', 'P0DT3H0M0S', 'P3000D', 'P1M', 'PT')),

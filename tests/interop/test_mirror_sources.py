@@ -108,7 +108,7 @@ def test_inherited_settings_arrive(mirror):
 def tail_transactions(workload, mirror):
     """Each step is copied by itself, so the consumers get many responses in a row without a record.
 
-    librdkafka would report an error after 11 responses with only empty batches (findings/librdkafka-reports-empty-batches-as-too-large.sh).
+    librdkafka 2.0.2 and 2.12.1 would report MSG_SIZE_TOO_LARGE after 11 responses with only empty batches.
     """
     for is_committed in [True] * 15 + [False] * 25 + [True, False] * 5 + [False] * 15:
         workload.first.send('tailed', 0, [workload.entry(b'key')])

@@ -222,7 +222,7 @@ def test_mixed_cluster():
         reassign(barnabas, TOPIC, [[target.node_id]])
         history.verify(target)
         # These producers wrote only to remote segments, so Barnabas knows them from a remote producer snapshot.
-        # Kafka discards that snapshot (findings/kafka-tiered-follower-loses-producer-state.sh).
+        # Kafka 4.4.0 downloads that snapshot, but deletes it unread.
         assert producers and (target is kafka or producer_ids(target) == producers), (producer_ids(target), producers)
         history.delete_first_segment(target)
         history.write(target)

@@ -8,7 +8,7 @@ from source_tree import Finding
 
 LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 CODE_SPAN = re.compile(r"`([^`]+)`")
-REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|findings|tests)/[\w./*@-]*")
+REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|tests)/[\w./*@-]*")
 CREATED_BY_THE_READER = {"tests/integration/test_example.py"}
 
 

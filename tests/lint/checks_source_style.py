@@ -11,7 +11,7 @@ FILE_LINES = 600
 FUNCTION_LINES = 70
 COLUMNS = 100
 TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "CHANGELOG.md", "LICENSE",
-             "broker", "common", "conf", "console", "findings", "tests"}
+             "broker", "common", "conf", "console", "tests"}
 IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 
 # Only these folders may call the operating system directly. Other code must go through broker/env.

@@ -23,7 +23,7 @@ def alter_user_scram_credentials(s):
                     Salt=s.randbytes(16), SaltedPassword=s.randbytes(32 if mechanism == 1 else 64))
     deletions = s.pick([], s.some(lambda: dict(Name=pick_user(s), Mechanism=pick_mechanism(s))))
     upsertions = s.some(upsertion) if s.chance(0.6) else []
-    # Kafka can lose a user who replaces another (findings/kafka-loses-scram-user-that-replaces-the-last.sh). Users outlive
+    # Kafka 4.4.0 can lose a user who replaces the last user of a mechanism in one request. Users outlive
     # their scenario, so the later scenarios would differ too.
     s.send(Deletions=[old for old in deletions if not any(new['Mechanism'] == old['Mechanism'] and new['Name'] != old['Name'] for new in upsertions)],
            Upsertions=upsertions)
