@@ -76,6 +76,7 @@ TESTS_BY_SOURCE = {
     'console/restart': 'cluster_restart',
     'console/term': 'resource_use keystrokes_per_task',
     'console/ui': 'ui_with_real_cluster first_tasks keystrokes_per_task',
+    'tests/lint': 'new_files',
     'README.md': 'readme_commands',
 }
 

@@ -69,7 +69,7 @@ TABLE_HEADERS = {
 FILE_SCOPE = re.compile(
     r"^(?!static\b|typedef\b|(?:struct|union|enum) \w+;)(?P<extern>extern )?[a-z][\w *]*[ *\n](?P<name>\w+)"
     r"(?:\([^;{]*(?P<end>[;{])|\[| =|;|(?P<others>,[^;]*);)", re.MULTILINE)
-ATTRIBUTE = re.compile(r"__attribute__\(\(.*?\)\)+ ?|_Noreturn |_Thread_local |_Atomic ")
+ATTRIBUTE = re.compile(r"__attribute__\(\(.*?\)\)+ ?|\[\[.*?\]\] ?|_Noreturn |_Thread_local |thread_local |_Atomic ")
 
 
 def external_names(tree, path):

@@ -79,8 +79,9 @@ def fields_read(sources, options):
     for start in range(0, len(sources), 20):  # clang-query keeps all its files in memory.
         done = subprocess.run([CLANG_QUERY, *(f'-c={line}' for line in QUERY), *sources[start:start + 20], '--', '-w', *options],
                               capture_output=True, text=True)
-        if done.returncode != 0 or done.stderr:  # A file that does not compile leaves the status at 0.
-            raise RuntimeError(f'{CLANG_QUERY} failed; is the build up to date?\n{done.stderr or done.stdout}')
+        errors = re.sub(r'(?m)^\[\d+/\d+\] Processing file .*\n', '', done.stderr)
+        if done.returncode != 0 or errors:  # A file that does not compile leaves the status at 0.
+            raise RuntimeError(f'{CLANG_QUERY} failed; is the build up to date?\n{errors or done.stdout}')
         for header, line in re.findall(r'^(.*/messages/\w+\.h):(\d+):\d+: note: "field" binds here', done.stdout, re.M):
             found.add(declarations(header).get(int(line)))
     return found - {None}

@@ -407,7 +407,7 @@ class LintTest(unittest.TestCase):
 
     def test_declaration_in_unrelated_header(self):
         self.write("broker/high/time_format.c", "const int time_limit = 1;\n\nint time_parse(void)\n{\n}\n")
-        declarations = "extern const int other, time_limit;\nint time_parse(void);\n"
+        declarations = "extern const int other, time_limit;\n[[nodiscard]] int time_parse(void);\n"
         for name in ("time_format.h", "time.h", "high_internal.h", "text_format.h"):
             self.write("broker/high/" + name, declarations)
         self.add("broker/high/high.h", declarations)
