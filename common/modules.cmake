@@ -34,7 +34,7 @@ endif()
 if(CMAKE_BUILD_TYPE MATCHES "Rel" AND NOT BARNABAS_SANITIZE)
   add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -fstack-protector-strong)
   include(CheckCCompilerFlag)
-  # -fcf-protection is for x86-64, and -mbranch-protection for arm64. clang accepts the last flag from release 16 on.
+  # -fcf-protection is for x86-64, and -mbranch-protection for arm64.
   foreach(flag -fstack-clash-protection -fcf-protection -mbranch-protection=standard -ftrivial-auto-var-init=zero)
     string(MAKE_C_IDENTIFIER HAVE${flag} is_supported)
     check_c_compiler_flag("-Werror ${flag}" ${is_supported})
@@ -70,7 +70,11 @@ endif()
 # The sloppiness settings are those that ccache requires for precompiled headers.
 find_program(CCACHE_PROGRAM ccache)
 if(BARNABAS_CCACHE AND CCACHE_PROGRAM AND NOT CMAKE_C_COMPILER_LAUNCHER)
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_DEPEND=1
+  # ccache does not recognize GCC behind a script named cc, and would then share no precompiled header, nor what uses it.
+  if(BARNABAS_PRECOMPILE AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+    set(compiler_type CCACHE_COMPILERTYPE=gcc)
+  endif()
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_DEPEND=1 ${compiler_type}
     CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
   add_compile_options(-fdebug-prefix-map=${PROJECT_SOURCE_DIR}=.)
 endif()
