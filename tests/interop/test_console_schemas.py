@@ -12,7 +12,7 @@ from tests.support.schema_registry_fixture import Registry
 
 pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
-REQUIREMENTS = ('confluent-kafka[avro,json,protobuf]==2.16.2', 'protobuf==7.37.1', 'fastavro==1.14.0')
+REQUIREMENTS = ('confluent-kafka[avro,json,protobuf]==2.16.2', 'protobuf==7.37.1', 'fastavro==1.16.0')
 
 
 @pytest.mark.parametrize('registry', ['stand-in', 'apicurio'])

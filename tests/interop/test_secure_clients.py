@@ -28,7 +28,6 @@ CLIENTS = {'java': lambda: java_client('SecureClient'),
            'kafka-python': lambda: python_command(INTEROP / 'python/secure_client.py', 'kafka-python'),
            'franz-go': lambda: go_command('secure_client'),
            'kafkajs': lambda: node_command('secure_client.js')}
-WITHOUT_REAUTHENTICATION = {'kafka-python'}  # As of version 2.2.15.
 
 
 class SecureBroker(Broker):
@@ -80,7 +79,6 @@ def broker():
 
 @pytest.mark.parametrize('client', CLIENTS)
 def test_client(broker, client):
-    reauthenticates = client not in WITHOUT_REAUTHENTICATION
     users, cases = {}, []
     for method in METHODS:
         name = client + '-' + method
@@ -88,7 +86,7 @@ def test_client(broker, client):
         if method.startswith('SCRAM'):
             broker.alter_user(name, '--add-config %s=[password=%s]' % (method, PASSWORD))
         broker.grant(users[name], name)
-        listener = method if method not in MECHANISMS else 'REAUTH' if reauthenticates else 'SASL'
+        listener = method if method not in MECHANISMS else 'REAUTH'
         secret = broker.signing_key.token(sub=name) if method == 'OAUTHBEARER' else PASSWORD
         cases.append(','.join([name, broker.listeners[listener], method, secret]))
     keystore = broker.authority.issue('/CN=%s-MTLS' % client).keystore
@@ -107,7 +105,7 @@ def test_client(broker, client):
         for name, user in users.items():
             wait_for(name + ' consumes', lambda: consumed(name))
             wait_for('the denial', lambda: re.search(r'User:%s at .* was denied \w+ on Topic:forbidden-%s ' % (re.escape(user), name), broker.log()))
-        for mechanism in MECHANISMS if reauthenticates else ():
+        for mechanism in MECHANISMS:
             name = client + '-' + mechanism
             line = 're-authenticated as User:%s with %s' % (name, mechanism)
             wait_for(name + ' re-authenticates', lambda: consumed(name) and broker.log().count(line) >= 2)

@@ -5,7 +5,7 @@
 #
 # The image gets the two programs from the build directory BUILD, so they must run on Debian 12. Each folder of testcontainers/ is a
 # project with pinned versions, in which the page's code block for that language replaces the line RECIPE.
-# The test needs what image.sh needs, and Maven, pip, Go, micromamba (for Node.js) and Cargo. It is skipped (exit code 77) without them.
+# The test needs what image.sh needs, and Maven, pip, Go, Node.js and Cargo. It is skipped (exit code 77) without them.
 set -u
 BUILD=$(realpath -e "${1:?usage: testcontainers.sh BUILD [RECIPE...]}") || exit 2
 shift
@@ -42,11 +42,9 @@ prepare_go() {
     copy_project go recipe_test.go && go test -mod=mod -vet=off -c -o recipe
 }
 
-# The module needs a later Node.js than Debian has.
 prepare_js() {
-    need micromamba
-    { [ -x node/bin/node ] || micromamba create -q -y -p "$PWD/node" -c conda-forge --override-channels nodejs=26.10.0; } &&
-        copy_project js recipe.mjs && PATH=$PWD/node/bin:$PATH npm install --ignore-scripts --no-audit --no-fund
+    need node npm
+    copy_project js recipe.mjs && npm install --ignore-scripts --no-audit --no-fund
 }
 
 prepare_rust() {

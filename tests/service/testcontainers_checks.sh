@@ -11,7 +11,7 @@ export TESTCONTAINERS_HOST_OVERRIDE=localhost TESTCONTAINERS_CONNECTION_MODE=doc
 check_java() { timeout 600 java -XX:TieredStopAtLevel=1 -cp 'jars/*' Recipe.java; }
 check_python() { PYTHONPATH=packages timeout 600 python3 recipe.py; }
 check_go() { timeout 600 ./recipe; }
-check_js() { podman tag "$IMAGE" "$IMAGE:0.12" && timeout 600 node/bin/node recipe.mjs; }
+check_js() { podman tag "$IMAGE" "$IMAGE:0.12" && timeout 600 node recipe.mjs; }
 check_rust() { timeout 600 target/debug/recipe; }
 
 check_compose() {

@@ -22,7 +22,7 @@ from tests.support.programs import ROOT, need
 INTEROP = ROOT / 'tests/interop'
 CACHE = Path(os.environ.get('BARNABAS_INTEROP_CACHE') or
              Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache', 'barnabas-interop')).absolute()
-PYTHON_CLIENTS = ('confluent-kafka==2.12.2', 'kafka-python==2.2.15', 'cramjam==2.15.0', 'crc32c==2.9.post0')
+PYTHON_CLIENTS = ('confluent-kafka==2.16.2', 'kafka-python==3.0.13', 'cramjam==2.16.0', 'crc32c==2.9.post0')
 APICURIO = 'io.apicurio:apicurio-registry-app:2.3.1.Final:tar.gz:all'
 
 

@@ -1,10 +1,10 @@
 module interop
 
-go 1.23
+go 1.27
 
 require (
 	github.com/IBM/sarama v1.45.0
 	github.com/segmentio/kafka-go v0.4.51
-	github.com/twmb/franz-go v1.18.1
-	github.com/twmb/franz-go/pkg/kadm v1.15.0
+	github.com/twmb/franz-go v1.22.6
+	github.com/twmb/franz-go/pkg/kadm v1.20.1
 )

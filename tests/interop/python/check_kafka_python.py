@@ -3,12 +3,12 @@ import sys
 import time
 
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
-from kafka.admin import KafkaAdminClient, NewTopic
+from kafka.admin import KafkaAdminClient
 
 ADDRESS, TOPIC, GROUP, COUNT = sys.argv[1], 'interop-kafka-python', 'group-kafka-python', 600
 
 admin = KafkaAdminClient(bootstrap_servers=ADDRESS)
-admin.create_topics([NewTopic(TOPIC, num_partitions=3, replication_factor=1)])
+admin.create_topics({TOPIC: {'num_partitions': 3, 'replication_factor': 1}})
 producer = KafkaProducer(bootstrap_servers=ADDRESS, acks='all', compression_type='gzip')
 sent = [producer.send(TOPIC, key=b'k%d' % (i % 7), value=b'%d' % i, headers=[('n', b'%d' % i)]) for i in range(COUNT)]
 producer.flush(30)
@@ -45,7 +45,7 @@ admin.delete_topics([TOPIC])
 # The second of three transactions is aborted. The first two also commit an offset.
 name = TOPIC + '-transactions'
 partition = TopicPartition(name, 0)
-admin.create_topics([NewTopic(name, num_partitions=1, replication_factor=1)])
+admin.create_topics({name: {'num_partitions': 1, 'replication_factor': 1}})
 producer = KafkaProducer(bootstrap_servers=ADDRESS, transactional_id=name)
 producer.init_transactions()
 for number, end in enumerate([producer.commit_transaction, producer.abort_transaction, producer.commit_transaction], 1):
@@ -58,7 +58,7 @@ producer.close()
 consumer = KafkaConsumer(name, bootstrap_servers=ADDRESS, isolation_level='read_committed', auto_offset_reset='earliest',
                          consumer_timeout_ms=60000)
 assert [next(consumer).value, next(consumer).value] == [b'1', b'3']
-assert admin.list_consumer_group_offsets(name)[partition].offset == 1
+assert admin.list_group_offsets(name)[name][partition].offset == 1
 consumer.close()
 admin.close()
 print('OK')

@@ -9,7 +9,7 @@ import unittest
 
 import confluent_kafka
 import kafka
-from kafka.sasl.oauth import AbstractTokenProvider
+from kafka.net.sasl.oauth import AbstractTokenProvider
 
 LIBRARY, CA, KEYSTORE, *CASES = sys.argv[1:]
 
@@ -50,7 +50,7 @@ def run_kafka_python(name, address, method, secret):
         def token(self):
             return secret
 
-    config = dict(bootstrap_servers=address, security_protocol='SSL', ssl_cafile=CA, api_version_auto_timeout_ms=30000)
+    config = dict(bootstrap_servers=address, security_protocol='SSL', ssl_cafile=CA)
     if method == 'MTLS':
         config.update(ssl_certfile=KEYSTORE, ssl_keyfile=KEYSTORE)
     elif method != 'TLS':

@@ -1,6 +1,6 @@
 module recipe
 
-go 1.24.0
+go 1.27
 
 require (
 	github.com/testcontainers/testcontainers-go v0.40.0
