@@ -1,12 +1,17 @@
-# The libraries and tools that the programs need, and their oldest supported versions, which are no newer than those of
-# Ubuntu 22.04 and RHEL 9. tests/service/oldest_libraries.sh builds and tests with these versions.
+# The libraries and tools that the programs need, and their oldest supported versions. Those of the libraries are no newer
+# than in Ubuntu 22.04 and RHEL 9, and tests/service/oldest_libraries.sh tests them. conf/toolchain.sh installs the tools.
 find_package(PkgConfig REQUIRED)
 find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 find_package(Threads REQUIRED)
 include(CheckSymbolExists)
 
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16)
-  message(FATAL_ERROR "GCC ${CMAKE_C_COMPILER_VERSION} is too old. Set CMAKE_C_COMPILER to GCC 16 or newer.")
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+set(oldest_AppleClang 17)
+set(oldest_compiler ${oldest_${CMAKE_C_COMPILER_ID}})
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest_compiler}")
+  message(FATAL_ERROR "${CMAKE_C_COMPILER} has version ${CMAKE_C_COMPILER_VERSION}, but ${oldest_compiler} or newer is needed. "
+    "A build directory keeps its first compiler, so delete ${PROJECT_BINARY_DIR}, and see \"Tools\" in broker/docs/libraries.md.")
 endif()
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
   check_symbol_exists(closefrom unistd.h HAVE_GLIBC_2_34)

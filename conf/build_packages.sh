@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the Debian packages of the broker and the console, and of their debug symbols, into build/packages, replacing any older ones.
-# Missing build dependencies are installed with apt.
+# Missing build dependencies are installed with apt, and missing tools with micromamba; see conf/toolchain.sh.
 #
 #   conf/build_packages.sh [--portable [--arm64]] [--build-dir DIR] [CMAKE_OPTION...]
 #
@@ -24,10 +24,11 @@ while [ $# -gt 0 ]; do
 done
 cd "$(dirname "$0")/.."
 . conf/debian_packages.sh
+. conf/toolchain.sh
 packages="$PACKAGES_BUILD $PACKAGES_DEB"
 ! $is_portable || packages="$PACKAGES_BUILD $PACKAGES_PORTABLE"
 ! $is_cross || packages=$(packages_for_arm64 $packages)
-packages_need $packages || exit 2
+toolchain_need && packages_need $packages || exit 2
 
 umask 022
 if [ -z "$build" ]; then

@@ -1,5 +1,6 @@
 # Lists of required Debian packages, and functions that install them. Sourced by the demo and the test scripts.
-PACKAGES_BUILD='gcc libc6-dev cmake ninja-build pkg-config python3 libuv1-dev libncurses-dev libinih-dev
+# conf/toolchain.sh provides the compiler, CMake and Python. Debian's gcc brings binutils and libbacktrace.
+PACKAGES_BUILD='gcc libc6-dev ninja-build pkg-config libuv1-dev libncurses-dev libinih-dev
     zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libisal-dev uthash-dev libjansson-dev libsystemd-dev libssl-dev
     libsodium-dev libxxhash-dev libpcre2-dev libjq-dev libjose-dev libcurl4-openssl-dev libmicrohttpd-dev
     libexpat1-dev libyaml-dev libarchive-dev libkrb5-dev libprotobuf-c-dev libprotobuf-dev protobuf-compiler protobuf-c-compiler'
@@ -70,7 +71,7 @@ packages_for_arm64() {
     local name
     for name in "$@"; do
         case $name in
-        gcc) echo gcc-aarch64-linux-gnu qemu-user ;;
+        gcc) echo clang-22 gcc-aarch64-linux-gnu qemu-user ;;
         pkg-config) echo pkgconf:arm64 ;;
         lib*-dev | zlib1g-dev) echo "$name:arm64" ;;
         *) echo "$name" ;;

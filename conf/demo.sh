@@ -20,6 +20,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. conf/toolchain.sh
 . conf/demo/idle.sh
 . conf/demo/progress.sh
 . conf/demo/secure.sh
@@ -385,7 +386,7 @@ demo() {
     trap 'exit 143' TERM
     trap 'exit 129' HUP
     WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-demo.XXXXXX") || exit 1
-    packages_need $PACKAGES_BUILD $PACKAGES_DEMO || exit 2
+    toolchain_need && packages_need $PACKAGES_BUILD $PACKAGES_DEMO || exit 2
     [ -z "$CONNECT" ] || install_connect
     build
     choose_ports

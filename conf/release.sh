@@ -2,7 +2,7 @@
 # The steps of a release for this machine's architecture, which .github/workflows/release.yml runs. They write to build/packages.
 #
 #   conf/release.sh notes TAG    checks that the tag is vVERSION of these sources, and prints its section of the changelog
-#   conf/release.sh packages     builds the tarball, the RPM and the Debian packages, and runs the quick tests (Debian 12)
+#   conf/release.sh packages     builds the tarball, the RPM and the Debian packages, and runs the quick tests (Debian 12 with micromamba)
 #   conf/release.sh test         then tests the tarball and the RPM in other root directories (needs root and micromamba)
 #   conf/release.sh image        builds the image, runs its compose file, and saves it for `docker load` (needs Docker)
 #   conf/release.sh checksums    writes SHA256SUMS

@@ -96,7 +96,7 @@ for suite in "$@"; do
         exit 2
     fi
 done
-packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos && use_python_environment || exit 2
+use_python_environment && packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
 if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|other|soak|testcontainers)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi

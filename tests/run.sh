@@ -29,7 +29,7 @@ trap 'rm -rf "$WORK"' EXIT
 
 # install_packages [NAME...]: installs these packages and those of the quick suite, or exits.
 install_packages() {
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST "$@" && packages_unpack_kerberos && use_python_environment || exit 2
+    use_python_environment && packages_need $PACKAGES_BUILD $PACKAGES_TEST "$@" && packages_unpack_kerberos || exit 2
 }
 
 # configure PRESET: this takes seconds, so it is left to Ninja unless the presets or the options have changed.

@@ -29,19 +29,20 @@ jobs:
       - if: github.event_name == 'push'
         run: conf/release.sh notes "$GITHUB_REF_NAME"
       - run: conf/release.sh image
+      - uses: mamba-org/setup-micromamba@v2
       # The tarball contains the container's libraries, so they are upgraded first. Some tests create namespaces.
       - name: Build the packages on Debian 12
         env:
           DEBFULLNAME: The Barnabas contributors
           DEBEMAIL: ${{ github.repository_owner }}@users.noreply.github.com
         run: |
-          docker run --rm --privileged --init --shm-size=1g -e DEBFULLNAME -e DEBEMAIL -v "$PWD:/src" -w /src debian:12 sh -ec '
+          docker run --rm --privileged --init --shm-size=1g -e DEBFULLNAME -e DEBEMAIL -v "$PWD:/src" -w /src \
+            -v "$MAMBA_EXE:/usr/local/bin/micromamba:ro" debian:12 sh -ec '
             apt-get update
             apt-get -y upgrade
             apt-get -y install --no-install-recommends git ca-certificates
             git config --global --add safe.directory /src
             conf/release.sh packages'
-      - uses: mamba-org/setup-micromamba@v2
       - run: sudo env "PATH=$PATH" conf/release.sh test
       - uses: actions/upload-artifact@v4
         with:

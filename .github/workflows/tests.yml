@@ -48,8 +48,12 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - name: Install the packages
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Install the tools and the packages
         run: |
+          . tests/python_environment.sh
+          use_python_environment
+          echo "$PATH" >>"$GITHUB_PATH"
           . conf/debian_packages.sh
           # shellcheck disable=SC2086
           packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL
@@ -74,6 +78,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
       - run: conf/demo.sh
       - run: tests/run.sh
 
@@ -85,13 +90,18 @@ jobs:
       image: rockylinux/rockylinux:9
       options: --init
     steps:
-      - run: dnf install -y git python3.11-pip
+      - run: dnf install -y git
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Install the tools
+        run: |
+          . tests/python_environment.sh
+          use_python_environment
+          echo "$PATH" >>"$GITHUB_PATH"
       - name: Run the guide's dnf commands
         run: sed -n '/^sudo dnf install -y epel-release/,/^```/{/^```/d; s/^sudo //; p}' broker/docs/libraries.md | bash -ex
       - run: cmake --preset release && cmake --build --preset release
-      - run: python3.11 -m pip install pytest==7.2.1 pytest-xdist==3.1.0 pytest-timeout==2.1.0
-      - run: BARNABAS_BUILD=build/release python3.11 -m pytest tests/integration/test_optional_libraries.py tests/console/test_bundle.py::test_no_file_is_replaced_or_left_partial
+      - run: BARNABAS_BUILD=build/release pytest tests/integration/test_optional_libraries.py tests/console/test_bundle.py::test_no_file_is_replaced_or_left_partial
 
   platforms:
     name: ${{ matrix.name }}
@@ -113,11 +123,12 @@ jobs:
       - uses: actions/checkout@v4
       - name: Let ordinary users create namespaces, as Debian does
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: sudo tests/service/${{ matrix.script }}
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo env "PATH=$PATH" tests/service/${{ matrix.script }}
 
   macos:
     name: The console on macOS
-    runs-on: macos-15
+    runs-on: macos-26
     timeout-minutes: 45
     env:
       BARNABAS_BUILD: build/macos
@@ -125,7 +136,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: '3.11'
+          python-version-file: .python-version
       - run: brew bundle --file conf/Brewfile
       - run: cmake --preset macos -DBARNABAS_TESTS=ON && cmake --build --preset macos
       - run: sudo cmake --install build/macos && /usr/local/bin/barnabas --version
@@ -133,7 +144,7 @@ jobs:
         run: |
           brew install bash kafka tmux
           python3 -m venv build/python
-          build/python/bin/pip install pytest==7.4.4 pytest-xdist==3.5.0 pytest-timeout==2.2.0
+          build/python/bin/pip install -r tests/requirements.txt
       - name: Start Apache Kafka
         run: |
           config=$RUNNER_TEMP/server.properties

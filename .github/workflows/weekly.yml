@@ -26,9 +26,8 @@ jobs:
           tag=$(gh release list --exclude-drafts --exclude-pre-releases --limit 1 --json tagName --jq '.[].tagName')
           [ -n "$tag" ] || { echo 'There is no release yet.'; exit 0; }
           gh release download "$tag" --pattern '*-x86_64.cdx.json' --output release.cdx.json
-          docker run --rm -v "$PWD:/src:ro" -w /src debian:12 sh -ec '
+          docker run --rm -v "$PWD:/src:ro" -w /src python:3.15-slim-bookworm sh -ec '
             apt-get update
-            apt-get -y install --no-install-recommends python3
             conf/portable/sbom.py check release.cdx.json'
 
   kafka:
@@ -43,12 +42,18 @@ jobs:
       - name: Install the toolchains of the clients
         run: |
           . conf/debian_packages.sh
-          packages_need openjdk-17-jdk-headless maven npm python3-pip bzip2 ca-certificates curl git
+          packages_need bzip2 ca-certificates curl git libatomic1
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version-file: tests/interop/go/go.mod
           cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
+      - run: |
+          micromamba create -q -y -p /opt/java -c conda-forge --override-channels openjdk=25 maven
+          ln -s /opt/java/bin/{java,javac,keytool,mvn} /usr/local/bin
       - name: Narrow the address randomization to what the sanitizers of Debian 12 support
         run: echo 28 >/proc/sys/vm/mmap_rnd_bits
       - run: tests/long.sh interop
@@ -66,11 +71,15 @@ jobs:
       options: --privileged --init --shm-size=1g
     steps:
       - uses: actions/checkout@v4
-      - name: Install the packages
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Install the packages and the tools
         run: |
           . conf/debian_packages.sh
           # shellcheck disable=SC2086
-          packages_need $PACKAGES_BUILD $PACKAGES_TEST
+          packages_need $PACKAGES_BUILD $PACKAGES_TEST ca-certificates
+          . tests/python_environment.sh
+          use_python_environment
+          echo "$PATH" >>"$GITHUB_PATH"
       - run: basename -s .mutant tests/mutants/*.mutant | sed -n '${{ matrix.part }}~4p' | xargs tests/mutants/run.py
 
   fuzzers:
@@ -106,6 +115,8 @@ jobs:
           path: build/fuzz/corpus
           run-id: ${{ steps.last.outputs.result }}
           github-token: ${{ github.token }}
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates
+      - uses: mamba-org/setup-micromamba@v2
       - run: tests/long.sh fuzz
       - if: always()
         uses: actions/upload-artifact@v4

@@ -36,9 +36,9 @@ def write(target, text):
 
 
 class Tree:
-    def __init__(self, root, triplet, embedded_packages):
+    def __init__(self, root, triplet, compiler, embedded_packages):
         self.root, self.triplet, self.private = root, triplet, root / 'lib/barnabas'
-        self.packages, self.libraries = set(embedded_packages), set()
+        self.compiler, self.packages, self.libraries = compiler, set(embedded_packages), set()
 
     def add_library(self, name):
         if name not in self.libraries:
@@ -65,7 +65,7 @@ class Tree:
         # Unlike DT_RUNPATH, DT_RPATH also applies to the libraries' dependencies, and precedes LD_LIBRARY_PATH.
         run('patchelf', '--force-rpath', '--set-rpath', '$ORIGIN', launcher.rename(self.private / name))
         (self.private / 'glibc' / name).symlink_to(loader.name)
-        run(self.triplet + '-gcc', '-O2', '-Wall', '-Wextra', '-static-pie', '-s', '-D_GNU_SOURCE', '-DHOST_LOADER="%s"' % loader,
+        run(*self.compiler, '-std=gnu23', '-O2', '-Wall', '-Wextra', '-static-pie', '-s', '-D_GNU_SOURCE', '-DHOST_LOADER="%s"' % loader,
             '-o', launcher, HERE / 'launcher.c')
 
     def add_licences(self):
@@ -79,8 +79,10 @@ class Tree:
 
     def add_bill_of_materials(self, version):
         packages = sbom.describe_packages(self.packages)
+        compiler = run(*self.compiler, '--version').splitlines()[0]
         (self.root / 'COMPONENTS').write_text(
             '# This directory has files or compiled code of these Debian packages. Their licences are in share/licenses.\n'
+            f'# The programs also contain parts of the runtime library of their compiler, {compiler}.\n'
             '# The columns are the package, its version, and its source for `apt-get source` or https://snapshot.debian.org.\n' +
             ''.join('{0.name}\t{0.version}\t{0.source}={0.source_version}\n'.format(package) for package in packages))
         write(self.root / CYCLONEDX_FILE, sbom.format_cyclonedx(packages, version))
@@ -92,7 +94,8 @@ class Tree:
 
 def make_tree(build, staging, architecture, version):
     run('cmake', '--install', build, '--prefix', '/opt/barnabas', DESTDIR=staging)
-    tree = Tree(Path(staging, 'opt/barnabas'), architecture + '-linux-gnu', sbom.find_embedded_packages(build))
+    tree = Tree(Path(staging, 'opt/barnabas'), architecture + '-linux-gnu', sbom.read_compiler_command(build),
+                sbom.find_embedded_packages(build))
     for name in PROGRAMS:
         tree.add_program(name, (build / ('optional-libraries-%s.txt' % name)).read_text().split())
     for name in *GLIBC_PARTS, 'ossl-modules/legacy.so':

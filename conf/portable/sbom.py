@@ -34,10 +34,16 @@ def find_package(path):
     return owner[1]
 
 
+def read_compiler_command(build):
+    """Returns the build's compiler, with the target of a cross build."""
+    newest = max(build.glob('CMakeFiles/*/CMakeCCompiler.cmake'), key=os.path.getmtime)  # Each release of CMake leaves one.
+    settings = dict(re.findall(r'set\((\w+) "(.*)"\)', newest.read_text()))
+    return [settings['CMAKE_C_COMPILER'], *settings['CMAKE_C_COMPILER_ARG1'].split()]
+
+
 def find_embedded_packages(build):
-    """The programs contain parts of glibc and libgcc, libbacktrace, the headers of uthash, and Protobuf's well-known types."""
-    compiler = re.search(r'set\(CMAKE_C_COMPILER "(.+)"', next(build.glob('CMakeFiles/*/CMakeCCompiler.cmake')).read_text())[1]
-    archives = [run(compiler, '-print-file-name=' + name) for name in ('libc.a', 'libgcc.a')]
+    """The programs contain parts of glibc, libbacktrace, the headers of uthash, and Protobuf's well-known types."""
+    archives = [run(*read_compiler_command(build), '-print-file-name=libc.a')]
     archives += re.findall(r'(?m)^\w+:FILEPATH=(/.+\.a)$', (build / 'CMakeCache.txt').read_text())
     return {find_package(Path(file)) for file in (*archives, '/usr/include/uthash.h', '/usr/include/google/protobuf/descriptor.proto')}
 

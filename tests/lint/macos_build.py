@@ -18,7 +18,8 @@ from tests.support.programs import ROOT
 ZIG = 'ziglang==0.13.0'
 BREWFILE = ROOT / 'conf/Brewfile'
 # The Debian packages of each formula, unless they are just libFORMULA-dev.
-PACKAGES = {'cmake': '', 'ninja': '', 'pkgconf': '', 'protobuf': '', 'curl': 'libcurl4-openssl-dev', 'expat': 'libexpat1-dev',
+PACKAGES = {'cmake': '', 'ninja': '', 'pkgconf': '', 'protobuf': '', 'python@3.15': '',
+            'curl': 'libcurl4-openssl-dev', 'expat': 'libexpat1-dev',
             'isa-l': 'libisal-dev', 'krb5': 'libkrb5-dev comerr-dev', 'libuv': 'libuv1-dev', 'openssl@3': 'libssl-dev',
             'uthash': 'uthash-dev', 'zlib': 'zlib1g-dev'}
 WITHOUT_PKG_CONFIG = {'snappy'}

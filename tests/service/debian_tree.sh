@@ -2,7 +2,8 @@
 # repository, by the tests in this folder.
 #
 #   BARNABAS_SERVICE_CACHE   where the trees are cached as tar files (~/.cache/barnabas-service)
-#   DEBIAN_MIRROR            the mirror (the one in the host's apt sources, or else debootstrap's default)
+#   DEBIAN_MIRROR            the mirror (the one in the host's apt sources, or else debootstrap's default); the
+#                            security updates come from the same address with "-security" appended
 #   KEEP_TREE                a directory for the unpacked tree; it is kept, and a later run continues in it
 . conf/debian_packages.sh
 
@@ -69,16 +70,25 @@ as_user() {
     as_root "runuser --login tester --command $(printf %q "set -e; cd barnabas; $1")"
 }
 
-# make_workstation SUITE: sets TREE to a fresh Debian with an ordinary user, who has sudo and a copy of the source files.
+# add_downloads FOLDER SUITE: lets a tree download what the host can. It gets Debian's security updates, which have clang 22,
+# and the certificate authorities that were added to the host, which a proxy may need.
+add_downloads() {
+    sed "s|/* $2 main|-security $2-security main|" "$1/etc/apt/sources.list" >"$1/etc/apt/sources.list.d/security.list" &&
+        mkdir -p "$1/usr/local/share" && cp -RL /usr/local/share/ca-certificates "$1/usr/local/share"
+}
+
+# make_workstation SUITE: sets TREE to a fresh Debian with an ordinary user, who has sudo, micromamba and a copy of the source files.
 make_workstation() {
+    hash micromamba || skip 'micromamba is missing'
     TREE=${KEEP_TREE:-$WORK/tree}
     if [ ! -d "$TREE/home/tester" ]; then
         make_archive "$1"
         mkdir -p "$TREE" && tar --numeric-owner -C "$TREE" -xf "$ARCHIVE" && cp /etc/hosts /etc/hostname /etc/resolv.conf "$TREE/etc" || exit 1
+        add_downloads "$TREE" "$1" && install "$(command -v micromamba)" "$TREE/usr/local/bin" || exit 1
         # The tree is disposable, so dpkg need not sync its files.
         echo force-unsafe-io >"$TREE/etc/dpkg/dpkg.cfg.d/no-sync"
         as_root 'apt-get -qq update
-            DEBIAN_FRONTEND=noninteractive apt-get -qq -y install sudo >/dev/null
+            DEBIAN_FRONTEND=noninteractive apt-get -qq -y install sudo ca-certificates >/dev/null
             echo "tester ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/tester
             useradd --create-home --shell /bin/bash tester
             mkdir /home/tester/barnabas' || fail "cannot add a user to the Debian $1 tree"

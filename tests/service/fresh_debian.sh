@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Runs the two commands of the README in a fresh Debian, as an ordinary user who has sudo.
+# Runs the two commands of the README in a fresh Debian, as an ordinary user who has sudo and micromamba.
 #
 #   tests/service/fresh_debian.sh bookworm|trixie [CTEST_ARG...]
 #
-# The test needs root, and is skipped (exit code 77) without it. debian_tree.sh lists its environment variables.
+# The test needs root and micromamba, and is skipped (exit code 77) without them. debian_tree.sh lists its environment variables.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/service/debian_tree.sh

@@ -3,7 +3,7 @@
 #
 #   tests/service/image.sh [BUILDAH_OPTION...]
 #
-# The test needs root, and "docker compose" or else micromamba to install it. It is skipped (exit code 77) without them.
+# The test needs root and micromamba, and is skipped (exit code 77) without them.
 # It uses no Docker engine and no registry. debian_tree.sh lists its environment variables.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

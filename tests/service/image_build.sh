@@ -6,7 +6,7 @@ find_compose() {
     ! $COMPOSE version >/dev/null 2>&1 || return 0
     COMPOSE=$CACHE/compose/bin/docker-compose
     [ -x "$COMPOSE" ] || micromamba create -q -y -p "$CACHE/compose" -c conda-forge --override-channels docker-compose >/dev/null ||
-        skip 'Docker Compose is missing: install it or micromamba'
+        fail 'micromamba could not install Docker Compose'
 }
 
 # Keeps the images, containers and networks apart from those of the host.
@@ -33,27 +33,41 @@ network_config_dir = "$WORK/networks"
 CONF
 }
 
-build_image() {
+# make_base NAME [COMMAND...]: makes the image localhost/NAME of a minimal Debian 12, unless it exists. The command gets the
+# image's root directory as its last argument.
+make_base() {
     local base
-    if ! buildah inspect --type image localhost/base >/dev/null 2>&1; then
-        make_archive bookworm
-        base=$(buildah from scratch) && buildah add --quiet "$base" "$ARCHIVE" / >/dev/null &&
-            buildah config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$base" &&
-            buildah commit --quiet --rm "$base" localhost/base >/dev/null || return 1
-    fi
+    ! buildah inspect --type image "localhost/$1" >/dev/null 2>&1 || return 0
+    make_archive bookworm
+    base=$(buildah from scratch) && buildah add --quiet "$base" "$ARCHIVE" / >/dev/null || return 1
+    [ $# -eq 1 ] || "${@:2}" "$(buildah mount "$base")" || return 1
+    buildah config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/python/bin "$base" &&
+        buildah commit --quiet --rm "$base" "localhost/$1" >/dev/null
+}
+
+# add_python ROOT: turns a Debian tree into a stand-in for Python's image. Its pip trusts what the host does.
+add_python() {
+    add_downloads "$1" bookworm && cp /etc/ssl/certs/ca-certificates.crt "$1/etc/pip.crt" &&
+        printf '[global]\ncert = /etc/pip.crt\n' >"$1/etc/pip.conf" &&
+        micromamba create -q -y -p "$1/opt/python" --relocate-prefix /opt/python -c conda-forge --override-channels python=3.15 pip
+}
+
+build_image() {
+    make_base base && make_base python add_python || return 1
     # The OCI format has no health checks.
     buildah build --format docker --layers --isolation chroot --pull-never --build-arg BASE=localhost/base \
-        --file conf/container/Containerfile --tag docker.io/library/barnabas "$@" .
+        --build-arg BUILD_BASE=localhost/python --file conf/container/Containerfile --tag docker.io/library/barnabas "$@" .
 }
 
 # prepare_image [BUILDAH_OPTION...]: begins the test, builds the image, and exports WORK, CACHE and COMPOSE.
 prepare_image() {
     begin_test buildah podman crun netavark aardvark-dns iptables iproute2 kcat openssl
+    hash micromamba || skip 'micromamba is missing'
     find_compose
     configure_podman
     # In their own namespaces, the build and the checks leave no mounts, processes or network devices behind.
     export WORK CACHE COMPOSE
-    export -f build_image make_archive skip
+    export -f build_image make_base add_python add_downloads make_archive skip
     unshare --mount --pid --fork --kill-child --mount-proc bash -c 'build_image "$@"' - "$@" || fail 'the image could not be built'
 }
 

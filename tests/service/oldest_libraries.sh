@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds and tests Barnabas on Debian 12 with tools and libraries that are as old as those of Ubuntu 22.04 and RHEL 9,
+# Builds and tests Barnabas on Debian 12 with libraries that are as old as those of Ubuntu 22.04 and RHEL 9,
 # first with every feature, and then without the libraries that can be left out. glibc and OpenSSL are the host's.
 #
 #   tests/service/oldest_libraries.sh
@@ -9,6 +9,7 @@
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 . conf/debian_packages.sh
+. tests/python_environment.sh
 
 OLD=$PWD/build/oldest-files
 LIB=$OLD/usr/lib/$(uname -m)-linux-gnu
@@ -55,21 +56,19 @@ wrap() {
 
 # Only two libraries' headers are copied, because this libcurl comes with those of OpenSSL 1.1.
 install_from_conda() {
-    micromamba create -q -y -p "$OLD/rhel" -c conda-forge libcurl=7.76.1 libuv=1.42 python=3.9
-    micromamba create -q -y -p "$OLD/ubuntu" -c conda-forge cmake=3.22 python=3.10 pytest=6.2.5 pytest-xdist=2.5 pytest-timeout=2.1
+    micromamba create -q -y -p "$OLD/rhel" -c conda-forge libcurl=7.76.1 libuv=1.42
     cp -a "$OLD"/rhel/include/{curl,uv,uv.h} "$OLD/usr/include"
     cp -a "$OLD"/rhel/lib/libuv.so* "$LIB"
     for name in libcurl libuv; do
         sed "s|^libdir=.*|libdir=$LIB|; s|$OLD/rhel|$OLD/usr|" "$OLD/rhel/lib/pkgconfig/$name.pc" >"$LIB/pkgconfig/$name.pc"
     done
-    ln -sf "$OLD"/ubuntu/bin/{cmake,ctest,pytest} "$OLD/bin"
 }
 
 # build WITHOUT TARGET...
 build() {
-    cmake --preset dev -B build/oldest -DCMAKE_C_COMPILER=gcc-11 -DBARNABAS_WERROR=ON -DBARNABAS_WITHOUT="$1" \
+    cmake --preset dev -B build/oldest -DBARNABAS_WERROR=ON -DBARNABAS_WITHOUT="$1" \
         -DCMAKE_PREFIX_PATH="$OLD;$OLD/usr" -DCMAKE_C_FLAGS="-isystem $OLD/usr/include" -DCMAKE_EXE_LINKER_FLAGS="-L$LIB" \
-        -DCMAKE_INSTALL_RPATH="$LIB;$OLD/rhel/lib" -DPython3_EXECUTABLE="$OLD/rhel/bin/python3"
+        -DCMAKE_INSTALL_RPATH="$LIB;$OLD/rhel/lib"
     cmake --build build/oldest --target barnabasd barnabas crashing_program "${@:2}"
 }
 
@@ -77,11 +76,14 @@ if ! command -v micromamba >/dev/null; then
     echo 'SKIP: micromamba is not installed'
     exit 77
 fi
-packages_need $PACKAGES_BUILD $PACKAGES_TEST gcc-11 debian-archive-keyring
+use_python_environment
+packages_need $PACKAGES_BUILD $PACKAGES_TEST debian-archive-keyring
 packages_unpack_kerberos
-if [ ! -e "$OLD/bin/pytest" ]; then
+if [ ! -e "$OLD/complete" ]; then
+    rm -rf "$OLD"
     unpack_debian_11
     install_from_conda
+    touch "$OLD/complete"
 fi
 export PATH=$OLD/bin:$PATH BARNABAS_BUILD=build/oldest
 

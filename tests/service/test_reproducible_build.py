@@ -11,15 +11,16 @@ import pytest
 
 from tests.support.programs import ROOT
 
-pytestmark = [pytest.mark.long, pytest.mark.portable, pytest.mark.root]
+pytestmark = [pytest.mark.long, pytest.mark.portable, pytest.mark.root, pytest.mark.needs('micromamba')]
 
 
 def start_build(home, user, umask, zone, locale, *options):
-    """Returns the process. Its compiler cache is in `home`, and is therefore empty."""
+    """Returns the process. Its compiler cache is in `home`, and is therefore empty. It also installs its own tools there."""
     source = home / 'barnabas'
     subprocess.run(['git', 'clone', '--quiet', '--depth=1', ROOT.as_uri(), source], umask=umask, check=True)
+    shutil.copy(shutil.which('micromamba'), home)
     subprocess.run(['chown', '-R', '%d:%d' % (user, user), home], check=True)
-    variables = {'PATH': '/usr/bin:/bin:/usr/sbin:/sbin', 'HOME': str(home), 'TZ': zone, 'LANG': locale, 'GZIP_LEVEL': '1',
+    variables = {'PATH': f'/usr/bin:/bin:/usr/sbin:/sbin:{home}', 'HOME': str(home), 'TZ': zone, 'LANG': locale, 'GZIP_LEVEL': '1',
                  'CMAKE_BUILD_PARALLEL_LEVEL': os.environ.get('CMAKE_BUILD_PARALLEL_LEVEL', '')}
     with open(home / 'log', 'w') as log:
         return subprocess.Popen([source / 'conf/build_packages.sh', '--portable', *options], cwd=source, env=variables, umask=umask,
