@@ -79,21 +79,12 @@ static void set_backup_id(struct tier *tier)
              UUID_TEXT(&creation.id));
 }
 
-static void note_releases(struct tier *tier)
-{
-    tier->backup->has_older_broker = false;
-    FOR_EACH_BROKER(broker, tier->config.image) {
-        tier->backup->has_older_broker |=
-            release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_12;
-    }
-}
-
 static void apply(struct tier *tier, bool has_swept)
 {
     if (tier->backup->cluster_id[0] == '\0') {
         set_backup_id(tier);
     }
-    note_releases(tier);
+    tier->backup->has_kafka_broker = release_level_find_kafka_broker(tier->config.image) >= 0;
     review_lease(tier);
     divergence_review(tier);
     if (has_swept) {

@@ -198,7 +198,7 @@ struct backup {
     /* The cluster's id in descriptions and owner objects. The first image sets it. It has a
      * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
     char cluster_id[80];
-    bool has_older_broker; /* A broker of Apache Kafka is registered. */
+    bool has_kafka_broker; /* A broker of Apache Kafka is registered. */
     struct job_slots descriptions;
     struct job_slots checks;
     struct cluster_description *cluster; /* NULL unless this broker writes it. */

@@ -288,7 +288,7 @@ struct backup_health backup_health(const struct tiered_partition *partition)
         .purge_before_ms = check->purge_before_ms,
         .unknown_objects = check->unknown_objects,
         .is_history_at_risk =
-            partition->tier->backup->has_older_broker && description->content.has_target};
+            partition->tier->backup->has_kafka_broker && description->content.has_target};
     FOR_EACH_ITEM(archive, description->content.archives) {
         if (archive->precedes_loss &&
             (health.loss_point_ms == 0 || archive->time_ms < health.loss_point_ms)) {

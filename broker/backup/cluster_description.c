@@ -659,11 +659,10 @@ static enum err judge_topics(struct cluster_task *task)
     task->lost = task->found;
     task->found.items = NULL;
     if (task->lost.count > 0) {
-        return ERR_FAIL(
-            &task->text, ERR_IN_USE,
-            "the metadata has lost topics that the backup has, such as %s; wait until "
-            "the controller has recorded that, and upgrade it if it is older than this broker",
-            task->lost.items->name);
+        return ERR_FAIL(&task->text, ERR_IN_USE,
+                        "the metadata has lost topics that the backup has, such as %s; wait until "
+                        "the controller has recorded that, and upgrade it if it runs Apache Kafka",
+                        task->lost.items->name);
     }
     return ERR_NONE;
 }

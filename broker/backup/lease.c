@@ -279,8 +279,8 @@ static void finish_command(struct tier *tier, const struct broker_heartbeat_resp
     } else if (answer == NULL && (command->kind == STORE_LEASE_FORK ||
                                   store_lease_is_lost(tier->backup->lease.status))) {
         command->done(command, KAFKA_INVALID_REQUEST,
-                      wire_str("a node has not registered yet, or runs Apache Kafka or a release "
-                               "without the lease; start, upgrade or unregister it"));
+                      wire_str("a node has not registered yet, or runs Apache Kafka; start, "
+                               "upgrade or unregister it"));
     } else if (answer != NULL && answer->refusal.size > 0) {
         command->done(command, KAFKA_INVALID_REQUEST, answer->refusal);
     } else {

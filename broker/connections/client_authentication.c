@@ -265,23 +265,23 @@ bool authentication_is_revoked(const struct conn *conn, const struct jaas *plain
     return authentication_is_blocked(conn, why);
 }
 
-/* The controller refuses the claim as a dynamic config while an older broker would ignore groups,
+/* The controller refuses the claim as a dynamic config while a Kafka broker would ignore groups,
  * but it cannot refuse a configuration file. No ACL applies to super users, such as the nodes. */
 static bool has_unenforceable_groups(const struct authentication *auth, struct err_text *why)
 {
     const struct api_context *api = auth->conn->server->api;
-    int32_t older = auth->exchange.groups != NULL
-                        ? release_level_find_broker(credentials_of(auth->conn), BARNABAS_LEVEL_0_13)
-                        : -1;
-    if (older < 0 || api->authorizer == NULL) {
+    int32_t kafka_id = auth->exchange.groups != NULL
+                           ? release_level_find_kafka_broker(credentials_of(auth->conn))
+                           : -1;
+    if (kafka_id < 0 || api->authorizer == NULL) {
         return false;
     }
     LOCAL_ARENA(arena);
     err_set(why,
             SASL_GROUPS_CLAIM_SETTING
-            " needs Barnabas 0.13.0 on every broker, but broker %d runs "
-            "other software, which ignores groups; upgrade or unregister it, or remove the setting",
-            older);
+            " needs Barnabas on every broker, but broker %d runs "
+            "Apache Kafka, which ignores groups; upgrade or unregister it, or remove the setting",
+            kafka_id);
     return !authorizer_is_super_user(api->authorizer,
                                      arena_printf(&arena, "User:%s", auth->exchange.user));
 }

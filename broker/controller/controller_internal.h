@@ -501,8 +501,6 @@ bool leader_rebalance_elect(struct controller *controller, const struct image_to
 
 /* Starts the loop of evacuations, or brings its next step forward after a request. */
 void evacuation_wake(struct controller *controller);
-/* Returns the id of a node that does not support evacuations, or -1. */
-int32_t evacuation_find_older_node(const struct controller *controller);
 
 struct broker_heartbeat_request;
 /* Returns true if a broker whose metadata log hangs is to become, or remain, fenced. */

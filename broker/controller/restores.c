@@ -90,14 +90,7 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
 {
     struct controller *controller = update->controller;
     int32_t count = row->partition_count;
-    int32_t other = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_0_12);
-    if (other >= 0) {
-        return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
-                        "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
-                        "release; start, upgrade or unregister it",
-                        other);
-    }
+    RETURN_IF_ERROR(mixed_cluster_check_no_kafka_node(controller, &update->text));
     if (internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0) {
         return ERR_FAIL(&update->text, KAFKA_INVALID_TOPIC_EXCEPTION,
                         "topic %s is internal, and cannot be restored", name);

@@ -386,14 +386,14 @@ static void reject_too_large(struct env_timer *timer)
 static void reject_unsupported(struct env_timer *timer)
 {
     fail(CONTAINER_OF(timer, struct pending_call, retry), KAFKA_UNSUPPORTED_VERSION,
-         "the active controller runs Apache Kafka or an older release");
+         "the active controller runs Apache Kafka");
 }
 
 static void reject_groups(struct env_timer *timer)
 {
     fail(CONTAINER_OF(timer, struct pending_call, retry), KAFKA_POLICY_VIOLATION,
-         "the active controller runs Apache Kafka or an older release, which ignores the groups of "
-         "users; upgrade it to Barnabas 0.13.0");
+         "the active controller runs Apache Kafka, which ignores the groups of "
+         "users; upgrade it to Barnabas");
 }
 
 static void dispatch_call(struct pending_call *pending)
@@ -407,13 +407,12 @@ static void dispatch_call(struct pending_call *pending)
     }
     if (pending->outer->client != NULL) {
         request_reset_authorization(pending->outer->client);
-        const struct image *image = controller_image(client->controller);
-        bool is_unsupported = pending->outer->api_key >= WIRE_FIRST_PRIVATE_KEY &&
-                              mixed_cluster_is_older_controller(image, leader, BARNABAS_LEVEL_0_12);
+        bool is_kafka =
+            mixed_cluster_is_kafka_controller(controller_image(client->controller), leader);
+        bool is_unsupported = is_kafka && pending->outer->api_key >= WIRE_FIRST_PRIVATE_KEY;
         bool ignores_groups =
-            mixed_cluster_is_older_controller(image, leader, BARNABAS_LEVEL_0_13) &&
-            (principal_has_groups(pending->outer->client->context.principal) ||
-             user_groups_are_requested(pending->outer));
+            is_kafka && (principal_has_groups(pending->outer->client->context.principal) ||
+                         user_groups_are_requested(pending->outer));
         if (is_unsupported || ignores_groups ||
             is_too_large_to_forward(client, pending->outer->client)) {
             pending->remote = NULL;

@@ -65,8 +65,7 @@ static void on_timer(struct env_timer *timer)
 static void reject_unsupported(struct request *request)
 {
     api_respond_error(request, KAFKA_UNSUPPORTED_VERSION,
-                      "the node does not support the request; it may run Apache Kafka or an older "
-                      "release");
+                      "the node does not support the request; it may run Apache Kafka");
 }
 
 static void on_envelope(void *ctx, const struct client_result *reply)
@@ -162,9 +161,7 @@ void relay_handle(struct request *request)
         return;
     }
     /* Kafka would log an error for each request. */
-    int16_t level = principal_has_groups(request->context.principal) ? BARNABAS_LEVEL_0_13
-                                                                     : BARNABAS_LEVEL_0_12;
-    if (mixed_cluster_is_older_controller(request->api->image, voter->id, level)) {
+    if (mixed_cluster_is_kafka_controller(request->api->image, voter->id)) {
         reject_unsupported(request);
         return;
     }

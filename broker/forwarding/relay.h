@@ -10,7 +10,7 @@
  *   VOTER_NOT_FOUND            The node is not in this broker's voter set.
  *   THROTTLING_QUOTA_EXCEEDED  The principal or the voter has too many requests in progress.
  *   REQUEST_TIMED_OUT, NETWORK_EXCEPTION  This broker cannot reach the voter.
- *   UNSUPPORTED_VERSION        The voter runs Apache Kafka or an older release.
+ *   UNSUPPORTED_VERSION        The voter runs Apache Kafka.
  *   NOT_CONTROLLER             The voter has not loaded the ACLs since it started. */
 #pragma once
 

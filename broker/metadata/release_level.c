@@ -8,10 +8,15 @@ int release_level_of(const struct image_feature_range *features, int32_t count)
     return at >= 0 ? features[at].max : 0;
 }
 
-int32_t release_level_find_broker(const struct image *image, int level)
+bool release_level_is_kafka(const struct image_feature_range *features, int32_t count)
+{
+    return release_level_of(features, count) < BARNABAS_LEVEL_0_13;
+}
+
+int32_t release_level_find_kafka_broker(const struct image *image)
 {
     FOR_EACH_BROKER(broker, image) {
-        if (release_level_of(broker->features, broker->feature_count) < level) {
+        if (release_level_is_kafka(broker->features, broker->feature_count)) {
             return broker->id;
         }
     }

@@ -16,8 +16,11 @@ enum {
 
 /* Returns the level in a registration's features, or 0 for Apache Kafka. */
 int release_level_of(const struct image_feature_range *features, int32_t count);
-/* Returns the id of a registered broker whose level is below `level`, or -1. */
-int32_t release_level_find_broker(const struct image *image, int level);
+/* Returns true if the node runs Apache Kafka. A stopped node that last registered with a release
+ * before 0.13.0 counts as one, so that features stay off until it has registered again. */
+bool release_level_is_kafka(const struct image_feature_range *features, int32_t count);
+/* Returns the id of a registered broker for which release_level_is_kafka() holds, or -1. */
+int32_t release_level_find_kafka_broker(const struct image *image);
 /* Returns true if the node's release is too old to share a cluster with this one or to hand over a
  * directory. Returns false for Apache Kafka. */
 bool release_level_is_obsolete(const struct image_feature_range *features, int32_t count);

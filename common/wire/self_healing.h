@@ -37,7 +37,7 @@ enum healing_state {
     /* Too many brokers are down. Only the rebuilds and drains of such brokers that an operator has
      * requested start moves. */
     HEALING_HALTED,
-    HEALING_UNSUPPORTED /* A node runs Apache Kafka or an older release. */
+    HEALING_UNSUPPORTED /* A node runs Apache Kafka. */
 };
 
 enum healing_goal_state {

@@ -190,9 +190,11 @@ static void assert_duration(int64_t start_ms, int64_t expected_ms)
     assert_in_range(now_ms() - start_ms, expected_ms * 97 / 100, expected_ms * 103 / 100);
 }
 
-static int32_t find_old_node(int32_t own_id)
+/* Returns what the controller would find with that image, if it were node `own_id`. */
+static int32_t find_kafka_node(struct image *in, int32_t own_id)
 {
-    return mixed_cluster_find_node(image(), &controller()->writer, own_id, BARNABAS_LEVEL_OLDEST);
+    return mixed_cluster_find_kafka_node(&(struct controller){
+        .image = in, .writer = controller()->writer, .config.node_id = own_id});
 }
 
 static int set_up(void **state)
@@ -207,7 +209,7 @@ static int set_up(void **state)
     for (int32_t id = 1; id <= BROKERS; id++) {
         assert_true(nodes_await(&nodes->items[id - 1]));
     }
-    AWAIT(find_old_node(1) == -1, 5000);
+    AWAIT(find_kafka_node(controller()->image, 1) == -1, 5000);
     put_broker(&records, OLD_BROKER, 1);
     commit();
     return 0;
@@ -229,15 +231,12 @@ static void test_mixed_cluster(void **state)
     nodes_start(&nodes->items[CONTROLLER - 1]);
     sim_run_for(nodes->sim, 5000);
     assert_true(image_broker(image(), OLD_BROKER)->fenced);
-    assert_int_equal(find_old_node(CONTROLLER), OLD_BROKER);
+    assert_int_equal(find_kafka_node(controller()->image, CONTROLLER), OLD_BROKER);
 
-    const struct controller_writer *quorum = &controller()->writer;
-    struct image *unregistered = image_new();
-    assert_int_equal(mixed_cluster_find_node(unregistered, quorum, 1, 1), CONTROLLER);
-    assert_int_equal(mixed_cluster_find_node(unregistered, quorum, CONTROLLER, 1), -1);
-    image_free(unregistered);
-    assert_int_equal(mixed_cluster_find_node(image(), quorum, 1, BARNABAS_LEVEL_LATEST + 1),
-                     CONTROLLER);
+    struct image *empty = image_new();
+    assert_int_equal(find_kafka_node(empty, 1), CONTROLLER);
+    assert_int_equal(find_kafka_node(empty, CONTROLLER), -1);
+    image_free(empty);
 }
 
 static void test_private_feature_is_not_advertised(void **state)

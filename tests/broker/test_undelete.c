@@ -541,6 +541,30 @@ static void test_upgraded_and_mixed_clusters_hold_nothing(void **state)
     assert_false(held_topic_exists(image(), &id));
 }
 
+/* After an upgrade with all nodes stopped, some brokers start later than the controller. */
+static void test_a_broker_that_awaits_its_upgrade_ends_no_hold(UNUSED void **state)
+{
+    start(ONE_BROKER);
+    delete_topic();
+    struct register_broker_record_feature feature = {wire_str(BARNABAS_FEATURE), 0,
+                                                     BARNABAS_LEVEL_0_13 - 1};
+    WIRE_MESSAGE(register_broker_record, stopped);
+    stopped.broker_id = 9;
+    stopped.fenced = true;
+    stopped.features = (typeof(stopped.features)){&feature, 1};
+    struct record_list records = {0};
+    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()),
+                    &stopped);
+    assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
+                     ERR_NONE);
+    record_list_free(&records);
+    brokers_run(t, 5000);
+    assert_int_equal(ALTER(id), KAFKA_UNSUPPORTED_VERSION);
+    assert_true(held_topic_exists(image(), &id));
+    call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 9});
+    assert_int_equal(ALTER(id), KAFKA_NONE);
+}
+
 static int32_t leader_epoch(int32_t partition)
 {
     return image_topic_by_name(image(), "t")->partitions[partition]->leader_epoch;
@@ -1223,6 +1247,7 @@ TEST_MAIN()
         cmocka_unit_test_teardown(test_losses_follow_the_registered_brokers, stop),
         SLOW_TEST(cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop)),
         cmocka_unit_test_teardown(test_a_name_continues_its_leader_epochs, stop),
+        cmocka_unit_test_teardown(test_a_broker_that_awaits_its_upgrade_ends_no_hold, stop),
         cmocka_unit_test_teardown(test_leader_epochs_start_at_0_beside_kafka, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),

@@ -4,7 +4,6 @@ import json
 import pytest
 
 from tests.support.cluster import Cluster
-from tests.support.software import THIS_BUILD, older_release
 
 TOPIC_RESOURCE = 2
 SOURCE = 'other/AAAAAAAAAAAAAAAAAAAAAQ'
@@ -61,27 +60,3 @@ def test_alter_configs_changes_only_those_that_it_names(cluster):
             assert conn.call('AlterConfigs', 2, Resources=[resource])['Responses'][0]['ErrorCode'] == 0
             cluster.until('the change', lambda: describe(conn, 'altered', list(named)) == named)
             assert describe(conn, 'altered', [*OWN, *named, 'segment.ms']) == {**OWN, **named, 'segment.ms': '604800000'}
-
-
-@pytest.mark.long
-@pytest.mark.upgrade
-def test_overrides_stay_listed_until_every_controller_is_upgraded(request):
-    """A controller of 0.12.0 deletes the overrides that an AlterConfigs request omits."""
-    mixed = Cluster(3, 'deleted.topic.retention.ms=86400000', software=older_release())
-    request.addfinalizer(mixed.close)
-    mixed.start()
-    mixed.command('topic', 'create', 'held', '1', '3', 'deleted.topic.retention.ms=1000')
-    mixed.command('topic', 'create', 'plain', '1', '3')
-
-    def lists_setting(topic):
-        with mixed.broker(1).connect() as conn:
-            return 'deleted.topic.retention.ms' in describe(conn, topic)
-    for node in mixed.brokers:
-        assert lists_setting('held')
-        node.stop()
-        node.software = THIS_BUILD
-        node.start()
-        mixed.wait_in_sync('held', 1, 3)
-        assert not lists_setting('plain')
-        assert 'deleted.topic.retention.ms: "1000"' in mixed.command('cluster', 'export')
-    mixed.until('the end of the listing', lambda: not lists_setting('held'))

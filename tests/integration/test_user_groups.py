@@ -12,7 +12,7 @@ from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
 from tests.support.sasl_clients import OAUTH_MODULE, SaslConn, bearer_message
 from tests.support.single_sign_on_fixture import CLAIM, SingleSignOnCluster
-from tests.support.software import KAFKA, older_release
+from tests.support.software import KAFKA
 
 TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, UNSUPPORTED_VERSION, POLICY_VIOLATION, TOKEN_NOT_ALLOWED = 29, 30, 31, 35, 44, 64
 
@@ -237,14 +237,14 @@ def test_monitoring_producers_needs_no_read_but_obeys_its_denial(sso):
         assert describe() == expected, acl
 
 
-def test_an_older_broker_and_groups_exclude_each_other(sso):
+def test_a_kafka_broker_and_groups_exclude_each_other(sso):
     def register():
         features = controller.call('ApiVersions', 3, ClientSoftwareName='tests', ClientSoftwareVersion='1')['SupportedFeatures']
         features = [dict(Name=feature['Name'], MinSupportedVersion=0, MaxSupportedVersion=feature['MaxVersion']) for feature in features]
         features += [dict(Name=name, MinSupportedVersion=0, MaxSupportedVersion=9) for name in levels - {feature['Name'] for feature in features}]
         return controller.call('BrokerRegistration', 4, BrokerId=7, ClusterId=cluster_id, IncarnationId=incarnation, LogDirs=[directory],
                                Listeners=[dict(Name='PLAINTEXT', Host='127.0.0.1', Port=1)], Rack=None,
-                               Features=[*features, dict(Name='barnabas.version', MinSupportedVersion=0, MaxSupportedVersion=3)])['ErrorCode']
+                               Features=features)['ErrorCode']
     node, incarnation, directory = sso.broker(1), uuid.uuid4(), uuid.uuid4()
     admin, controller = node.connect(), Conn(node.controller_address)
     cluster_id = admin.call('Metadata', 9, Topics=[])['ClusterId']
@@ -255,18 +255,17 @@ def test_an_older_broker_and_groups_exclude_each_other(sso):
     assert register() == 0
     assert [create_acl(admin, principal) for principal in ('Group:contractors', 'User:bob')] == [POLICY_VIOLATION, 0]
     assert admin.set_broker_config('', CLAIM, 'roles') == POLICY_VIOLATION
-    with pytest.raises(PermissionError, match='broker 7 runs other software'):
+    with pytest.raises(PermissionError, match='broker 7 runs Apache Kafka'):
         sso.log_in(node, groups=['shop'])
     admin.call('UnregisterBroker', 0, BrokerId=7)
     assert create_acl(admin, 'Group:contractors') == 0 and sso.log_in(node, groups=['shop'])
 
 
 @pytest.mark.interop
-@pytest.mark.parametrize('software', [pytest.param(lambda: KAFKA, id='kafka'), pytest.param(older_release, id='older', marks=pytest.mark.long)])
-def test_an_older_controller_decides_nothing_for_groups(software):
+def test_a_kafka_controller_decides_nothing_for_groups():
     cluster = SingleSignOnCluster(2, controllers=1)
     controller, node = cluster.brokers
-    controller.software = software()
+    controller.software = KAFKA
     controller.settings += ['process.roles=controller', 'listeners=CONTROLLER://' + controller.controller_address]
     node.settings.append(CLAIM + '=groups')
     cluster.add_listener(node).start().bootstrap = node.address

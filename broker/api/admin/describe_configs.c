@@ -1,7 +1,6 @@
 /* DescribeConfigs (KIP-133, KIP-226, KIP-569) returns config values, sources and documentation. */
 #include "broker/api/handlers.h"
 #include "broker/config/resource_config.h"
-#include "broker/metadata/release_level.h"
 #include "broker/security/access_audit.h"
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
@@ -275,29 +274,13 @@ static bool step(struct request *request)
     return false;
 }
 
-/* A client of AlterConfigs reads a topic's overrides, edits them and writes them back. A controller
- * of 0.12.0 deletes all that the request omits, so they stay listed until each is upgraded. */
-static enum own_settings_listing choose_own_settings(struct request *request)
-{
-    if (((const struct describe_configs_request *)request->body)->include_own_settings) {
-        return OWN_SETTINGS_SET;
-    }
-    FOR_EACH_CONTROLLER(controller, request_image(request)) {
-        if (release_level_of(controller->features, controller->feature_count) ==
-            BARNABAS_LEVEL_0_12) {
-            return OWN_SETTINGS_OVERRIDDEN;
-        }
-    }
-    return OWN_SETTINGS_NONE;
-}
-
 void api_describe_configs(struct request *request)
 {
     const struct describe_configs_request *body = request->body;
     struct describe_operation *state = arena_alloc(&request->arena, sizeof *state);
     state->response = api_response(request);
     state->collector.request = request;
-    state->own_settings = choose_own_settings(request);
+    state->own_settings = body->include_own_settings ? OWN_SETTINGS_SET : OWN_SETTINGS_NONE;
     API_ARRAY(request, state->response->results,
               body->resources.count > 0 ? body->resources.count : 0);
     if (body->resources.count >= LARGE_RESOURCE_COUNT) {

@@ -227,14 +227,13 @@ static const char *fork_cluster(struct lease_heartbeat *h)
     if (strstr(folder, name) != NULL) {
         return ""; /* The response to the same command was lost. */
     }
-    int32_t older = mixed_cluster_find_node(h->controller->image, &h->controller->writer,
-                                            h->controller->config.node_id, BARNABAS_LEVEL_0_13);
-    if (older >= 0) {
+    int32_t kafka_id = mixed_cluster_find_kafka_node(h->controller);
+    if (kafka_id >= 0) {
         return arena_printf(h->arena,
-                            "node %d has not registered yet, or runs Apache Kafka or an older "
-                            "release, which would delete the inherited objects; start, upgrade or "
+                            "node %d has not registered yet, or runs Apache Kafka, which would "
+                            "delete the inherited objects; start, upgrade or "
                             "unregister it",
-                            (int)older);
+                            (int)kafka_id);
     }
     if (strlen(folder) == FORK_FOLDER_MAX_BYTES) {
         return "the cluster has been forked too often; restore its topics into a new cluster";
@@ -292,9 +291,7 @@ void lease_renewal_on_heartbeat(struct controller *controller, struct api_call *
                                 .records = records};
     bool is_introduced = stored_table_has(controller->image, STORED_STORE_LEASE, STORE_LEASE_KEY);
     if (request->lease == NULL ||
-        (!is_introduced &&
-         mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                 BARNABAS_LEVEL_0_13) >= 0)) {
+        (!is_introduced && mixed_cluster_find_kafka_node(controller) >= 0)) {
         return;
     }
     h.response = response->lease = arena_alloc(call->arena, sizeof *response->lease);

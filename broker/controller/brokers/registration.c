@@ -117,7 +117,7 @@ static enum kafka_error check_release(const struct image *image,
     return release_level_is_obsolete(features, count)
                ? ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
                           "the broker runs " RELEASE_OBSOLETE "; " RELEASE_UPGRADE_REMEDY)
-               : user_groups_check_broker(image, release_level_of(features, count), text);
+               : user_groups_check_broker(image, release_level_is_kafka(features, count), text);
 }
 
 static enum kafka_error check_registration(struct controller *controller,

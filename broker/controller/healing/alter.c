@@ -3,6 +3,7 @@
  * next steps. */
 #include "broker/controller/brokers/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
+#include "broker/controller/mixed_cluster.h"
 #include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_self_healing.h"
@@ -200,12 +201,12 @@ static bool set_evacuation(struct alteration *self, int32_t broker_id, enum evac
     struct controller *controller = self->healing->controller;
     struct stored_key key = stored_key_of_broker(broker_id);
     bool is_new = !stored_table_has(self->image, STORED_EVACUATIONS, key.text);
-    int32_t older_id = evacuation_find_older_node(controller);
-    if (older_id >= 0 && (is_new || evacuation_hands_off(state))) {
+    int32_t kafka_id = mixed_cluster_find_kafka_node(controller);
+    if (kafka_id >= 0 && (is_new || evacuation_hands_off(state))) {
         REFUSE(self, UNSUPPORTED_VERSION,
                "the controller cannot move the leaders, because node %" PRId32
-               " runs Apache Kafka or an older release, or has never started",
-               older_id);
+               " runs Apache Kafka, or has not registered yet",
+               kafka_id);
         return false;
     }
     if (is_new && stored_table_room(self->image, STORED_EVACUATIONS) <= self->records->count) {

@@ -82,14 +82,12 @@ static void observe_broker(struct healing *healing, struct healing_broker *broke
 static void decide_state(struct healing *healing, int32_t failed_count)
 {
     const struct controller *controller = healing->controller;
-    int32_t other_id = mixed_cluster_find_node(controller->image, &controller->writer,
-                                               controller->config.node_id, BARNABAS_LEVEL_0_12);
+    int32_t kafka_id = mixed_cluster_find_kafka_node(controller);
     healing->state = HEALING_ACTIVE;
-    if (other_id >= 0) {
+    if (kafka_id >= 0) {
         healing->state = HEALING_UNSUPPORTED;
         err_set(&healing->state_reason,
-                "node %" PRId32 " runs Apache Kafka or an older release, or has never started",
-                other_id);
+                "node %" PRId32 " runs Apache Kafka, or has not registered yet", kafka_id);
     } else if (stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_PAUSED)) {
         healing->state = HEALING_PAUSED;
         err_set(&healing->state_reason, "an operator has paused self-healing");

@@ -140,7 +140,7 @@ static void add_slow_followers(struct controller *controller, struct api_call *c
 static void add_evacuations(const struct controller *controller, struct api_call *call)
 {
     struct describe_self_healing_response *response = call->response;
-    response->has_evacuations = evacuation_find_older_node(controller) < 0;
+    response->has_evacuations = response->has_handovers;
     ITEMS_RESERVE_EXACT(call->arena, response->evacuations,
                         stored_table_count(controller->image, STORED_EVACUATIONS));
     FOR_EACH_ROW(row, controller->image, STORED_EVACUATIONS, "") {
@@ -164,8 +164,7 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     }
     healing_observe(healing);
     response->now_ms = env_timestamp_ms(controller->env);
-    response->older_node_id = mixed_cluster_find_node(
-        controller->image, &controller->writer, controller->config.node_id, BARNABAS_LEVEL_0_12);
+    response->older_node_id = mixed_cluster_find_kafka_node(controller);
     response->has_handovers = response->older_node_id < 0;
     add_slow_followers(controller, call);
     add_evacuations(controller, call);

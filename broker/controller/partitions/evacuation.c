@@ -12,7 +12,7 @@
  *   its leader, and a later round finds it again.
  * - A handover fails. It may have paused producers, so the next round starts later.
  * - The controller fails. Its successor starts a new round from the rows.
- * - An older node joins. It would ignore the request, so no further leader is handed off. */
+ * - A Kafka node joins. It would ignore the request, so no further leader is handed off. */
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/partitions/handover.h"
 #include "broker/metadata/stored_tables.h"
@@ -26,12 +26,6 @@ struct step {
     struct record_list records;
     int64_t visits_left;
 };
-
-int32_t evacuation_find_older_node(const struct controller *controller)
-{
-    return mixed_cluster_find_node(controller->image, &controller->writer,
-                                   controller->config.node_id, BARNABAS_LEVEL_0_13);
-}
 
 static void hand_off(struct step *step, const struct image_topic *topic,
                      const struct image_partition *partition)
@@ -91,7 +85,7 @@ static bool continue_scan(struct step *step)
         return true;
     }
     if (evacuation_hands_off(state)) {
-        return evacuation_find_older_node(step->controller) >= 0 ||
+        return mixed_cluster_find_kafka_node(step->controller) >= 0 ||
                image_scan_partitions(image, IMAGE_IN_ISR, scan->broker_id, &scan->cursor,
                                      visit_partition, step);
     }

@@ -28,8 +28,7 @@ static const struct {
 
 bool handover_is_supported(const struct controller *controller)
 {
-    return mixed_cluster_find_node(controller->image, &controller->writer,
-                                   controller->config.node_id, BARNABAS_LEVEL_0_12) < 0;
+    return mixed_cluster_find_kafka_node(controller) < 0;
 }
 
 void handover_request(struct partition_change *change, enum handover_cause cause)

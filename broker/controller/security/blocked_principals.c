@@ -130,11 +130,10 @@ static enum kafka_error check_block(const struct controller *controller, const c
                         "expected one principal as User:NAME, of at most %d bytes",
                         PRINCIPAL_MAX_BYTES);
     }
-    int32_t id = mixed_cluster_find_node(controller->image, &controller->writer,
-                                         controller->config.node_id, BARNABAS_LEVEL_0_12);
+    int32_t id = mixed_cluster_find_kafka_node(controller);
     if (id >= 0) {
         return ERR_FAIL(why, KAFKA_UNSUPPORTED_VERSION,
-                        "node %d runs Apache Kafka or an older release, and would ignore a block; "
+                        "node %d runs Apache Kafka, and would ignore a block; "
                         "use ACLs that deny the user everything",
                         (int)id);
     }

@@ -25,14 +25,13 @@ void describe_policies_handle(struct controller *controller, struct api_call *ca
     struct describe_policies_response *response = call->response;
     const struct policies *all = controller->policies;
     struct arena *arena = call->arena;
-    int32_t older = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_0_12);
-    if (older >= 0) {
-        response->warning = wire_str(arena_printf(
-            arena,
-            "node %d has not registered, or runs Apache Kafka or an older release; policies are "
-            "off while such a node is the active controller",
-            (int)older));
+    int32_t kafka_id = mixed_cluster_find_kafka_node(controller);
+    if (kafka_id >= 0) {
+        response->warning =
+            wire_str(arena_printf(arena,
+                                  "node %d has not registered, or runs Apache Kafka; policies are "
+                                  "off while such a node is the active controller",
+                                  (int)kafka_id));
     } else if (all->warning != NULL) {
         response->warning = wire_str(arena_strdup(arena, all->warning));
     }

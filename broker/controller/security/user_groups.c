@@ -13,31 +13,29 @@
 enum kafka_error user_groups_check_nodes(const struct controller *controller, const char *subject,
                                          struct err_text *text)
 {
-    int32_t older = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_0_13);
-    if (older >= 0) {
+    int32_t kafka_id = mixed_cluster_find_kafka_node(controller);
+    if (kafka_id >= 0) {
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
-                        "%.200s needs Barnabas 0.13.0 on every node, but node %d runs other "
-                        "software, which ignores groups; upgrade that node, or unregister it if it "
+                        "%.200s needs Barnabas on every node, but node %d runs Apache Kafka, which "
+                        "ignores groups; upgrade that node, or unregister it if it "
                         "is gone",
-                        subject, older);
+                        subject, kafka_id);
     }
     return KAFKA_NONE;
 }
 
-enum kafka_error user_groups_check_broker(const struct image *image, int level,
+enum kafka_error user_groups_check_broker(const struct image *image, bool is_kafka,
                                           struct err_text *text)
 {
-    /* While an older broker is registered, no client has groups. The ACLs are then from before the
+    /* While a Kafka broker is registered, no client has groups. The ACLs are then from before the
      * upgrade, and must not keep that broker from restarting. */
-    if (level >= BARNABAS_LEVEL_0_13 ||
-        release_level_find_broker(image, BARNABAS_LEVEL_0_13) >= 0) {
+    if (!is_kafka || release_level_find_kafka_broker(image) >= 0) {
         return KAFKA_NONE;
     }
     FOR_EACH_ENTRY(entry, image, IMAGE_ACL) {
         if (starts_with(entry->acl.principal, ACL_GROUP_PREFIX)) {
             return ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
-                            "the broker runs Apache Kafka or an older release, and would ignore "
+                            "the broker runs Apache Kafka, and would ignore "
                             "the ACLs of %.200s; upgrade it, or delete all ACLs for groups and "
                             "remove " SASL_GROUPS_CLAIM_SETTING,
                             entry->acl.principal);

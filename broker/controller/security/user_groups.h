@@ -1,5 +1,5 @@
 /* Keeps ACLs for Group:NAME, and the setting that gives clients their groups, apart from nodes that
- * cannot enforce them. Apache Kafka and 0.12.0 store such an ACL but match no client with it. With
+ * cannot enforce them. Apache Kafka stores such an ACL but matches no client with it. With
  * "Allow User:*" and "Deny Group:contractors", a contractor could read from any such broker. */
 #pragma once
 
@@ -9,9 +9,9 @@
  * message. */
 enum kafka_error user_groups_check_nodes(const struct controller *controller, const char *subject,
                                          struct err_text *text);
-/* Returns 0 if a broker of this release level may register, and otherwise UNSUPPORTED_VERSION. */
-enum kafka_error user_groups_check_broker(const struct image *image, int level,
+/* Returns 0 if the broker may register, and otherwise UNSUPPORTED_VERSION. */
+enum kafka_error user_groups_check_broker(const struct image *image, bool is_kafka,
                                           struct err_text *text);
-/* Returns true if a client's request creates an ACL for a group or sets the claim. An older
+/* Returns true if a client's request creates an ACL for a group or sets the claim. A Kafka
  * controller would accept it, so it must not be forwarded to one. */
 bool user_groups_are_requested(const struct api_call *call);

@@ -58,14 +58,7 @@ static enum kafka_error check_adoption(struct adoption *self)
     const struct adopt_topic_request *request = self->request;
     struct controller *controller = self->controller;
     const struct image *image = controller->image;
-    int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
-                                            BARNABAS_LEVEL_0_12);
-    if (older >= 0) {
-        return ERR_FAIL(&self->text, KAFKA_UNSUPPORTED_VERSION,
-                        "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
-                        "release; start, upgrade or unregister it",
-                        older);
-    }
+    RETURN_IF_ERROR(mixed_cluster_check_no_kafka_node(controller, &self->text));
     if (image_partition_record_version(image) < PARTITION_VERSION_DIRECTORIES) {
         return ERR_FAIL(&self->text, KAFKA_UNSUPPORTED_VERSION,
                         "adopting a topic needs metadata.version 3.7-IV2; upgrade that feature");

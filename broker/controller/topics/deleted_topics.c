@@ -59,19 +59,24 @@ enum {
 
 static const char retention_key[] = "deleted.topic.retention.ms";
 
-static int32_t find_older_node(const struct controller *controller, bool includes_voters)
+/* A Kafka broker erases held data, remote segments included. A stopped broker of an earlier release
+ * does not count here: ending the holds cannot be undone once it has been upgraded. */
+static bool has_broker_that_erases_holds(const struct image *image)
 {
-    return mixed_cluster_find_node(
-        controller->image, includes_voters ? &controller->writer : &(struct controller_writer){0},
-        controller->config.node_id, BARNABAS_LEVEL_0_12);
+    FOR_EACH_BROKER(broker, image) {
+        if (release_level_of(broker->features, broker->feature_count) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns the longest time for which any topic may stay held. A setting that this controller merely
- * lacks shortens no hold. A broker of other software erases held data, remote segments included. */
+ * lacks shortens no hold. */
 static int64_t hold_limit_ms(const struct controller *controller)
 {
     const struct broker_settings *settings = controller->config.settings;
-    if (settings == NULL || find_older_node(controller, false) >= 0) {
+    if (settings == NULL || has_broker_that_erases_holds(controller->image)) {
         return 0;
     }
     return settings_has_value(settings->values, retention_key)
@@ -89,7 +94,7 @@ static int64_t cluster_retention_ms(const struct controller *controller)
 static int64_t hold_time_ms(const struct controller *controller, const struct image_topic *topic)
 {
     const char *name = topic != NULL ? topic->name : "";
-    if (find_older_node(controller, true) >= 0 || internal_topic_by_name(name) != NULL ||
+    if (mixed_cluster_find_kafka_node(controller) >= 0 || internal_topic_by_name(name) != NULL ||
         strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0 ||
         (topic != NULL && topic->partition_count > HELD_PARTITIONS_MAX)) {
         return 0;
@@ -301,7 +306,7 @@ static const char *explain_expiry(const struct controller *controller,
     if (expiry_ms(controller, topic, INT64_MAX) <= env_expiry_ms(controller->env)) {
         return "deleted.topic.retention.ms has passed";
     }
-    return find_older_node(controller, false) >= 0
+    return has_broker_that_erases_holds(controller->image)
                ? "a broker that cannot hold topics has registered"
                : "the cluster's deleted.topic.retention.ms was lowered";
 }
@@ -506,7 +511,8 @@ static void list_deleted(struct controller *controller, struct api_call *call)
                     .expires_ms = expiry_ms(controller, topic, limit_ms)};
         }
     }
-    restore_points_list(controller, call, name, live, find_older_node(controller, true) >= 0);
+    restore_points_list(controller, call, name, live,
+                        mixed_cluster_find_kafka_node(controller) >= 0);
 }
 
 static bool is_stranded(const struct image *image, const struct held_topic_state_partition *saved,
@@ -673,10 +679,11 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
     const struct image_topic *other =
         successor != NULL ? successor : topic_collisions_find(image, name);
     struct held_topic_state state;
-    if (find_older_node(controller, true) >= 0) {
+    if (mixed_cluster_find_kafka_node(controller) >= 0) {
         REFUSE_UNDELETE(call, UNSUPPORTED_VERSION,
-                        "node %d does not support undeleting topics; upgrade it",
-                        (int)find_older_node(controller, true));
+                        "node %d has not registered yet, or runs Apache Kafka, which cannot "
+                        "undelete topics; start, upgrade or unregister it",
+                        (int)mixed_cluster_find_kafka_node(controller));
     } else if (!held_topic_get_state(image, topic, call->arena, &state)) {
         REFUSE_UNDELETE(call, UNKNOWN_TOPIC_OR_PARTITION,
                         "deleted topic %s is being purged, or its stored state is unreadable",

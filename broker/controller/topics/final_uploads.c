@@ -145,10 +145,9 @@ static void review_final_uploads(struct env_timer *timer)
 void final_uploads_add(struct controller *controller, struct final_upload_wait *wait,
                        const struct image_topic *topic)
 {
-    /* An older broker would not report, and an older controller would never delete the row. */
+    /* A Kafka broker would not report, and a Kafka controller would never delete the row. */
     if (wait->state != FINAL_WAIT_COLLECTING || !needs_final_upload(controller, topic) ||
-        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_0_12) >= 0) {
+        mixed_cluster_find_kafka_node(controller) >= 0) {
         return;
     }
     struct final_upload *upload = find_upload(controller, &topic->id);

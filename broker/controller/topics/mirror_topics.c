@@ -17,13 +17,12 @@ static enum kafka_error check_new_topic(const struct controller *controller, con
         return ERR_FAIL(text, KAFKA_INVALID_CONFIG, "the internal topic %s cannot be mirrored",
                         topic);
     }
-    int32_t older = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_0_13);
-    if (older >= 0) {
+    int32_t kafka_id = mixed_cluster_find_kafka_node(controller);
+    if (kafka_id >= 0) {
         return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
-                        "a mirror topic needs Barnabas 0.13.0 on every node, but node %d runs "
-                        "other software; upgrade that node, or unregister it if it is gone",
-                        older);
+                        "a mirror topic needs Barnabas on every node, but node %d runs Apache "
+                        "Kafka; upgrade that node, or unregister it if it is gone",
+                        kafka_id);
     }
     return KAFKA_NONE;
 }

@@ -1,6 +1,6 @@
 #include "broker/controller/topics/name_epochs.h"
 
-#include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/release_level.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/crc32c.h"
 
@@ -19,8 +19,7 @@ DEFINE_ORDER(by_hash_and_highest_epoch, struct deleted_name, COMPARE(a->hash, b-
 /* Apache Kafka starts every partition at leader epoch 0, so its brokers never get another. */
 static bool has_kafka_broker(const struct controller *controller)
 {
-    return mixed_cluster_find_node(controller->image, &(struct controller_writer){0},
-                                   controller->config.node_id, BARNABAS_LEVEL_0_12) >= 0;
+    return release_level_find_kafka_broker(controller->image) >= 0;
 }
 
 static int32_t hash_name(const char *name)

@@ -494,14 +494,7 @@ static enum kafka_error check_purge(const struct controller *controller,
                                     struct err_text *text)
 {
     const struct image *image = controller->image;
-    int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
-                                            BARNABAS_LEVEL_0_12);
-    if (older >= 0) {
-        return ERR_FAIL(
-            text, KAFKA_UNSUPPORTED_VERSION,
-            "node %d has not registered yet, or runs Apache Kafka; start, upgrade or unregister it",
-            (int)older);
-    }
+    RETURN_IF_ERROR(mixed_cluster_check_no_kafka_node(controller, text));
     /* The console would take the original's descriptions for the result of this purge. */
     RETURN_IF_ERROR(lease_renewal_check_held(controller, text));
     if (restores_is_reading(image, &request->topic_id)) {

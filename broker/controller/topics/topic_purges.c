@@ -293,7 +293,7 @@ static const char *explain_silence(const struct image_broker *broker)
         return "was unregistered, and may keep the records; erase its disks, and repeat the purge "
                "to finish without it";
     }
-    if (release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_0_12) {
+    if (release_level_is_kafka(broker->features, broker->feature_count)) {
         return "runs Apache Kafka, and cannot confirm a purge; upgrade it";
     }
     return broker->fenced ? "is down, and finishes the purge when it returns" : NULL;

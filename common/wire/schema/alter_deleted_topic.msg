@@ -7,7 +7,7 @@
 #   UNKNOWN_TOPIC_OR_PARTITION  no such topic is held
 #   TOPIC_ALREADY_EXISTS        the name is in use, and `replace` is not set
 #   REPLICA_NOT_AVAILABLE       partitions are lost, and `allow_lost` is not set
-#   UNSUPPORTED_VERSION         the cluster has a node of Apache Kafka or of an older release
+#   UNSUPPORTED_VERSION         the cluster has a node of Apache Kafka
 #   POLICY_VIOLATION            a tenant policy would refuse it as a new topic
 #   INVALID_REQUEST             anything else that is impossible
 request alter_deleted_topic_request versions 0-1 flexible 0- key 20011

@@ -10,7 +10,7 @@
 #   KAFKA_STORAGE_ERROR        the store failed
 #   POLICY_VIOLATION           a broker lacks the disk space
 #   THROTTLING_QUOTA_EXCEEDED  the broker is busy with other such requests; try again
-#   UNSUPPORTED_VERSION        the cluster has a node of Apache Kafka or of an older release
+#   UNSUPPORTED_VERSION        the cluster has a node of Apache Kafka
 #   TOPIC_ALREADY_EXISTS, and the other errors of CreateTopics
 # Version 1 equals version 0.
 request restore_topic_request versions 0-1 flexible 0- key 20006

@@ -178,9 +178,9 @@ static void test_marks_of_release_0_12_move_no_leader(UNUSED void **state)
     assert_int_equal(count_rows(), 0);
 }
 
-static void test_an_older_broker_stops_the_requests(UNUSED void **state)
+static void test_a_kafka_broker_stops_the_requests(UNUSED void **state)
 {
-    add_broker(BROKERS + 1, BARNABAS_LEVEL_0_12);
+    add_broker(BROKERS + 1, 0);
     store(STORED_EVACUATIONS, 1, EVACUATION_LEADERS_ONLY);
     run_for(2000);
     assert_int_equal(count_requests(HANDOVER_NONE), PARTITIONS);
@@ -233,7 +233,7 @@ TEST_MAIN()
         TEST(test_a_failed_handover_is_repeated_after_a_pause),
         TEST(test_a_late_answer_moves_no_leader),
         TEST(test_marks_of_release_0_12_move_no_leader),
-        TEST(test_an_older_broker_stops_the_requests),
+        TEST(test_a_kafka_broker_stops_the_requests),
         TEST(test_the_row_of_an_unregistered_broker_is_deleted),
         TEST(test_new_topics_prefer_evacuated_brokers_but_are_led_by_others),
     };
