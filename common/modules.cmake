@@ -43,6 +43,11 @@ if(CMAKE_BUILD_TYPE MATCHES "Rel" AND NOT BARNABAS_SANITIZE)
     endif()
   endforeach()
 endif()
+# Debian's GCC passes these options by itself, but other builds of it do not. Crash reports and the -dbgsym packages need the
+# build id, and a program must not require a library that it never calls.
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
+  add_link_options(LINKER:--build-id,--as-needed)
+endif()
 # Scanners identify a program by this ELF note (https://systemd.io/ELF_PACKAGE_METADATA). Writing it needs binutils 2.39.
 include(CheckLinkerFlag)
 if(CMAKE_BUILD_TYPE MATCHES "Rel")
