@@ -389,6 +389,7 @@ static bool expand_pattern(const struct parser *p, const struct acl_arguments *a
     acl.permission_type = a->shared.permission_type;
     for (int i = 0; i < MAX(a->host_count, 1); i++) {
         acl.host = a->hosts[i] == NULL && !is_filter(p) ? "*" : a->hosts[i];
+        /* NOLINTNEXTLINE(bugprone-too-small-loop-variable): every ACL operation fits. */
         for (acl.operation = ACL_ANY; acl.operation < ACL_OPERATIONS; acl.operation++) {
             if ((operations >> acl.operation & 1) == 0) {
                 continue;

@@ -203,6 +203,7 @@ static bool loses_control(const struct acl_index *before, const struct acl_index
                           .principal = principal,
                           .host = host};
     bool loses = false;
+    /* NOLINTNEXTLINE(bugprone-too-small-loop-variable): every ACL operation fits. */
     for (request.operation = ACL_ALTER; request.operation <= ACL_DESCRIBE; request.operation++) {
         enum acl_outcome was = acl_decide(before, &request).outcome;
         enum acl_outcome next = acl_decide(after, &request).outcome;
