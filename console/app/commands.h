@@ -96,7 +96,7 @@ int metadata_listings_apis(const struct options *o);
  * unchecked, else 1 if there is a warning, else 0. */
 int migration_check_run(const struct options *o);
 
-/* Implements `group mute` and `group mute --off`, in the shell and in the interactive console. */
+/* Implements `group mute` and `group unmute`, in the shell and in the interactive console. */
 /* These return the exit status: 0, 1 if the change could not be saved, or 3 if the cluster did not
  * respond or has no such group. */
 int mute_group_run(const struct options *o);

@@ -35,7 +35,7 @@ void prompt_commands_set_mouse(struct ui *ui, const struct command_call *call)
 static void request_mute(struct ui *ui, const char *group, bool mutes)
 {
     if (group[0] == '\0') {
-        UI_WARN(ui, "usage: group mute %sGROUP", mutes ? "" : "--off ");
+        UI_WARN(ui, "usage: %s GROUP", mutes ? "group mute" : "group unmute");
     } else if (ui->model == NULL || ui->recorded != NULL) {
         UI_WARN(ui, "groups can be muted only while live data is shown");
     } else {

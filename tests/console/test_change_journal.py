@@ -14,7 +14,7 @@ pytestmark = pytest.mark.needs('kcat')
 WRITES = {'topic produce': ('{topic} --key private private', 'Produce records to'),
           'topic copy': ('{topic} {topic} --key private --confirm {topic}', 'Produce records to .* from'),
           'group mute': ('g', 'Mute group g'),
-          'group mute --off': ('g', 'Unmute group g'),
+          'group unmute': ('g', 'Unmute group g'),
           'cluster restart': ('--exec no-such-program-{{id}} --allow-outage --confirm cluster', 'Rolling restart')}
 # These run actions, each of which is journaled (app/action_steps.h), or write only local files.
 OTHERS = {'broker retire', 'user provision', 'cluster init', 'mirror promote'}
@@ -25,7 +25,7 @@ READS = r'(\S+ (list|describe|check|export|consume|tail|what-if|bundle)( --\S+)?
 
 def test_every_command_is_known_to_read_or_to_write():
     rows = re.findall(r'\{"([a-z -]+)",((?:(?!\{").)*)', (ROOT / 'console/app/command_table.c').read_text(), re.DOTALL)
-    assert set(WRITES) | OTHERS == {name for name, row in rows if '.run =' in row and '.action =' not in row and
+    assert set(WRITES) | OTHERS == {name for name, row in rows if not name.endswith(' --off') and '.run =' in row and '.action =' not in row and
                                     ('COMMAND_WRITES' in row or not re.fullmatch(READS, name))}
 
 

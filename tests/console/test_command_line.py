@@ -42,15 +42,12 @@ class CommandLine(unittest.TestCase):
                                ('help topic', '  delete TOPIC')):
             self.assertIn(expected, self.barnabas(line))
 
-    def test_a_former_name_prints_what_its_command_prints(self):
-        for former, listed in (('topic describe-config orders', 'topic describe orders --config'),
-                               ('cluster list-features --format json', 'cluster describe --features --format json'),
-                               ('broker list-loggers 1 --format csv', 'broker describe 1 --loggers --format csv'),
-                               ('topic add-partitions orders 9 --dry-run', 'topic alter orders --partitions 9 --dry-run'),
-                               ('quota set user=a produce=1MB --dry-run', 'quota alter user=a produce=1MB --dry-run')):
-            self.assertEqual(self.barnabas(former), self.barnabas(listed))
-        self.assertIn('Usage: barnabas group describe --members', self.barnabas('group list-members --help'))
-        self.assertNotRegex(self.barnabas('group --help') + self.barnabas('--help=man'), r'list\\?-members')
+    def test_the_verbs_that_end_a_state_are_listed(self):
+        manual = self.barnabas('--help=man')
+        for noun, verb in ('healing', 'resume'), ('broker', 'uncordon'), ('group', 'unmute'), ('user', 'unblock'):
+            self.assertIn('\n  ' + verb, self.barnabas(noun + ' --help'))
+            self.assertIn(f'{noun} {verb}', manual)
+            self.assertIn(verb, self.complete(noun + ' ').split())
 
     def test_a_preview_has_real_values_and_no_noise(self):
         preview = self.barnabas('topic create planned --dry-run')
@@ -130,7 +127,7 @@ class CommandLine(unittest.TestCase):
         self.assertIn(',progress,', self.barnabas('group describe billing --format csv'))
 
     def test_partition_names_with_a_dash(self):
-        for line in ('partition lead orders-1 1', 'partition elect orders-1', 'group reset billing earliest orders-1'):
+        for line in ('partition elect orders-1 --to 1', 'partition elect orders-1', 'group reset billing earliest orders-1'):
             output = self.barnabas(line + ' --dry-run')
             self.assertIn('orders-1', output)
             self.assertNotIn('orders-0', output)
@@ -213,7 +210,7 @@ class CommandLine(unittest.TestCase):
         self.cluster.kcat('-G', 'team:audit', '-X', 'auto.offset.reset=earliest', '-e', 'orders')
         # Completion gives the cluster only a second, which a busy machine can miss.
         for line, expected in (('group describe ', 'billing team:audit'), ('group describe team:a', 'audit'),
-                               ('partition lead ord', 'orders-0 orders-1'), ('broker drain ', '1')):
+                               ('partition describe ord', 'orders-0 orders-1'), ('broker drain ', '1')):
             wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
 
 

@@ -30,7 +30,7 @@ ELSEWHERE = {'partition skip-damage': 'tests/integration/test_damage.py', 'backu
 WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster alter --downgrade-feature', 'broker unregister', 'quorum remove-voter',
                    'broker unregister --controller'}
 # These only sound destructive: they create objects, set offsets that an undo restores, or change a login's validity.
-KEEP_DATA = {'connector reset', 'topic undelete --strays', 'token delete', 'group reset --create-share', 'user block --off'}
+KEEP_DATA = {'connector reset', 'topic undelete --strays', 'token delete', 'group reset --create-share'}
 REPLICA_COMMANDS = {'partition reassign', 'topic alter --replication-factor'}  # See test_replica_consequences.py.
 
 

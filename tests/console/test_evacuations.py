@@ -142,15 +142,15 @@ def test_a_partition_without_a_successor_is_reported_and_moves_later(start):
 
 
 @pytest.mark.slow
-def test_former_commands_and_undo_set_and_clear_the_same_mark(start):
+def test_all_forms_and_undo_set_and_clear_the_same_mark(start):
     ops = start(3)
     ops.create('orders', 12, 3)
     before = ops.replicas()
-    ops.run('broker begin-maintenance 1')
+    ops.run('broker evacuate 1 --mark-only')
     ops.await_leaders('orders', {2: 6, 3: 6})
-    ops.run('broker end-maintenance 1')
+    ops.run('broker return-leaders 1 --mark-only')
     ops.await_preferred()
-    ops.run('broker transfer-leaders 1')
+    ops.run('broker evacuate 1 --no-maintenance')
     assert ops.marks() == ([], [(1, 'evacuated')])
     ops.run('broker return-leaders 1')
     ops.await_preferred()

@@ -336,7 +336,7 @@ class Replicated(SkipTest):
             self.call = conn.call
             *_, leave = self.join()
         process = self.start_skip(7)
-        self.barnabas('partition', 'lead', '__consumer_offsets:0', str(other.node_id))
+        self.barnabas('partition', 'elect', '__consumer_offsets:0', '--to', str(other.node_id))
         with other.connect() as conn:
             self.call = conn.call
             wait_for('the member leaves', lambda: leave()['ErrorCode'] == 0)

@@ -34,7 +34,7 @@ class Healing(IncidentTest):
         drain = subprocess.Popen([BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', 'broker', 'drain', '4'],
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.addCleanup(drain.kill)
-        self.assertTrue(any('healing pause --off' in line for line in drain.stderr))
+        self.assertTrue(any('healing resume' in line for line in drain.stderr))
         return drain
 
     def check_drain(self):
@@ -71,7 +71,7 @@ class Healing(IncidentTest):
         self.change('broker', 'evacuate', '4')
         self.cluster.broker(4).kill9()
         self.expect_output(['cluster', 'check', '--sample', '0'], 1, 'the rebuild of broker 4 is blocked: .*maintenance')
-        self.change('broker', 'end-maintenance', '4')
+        self.change('broker', 'return-leaders', '4', '--mark-only')
         self.terminal.expect(r'^rebuild +4 +proposed', 60)
         self.terminal.keys('g', 'a', 'accept', 'Enter')
         self.terminal.expect('y: ', 60)

@@ -25,7 +25,7 @@ def cluster():
                   TimeoutMs=30000)
     cluster.wait_in_sync('clicks', len(PARTITIONS))
     cluster.until('broker 3 lags', lambda: write(cluster) and all(
-        'broker 3 is a slow follower' in cluster.command('partition', 'lead', 'clicks-%d' % p, '3', '--dry-run') for p in PARTITIONS))
+        'broker 3 is a slow follower' in cluster.command('partition', 'elect', 'clicks-%d' % p, '--to', '3', '--dry-run') for p in PARTITIONS))
     return cluster
 
 
@@ -77,7 +77,7 @@ def test_an_evacuation_avoids_a_slow_follower_where_it_has_caught_up(cluster):
 
 @pytest.mark.slow
 def test_a_refused_handover_is_explained_and_can_be_forced(cluster):
-    done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', 'partition', 'lead', 'clicks-0', '3'], text=True,
+    done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', 'partition', 'elect', 'clicks-0', '--to', '3'], text=True,
                           capture_output=True, timeout=120, env=dict(os.environ, XDG_STATE_HOME=cluster.root))
     output = words(done.stdout + done.stderr)
     assert done.returncode == 1, output
@@ -88,12 +88,12 @@ def test_a_refused_handover_is_explained_and_can_be_forced(cluster):
     assert '1 to change' in cluster.command('change', 'continue', change, '--dry-run')
     cluster.command('change', 'undo', change)
     cluster.until('the old order', lambda: state(cluster)[0][:2] == (1, [1, 3, 2]))
-    assert 'ordinary election (forced)' in words(cluster.command('partition', 'lead', 'clicks-0', '3', '--force'))
+    assert 'ordinary election (forced)' in words(cluster.command('partition', 'elect', 'clicks-0', '--to', '3', '--force'))
     cluster.until('broker 3 leads', lambda: state(cluster)[0][0] == 3)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('command', [('elect', 'clicks-0'), ('lead', 'clicks-0', '3')])
+@pytest.mark.parametrize('command', [('elect', 'clicks-0'), ('elect', 'clicks-0', '--to', '3')])
 def test_force_completes_a_reassignment_whose_handover_fails(cluster, command):
     with cluster.broker(1).connect() as conn:
         conn.call('AlterPartitionReassignments', 0, TimeoutMs=30000,
@@ -116,7 +116,7 @@ def test_the_picker_avoids_a_slow_follower_and_the_prompt_can_force(cluster):
     terminal.expect('Make broker 2 the leader')
     terminal.keys('n')
     terminal.expect_gone('Make broker 2 the leader')
-    terminal.keys(':', 'partition lead clicks-0 3 --force', 'Enter')
+    terminal.keys(':', 'partition elect clicks-0 --to 3 --force', 'Enter')
     terminal.expect(r'ordinary election \(forced\)')
     terminal.expect('y: change leader')
     terminal.keys('y')

@@ -83,14 +83,14 @@ def test_round_trips_and_clock_offsets():
 @on_own_hosts
 def test_a_broker_that_no_follower_reaches():
     cluster = start_with_topic(Cluster(3, own_hosts=True))
-    cluster.command('partition', 'lead', 'orders-0', '3')
+    cluster.command('partition', 'elect', 'orders-0', '--to', '3')
     for source in 1, 2:
         block(cluster, source, 3, BROKER_PORT)
     wait_for_links(cluster, 12, {(1, 3, 'broker'): 'silent', (2, 3, 'broker'): 'silent'})
     status, text = expect(cluster, 'cluster check --sample 0', 'stays? away from broker 3.*wait, because broker 3 is unreachable for a follower')
     assert status == WARNING and 'partition elect' not in text
     assert 'nodes 1, 2 cannot reach broker 3 at 10.77.0.4:9092 (silent)' in text and 'firewall' in text
-    for command in 'partition elect', 'partition elect orders-0', 'partition lead orders-0 3':
+    for command in 'partition elect', 'partition elect orders-0', 'partition elect orders-0 --to 3':
         assert expect(cluster, command + ' --dry-run', 'Cannot move leadership: node . cannot reach broker 3')[0] != 0
     assert ', 0 eligible' in run(cluster, 'partition elect --dry-run')[1]
     assert expect(cluster, 'broker check 1', 'not safe.* while node 2 cannot reach broker 3')[0] == CRITICAL
@@ -164,7 +164,7 @@ def test_a_lost_name_does_not_prevent_a_failover():
     use_internal_listener(cluster, 'PLAINTEXT')
     start_with_topic(cluster)
     cluster.command('partition', 'reassign', 'orders-0', '2,3', '--confirm', 'orders')
-    cluster.command('partition', 'lead', 'orders-0', '2')
+    cluster.command('partition', 'elect', 'orders-0', '--to', '2')
     hosts = cluster.network.hosts_file
     hosts.write_text(hosts.read_text().replace('10.77.0.4 ', '10.77.0.2 '))
     wait_for_links(cluster, 8, {(1, 3, 'broker'): 'name', (2, 3, 'broker'): 'name'})

@@ -99,7 +99,7 @@ class Mouse(Case):
         expect('Replicas of archive-9-0')
         self.click('follower lag')
         expect('sorted by follower lag, largest first')
-        self.terminal.keys(':partition lead orders-0 2', 'Enter')
+        self.terminal.keys(':partition elect orders-0 --to 2', 'Enter')
         self.click('^y: ', times=2)
         os.write(self.pty, b'n')
         expect('nothing was changed')

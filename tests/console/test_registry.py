@@ -81,17 +81,17 @@ class Karapace(RegistryTest):
         self.command[2] = '127.0.0.1:1'  # No broker is needed.
         self.assertEqual([(row['subject'], row['version'], row['type'], row['compatibility']) for row in self.rows('list', self.topic)],
                          [(self.topic + '-a/b ?%', 1, 'AVRO', 'BACKWARD'), (self.subject, 2, 'AVRO', 'BACKWARD')])
-        self.assertEqual(json.loads(self.schema('show', '1')), json.loads(record(a='int')))
-        self.assertRegex(self.schema('diff'), r'(?s)from version 1 .*\n\+ +"name": "note"')
-        self.assertRegex(self.schema('diff', 'latest', '1'), r'\n- +"name": "note"')
-        self.assertIn('no difference', self.schema('diff', '2'))
-        for args in ['list'], ['describe', self.subject], ['show', self.subject], ['diff', self.subject], ['check', self.subject, self.file(record())]:
+        self.assertEqual(json.loads(self.schema('describe', '--text', '1')), json.loads(record(a='int')))
+        self.assertRegex(self.schema('describe', '--diff'), r'(?s)from version 1 .*\n\+ +"name": "note"')
+        self.assertRegex(self.schema('describe', '--diff', 'latest', '1'), r'\n- +"name": "note"')
+        self.assertIn('no difference', self.schema('describe', '--diff', '2'))
+        for args in ['list'], ['describe', self.subject], ['describe', '--text', self.subject], ['describe', '--diff', self.subject], ['check', self.subject, self.file(record())]:
             table = list(csv.DictReader(io.StringIO(self.barnabas('schema', *args, '--format', 'csv'))))
             self.assertTrue(table)
             self.assertEqual([list(row) for row in table], [list(row) for row in self.rows(*args)])
-        self.assertIn('HTTP 404', self.schema('show', '9', status=3))
+        self.assertIn('HTTP 404', self.schema('describe', '--text', '9', status=3))
         self.assertIn('absent', self.rows('describe', 'absent', status=3)[0]['incomplete'])
-        self.schema('show', '-1', status=2)
+        self.schema('describe', '--text', '-1', status=2)
 
     def test_check(self):
         self.assertIn('does not exist yet', self.schema('check', self.file(record())))
@@ -113,38 +113,38 @@ class Karapace(RegistryTest):
 
     def test_register(self):
         self.add(record())
-        self.schema('register', self.file(record(total='int')), '--dry-run')
+        self.schema('create', self.file(record(total='int')), '--dry-run')
         self.assertEqual(len(self.rows('describe', self.subject)), 1)
-        self.assertIn('the schema is version 2', self.schema('register', 'order.avsc'))
-        self.assertIn('already version 2, the latest', self.schema('register', 'order.avsc'))
+        self.assertIn('the schema is version 2', self.schema('create', 'order.avsc'))
+        self.assertIn('already version 2, the latest', self.schema('create', 'order.avsc'))
         self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1) + self.stderr)
-        self.assertIn('would not make it the latest', self.schema('register', self.file(record()), status=1))
-        self.assertRegex(self.schema('register', self.file(record(total='string')), status=1),
+        self.assertIn('would not make it the latest', self.schema('create', self.file(record()), status=1))
+        self.assertRegex(self.schema('create', self.file(record(total='string')), status=1),
                          'reason:? +(total|reader type)' if self.product == KARAPACE else 'HTTP 409: Incompatible artifact: .*total')
-        self.assertIn('NOT compatible', self.schema('register', 'order.avsc', '--dry-run', status=1))
+        self.assertIn('NOT compatible', self.schema('create', 'order.avsc', '--dry-run', status=1))
         self.assertEqual([row['version'] for row in self.rows('describe', self.subject)], [2, 1])
 
     def test_avro_comments(self):
         """The file is sent as it is. Apicurio parses it with Java's Avro library, which accepts comments."""
         text = record(total='int').replace('{', '{\n// An order, in cents.\n', 1)
-        self.assertIn(':2: not valid JSON', self.schema('register', self.file(text), 'json', status=2))
-        self.assertIn(':4: not valid JSON', self.schema('register', self.file(text + '\n/*'), status=2))
+        self.assertIn(':2: not valid JSON', self.schema('create', self.file(text), 'json', status=2))
+        self.assertIn(':4: not valid JSON', self.schema('create', self.file(text + '\n/*'), status=2))
         if self.product != KARAPACE:
             self.add(record())
             self.schema('check', self.file(text))
-            self.assertIn('the schema is version 2', self.schema('register', 'order.avsc'))
-            self.assertIn('// An order, in cents.', self.schema('show'))
+            self.assertIn('the schema is version 2', self.schema('create', 'order.avsc'))
+            self.assertIn('// An order, in cents.', self.schema('describe', '--text'))
 
     def test_references(self):
         self.add(MONEY, MONEY + 'message Rate {}\n', subject=self.topic, schemaType='PROTOBUF')
-        self.assertEqual(self.barnabas('schema', 'describe', '--text', self.topic, '1', '--format', 'raw'), self.rows('show', self.topic, '1')[0]['schema'])
+        self.assertEqual(self.barnabas('schema', 'describe', '--text', self.topic, '1', '--format', 'raw'), self.rows('describe', '--text', self.topic, '1')[0]['schema'])
         reference = 'money.proto=%s:1' % self.topic
-        self.assertIn('/versions/19', self.schema('register', self.file(PRICE, 'price.proto'), reference + '9', '--dry-run', status=1))
+        self.assertIn('/versions/19', self.schema('create', self.file(PRICE, 'price.proto'), reference + '9', '--dry-run', status=1))
         self.schema('check', 'price.proto', reference[:-1] + '0', status=2)
-        self.schema('register', self.file(PRICE + '// ' + self.topic, 'price.proto'), reference)
+        self.schema('create', self.file(PRICE + '// ' + self.topic, 'price.proto'), reference)
         self.assertEqual(self.rows('describe', self.subject)[0]['references'], [reference])
         self.assertEqual([row['referenced_by'] for row in self.rows('describe', self.topic)], [[], [self.subject + ':1']])
-        self.assertIn('+ reference ' + reference, self.schema('diff'))
+        self.assertIn('+ reference ' + reference, self.schema('describe', '--diff'))
         if self.product == APICURIO:  # It finds a schema by its text alone.
             self.assertIsNone(self.rows('check', self.subject, 'price.proto', reference[:-1] + '2')[0]['registered_version'])
 
@@ -186,7 +186,7 @@ class Karapace(RegistryTest):
             see('schema describe --text %s\r' % self.subject, '"note"')
             see('\r', 'from version 1')
             see(':write %s/diff.json\r' % self.home, 'exported')
-            self.assertEqual(json.loads(read(self.home + '/diff.json')), self.rows('diff', self.subject))
+            self.assertEqual(json.loads(read(self.home + '/diff.json')), self.rows('describe', '--diff', self.subject))
             see(':schema check %s %s\r' % (self.subject, self.file(record(a='string'))), 'NOT compatible')
             see(':schema check %s %s\r' % (self.subject, self.file(record(b='int'))), 'is compatible')
             self.assertEqual(console.quit(), 0)
@@ -267,11 +267,11 @@ class Limits(RegistryTest):
 
     def test_a_diff_of_a_large_schema_is_minimal(self):
         self.add(*(record(**{'f%d' % i: 'int' for i in range(3000) if i != absent}) for absent in (5, 2900)))
-        self.assertEqual(sum(None in row.values() for row in self.rows('diff', self.subject)), 10)
+        self.assertEqual(sum(None in row.values() for row in self.rows('describe', '--diff', self.subject)), 10)
 
     def test_control_characters_are_escaped(self):
         self.mock.add(self.subject, {'schema': '// \x1b[2J\n' + MONEY, 'schemaType': 'PROTOBUF'})
-        self.assertEqual(self.schema('show'), '// \\x1b[2J\n' + MONEY)
+        self.assertEqual(self.schema('describe', '--text'), '// \\x1b[2J\n' + MONEY)
 
     @pytest.mark.slow
     def test_a_change_is_sent_once(self):
@@ -283,7 +283,7 @@ class Limits(RegistryTest):
     @pytest.mark.slow
     def test_a_change_is_read_back(self):
         self.mock.faults['POST /subjects/.*/versions'] = 200, {'id': 1}
-        self.assertIn("not among the subject's versions", self.schema('register', self.file(record()), status=1))
+        self.assertIn("not among the subject's versions", self.schema('create', self.file(record()), status=1))
 
     def test_a_diff_leads_to_the_new_version(self):
         rng = random.Random(1)
@@ -291,7 +291,7 @@ class Limits(RegistryTest):
         for lines in texts:
             self.mock.add(self.subject, {'schema': '\n'.join(lines), 'schemaType': 'PROTOBUF'})
         for version in range(1, len(texts)):
-            rows = self.rows('diff', self.subject, str(version), str(version + 1))
+            rows = self.rows('describe', '--diff', self.subject, str(version), str(version + 1))
             removed = {row['old_line'] for row in rows if row['new_line'] is None}
             lines = [line for number, line in enumerate(texts[version - 1], 1) if number not in removed]
             for row in rows:

@@ -230,7 +230,7 @@ class ResourceUse(unittest.TestCase):
     @pytest.mark.slow
     def test_a_read_only_console_sends_no_change(self):
         """Tries every action key and command, and counts the mutating requests at the brokers."""
-        commands = ['partition elect', 'partition reassign 2,1,3', 'partition lead 2', 'partition elect --unclean', 'broker evacuate 1', 'broker return-leaders 1', 'broker drain 1',
+        commands = ['partition elect', 'partition reassign 2,1,3', 'partition elect --to 2', 'partition elect --unclean', 'broker evacuate 1', 'broker return-leaders 1', 'broker drain 1',
                     'cluster balance-leaders', 'cluster throttle 1MB', 'cluster throttle off', 'topic create new 3', 'topic alter orders --partitions 9',
                     'topic alter orders --replication-factor 2', 'topic delete orders', 'healing pause',
                     'topic alter orders retention.ms=1', 'group delete readers', 'broker unregister 3', 'change undo last', 'group reset earliest']

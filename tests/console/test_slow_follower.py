@@ -48,7 +48,7 @@ def test_a_slow_follower_makes_problem_rows():
         terminal.keys('1')
         terminal.expect('broker 3 lags behind several leaders')
 
-        assert 'Moved 1 leader off broker 1' in cluster.command('broker', 'transfer-leaders', '1', '3')
+        assert 'Moved 1 leader off broker 1' in cluster.command('broker', 'evacuate', '--no-maintenance', '1', '3')
         assert cluster.partitions('clicks')[led_by[1]]['leader'] == 2
         cluster.command('change', 'undo', 'last')
         assert cluster.partitions('clicks')[led_by[1]]['leader'] == 1

@@ -76,7 +76,7 @@ keys Escape
 expect 'barnabas partitions'
 keys ':' 'to' Tab Enter
 expect 'barnabas topics'
-keys :pause Enter
+keys ':refresh --pause' Enter
 expect 'PAUSED'
 mux resize-window -t test -x 50 -y 12
 expect 'minimum size is 60x15'

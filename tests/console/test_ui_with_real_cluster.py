@@ -139,7 +139,7 @@ class ThreeBrokers(unittest.TestCase):
     def test_stale_plan_needs_new_confirmation(self):
         preferred, leader = self.move_leadership()
         terminal = self.terminal
-        terminal.keys(':pause', 'Enter')
+        terminal.keys(':refresh --pause', 'Enter')
         terminal.expect('PAUSED')
         terminal.keys('e')
         terminal.expect('^y: elect')

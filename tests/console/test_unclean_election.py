@@ -38,7 +38,7 @@ class UncleanElection(unittest.TestCase):
             cluster.wait_in_sync(topic, count, replicas=3)
         for topic in 'orders', 'named':
             run('partition reassign %s-0 2,3,4' % topic)
-            run('partition lead %s-0 2' % topic)
+            run('partition elect %s-0 --to 2' % topic)
         epochs = {}
         for node, records in (2, 137), (3, 4800), (4, 100):
             for topic, count in sizes.items():

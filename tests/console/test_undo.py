@@ -103,7 +103,7 @@ def directories():
 def gather_replicas():
     apply_layout()
     for number in 2, 3:
-        run('broker cordon --off 1 {d%d}' % number)
+        run('broker uncordon 1 {d%d}' % number)
     for name, number in directories().items():
         if number != 1:
             run('partition reassign %s 1 --dir {d1}' % name)
@@ -276,9 +276,9 @@ ACTIONS = {
     'partition reassign --dir': Reversible('t-1 1 --dir {d2}', directories, move_to_third_directory, gather_replicas),
     'broker drain --dir': Reversible('1 --dir {d1}', directories, move_to_third_directory, gather_replicas),
     'broker cordon': Reversible('1 {d2}', settings('broker describe --config 1'), commands('broker cordon 1 {d3}'),
-                                commands("broker cordon --off 1 '*'")),
-    'broker cordon --off': Reversible('1 {d2}', settings('broker describe --config 1'), commands('broker cordon 1 {d3}'),
-                                  commands("broker cordon --off 1 '*'", 'broker cordon 1 {d2}')),
+                                commands("broker uncordon 1 '*'")),
+    'broker uncordon': Reversible('1 {d2}', settings('broker describe --config 1'), commands('broker cordon 1 {d3}'),
+                                  commands("broker uncordon 1 '*'", 'broker cordon 1 {d2}')),
     # Kafka 4.4.0 reports 0.250 as 0.25.
     'topic alter': of_settings('topic', 't', 'max.message.bytes', 'min.cleanable.dirty.ratio=0.250'),
     'broker alter': of_settings('broker', '3', 'log.flush.interval.messages', 'log.index.interval.bytes=8192'),
@@ -319,7 +319,7 @@ ACTIONS = {
                                  create_topic_without_undelete),
     **dict.fromkeys(['topic undelete', 'topic purge'], Elsewhere('tests/integration/test_undelete.py')),
     **dict.fromkeys(['policy alter', 'policy delete'], Elsewhere('tests/console/test_security.py')),
-    **dict.fromkeys(['user block', 'user block --off'], Elsewhere('tests/integration/test_user_block.py')),
+    **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
     **dict.fromkeys(['backup restore', 'backup claim --borrowed', 'backup claim', 'backup claim --fork'], Elsewhere('tests/console/test_backup.py')),
     'topic undelete --strays': Elsewhere('tests/integration/test_lost_metadata.py'),
     'backup purge': Elsewhere('tests/integration/test_restore_points.py'),
@@ -332,7 +332,7 @@ ACTIONS = {
     'mirror failover': Elsewhere('tests/console/test_mirror_failover.py'),
     'cluster apply': Elsewhere('tests/console/test_apply.py'),
     'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
-    **dict.fromkeys(['healing accept', 'healing cancel', 'healing pause', 'healing pause --off', 'broker evacuate --mark-only',
+    **dict.fromkeys(['healing accept', 'healing cancel', 'healing pause', 'healing resume', 'broker evacuate --mark-only',
                      'broker return-leaders --mark-only'], Elsewhere('tests/console/test_healing.py')),
     **{'connector ' + verb: Elsewhere('tests/console/test_connector_actions.py')
        for verb in ('create', 'alter', 'restart', 'pause', 'stop', 'resume', 'delete', 'reset', 'reset --all')},
@@ -358,7 +358,7 @@ class Table(unittest.TestCase):
         source = (ROOT / 'console/app/command_table.c').read_text()
         actions = re.findall(r'\{"([a-z -]+)",(?:(?!\{").)*?\.action = ', source, re.DOTALL)
         self.assertEqual(len(actions), source.count('.action = '))
-        self.assertEqual(sorted(actions), sorted(ACTIONS))
+        self.assertEqual(sorted(name for name in actions if not name.endswith(' --off')), sorted(ACTIONS))  # Those have a verb too.
         for row in ACTIONS.values():
             if isinstance(row, Elsewhere):
                 self.assertRegex((ROOT / row.path).read_text(), "'change', 'undo'|'change undo ")

@@ -212,7 +212,7 @@ class OneReplica(DamageTest):
 class ThreeReplicas(DamageTest):
     def read_from_each_broker(self, expected):
         for broker in self.cluster.brokers:
-            self.cluster.command('partition', 'lead', PARTITION, str(broker.node_id))
+            self.cluster.command('partition', 'elect', PARTITION, '--to', str(broker.node_id))
             self.assertEqual(self.consume(0), expected)
 
     @pytest.mark.slow

@@ -83,7 +83,7 @@ def test_ways_back_from_a_blocked_super_user(node):
             node.settings += ['super.users=User:node;User:admin;User:rescue']
             node.start()
         assert node.refuses('admin')
-        node.run_as(rescuer, 'user block --off admin')
+        node.run_as(rescuer, 'user unblock admin')
         assert not node.refuses('admin')
 
 

@@ -226,7 +226,7 @@ class RandomDamage(unittest.TestCase):
         for broker in self.cluster.brokers:
             for topic in TOPICS:
                 for partition in range(PARTITIONS):
-                    self.cluster.command('partition', 'lead', '%s-%d' % (topic, partition), str(broker.node_id))
+                    self.cluster.command('partition', 'elect', '%s-%d' % (topic, partition), '--to', str(broker.node_id))
                 records = self.read_topic(topic)
                 for partition in range(PARTITIONS):
                     self.assertEqual(records[topic, partition], final[topic, partition], (broker.node_id, topic, partition))

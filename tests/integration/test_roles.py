@@ -24,8 +24,8 @@ VIEWS = """cluster check, cluster describe, cluster describe --leaders, cluster 
     policy list, token list, set-aside list"""
 CHANGES = """topic create other 1 1, topic alter orders retention.ms=7d, topic alter orders --partitions 2 --confirm orders, group alter billing consumer.session.timeout.ms=50000,
     group reset billing earliest, group delete billing, cluster alter log.retention.ms=30d, broker alter 1 num.io.threads=4, broker alter --loggers 1 DEBUG,
-    healing pause, healing pause --off, quota alter user=shop produce=1MB, policy alter team- partitions=1..4, acl create shop read topic:orders,
-    user block shop, user block --off shop, user alter shop, user delete shop, topic truncate orders, topic delete orders"""
+    healing pause, healing resume, quota alter user=shop produce=1MB, policy alter team- partitions=1..4, acl create shop read topic:orders,
+    user block shop, user unblock shop, user alter shop, user delete shop, topic truncate orders, topic delete orders"""
 
 
 def commands(text):
@@ -49,7 +49,7 @@ def site(tmp_path):
 
 def attempt(site, user, words):
     """Returns both streams of the console, followed by its exit status."""
-    if words[1] in ('delete', 'truncate', 'block', 'reset', 'purge') and '--off' not in words:
+    if words[1] in ('delete', 'truncate', 'block', 'reset', 'purge'):
         words = [*words, '--confirm', words[2]]
     return site.run('sh', '-c', '"$@" 2>&1; echo $?', '-', BARNABAS, '--timeout', '60', '--command-config', user + '.properties', *words,
                     data='a long password\n').strip()
@@ -78,7 +78,7 @@ def test_a_viewer_sees_everything_but_records_and_changes_nothing(site):
     before = site.console('cluster', 'export')
     for words in commands(CHANGES + ', topic produce orders, topic consume orders'):
         output = attempt(site, 'vera', words)
-        assert '--off' in words or re.search(r'(?is)(authoriz|require).*\n[13]$', output), (words, output)
+        assert words[1] in ('resume', 'unblock') or re.search(r'(?is)(authoriz|require).*\n[13]$', output), (words, output)
         assert 'confidential' not in output
     assert site.console('cluster', 'export') == before
     assert audit_lines(site, 'vera', 'was denied') and not audit_lines(site, 'vera', '(?!was denied|logged in)')

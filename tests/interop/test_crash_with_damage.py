@@ -155,7 +155,7 @@ class Scenario:
             broker.wait_ready()
         self.cluster.command('cluster', 'check', '--wait', '--timeout', '100')
         for partition in 'ledger-0', 'table-0':  # The damaged node serves the reads.
-            self.cluster.command('partition', 'lead', partition, str(victims[0].node_id))
+            self.cluster.command('partition', 'elect', partition, '--to', str(victims[0].node_id))
         self.check_clients(self.recent_starts[0])
         self.set_local_retention(1)
         self.cluster.until('the local copies are deleted', lambda: min(self.local_starts()) > base_offset(stem))

@@ -1,5 +1,4 @@
-"""Checks that the words of broker/docs/glossary.md keep their meanings, where a file's path shows which one is meant,
-and that the product and its documents use the current names of commands."""
+"""Checks that the words of broker/docs/glossary.md keep their meanings, where a file's path shows which one is meant."""
 
 import re
 
@@ -14,9 +13,6 @@ ALLOWED_PATHS = {
 }
 ABOUT_BACKUPS = re.compile(r"^console/|backup|restore")
 RECOVERY_POINT = re.compile(r'recovery[\s_*#"-]+point', re.IGNORECASE)  # Also across the lines of a comment or a string.
-COMMAND_TABLE = "console/app/command_table.c"
-FORMER_NAMES_PAGE = "console/docs/former-names.md"
-BETWEEN_WORDS = r'[\s*#"]+'  # Also across the lines of a comment or a string.
 
 
 def check_file_names(tree):
@@ -34,23 +30,4 @@ def check_recovery_points(tree):
                           "call a backup's version a restore point")
 
 
-def check_former_names(tree):
-    if COMMAND_TABLE not in tree.files:
-        return
-    rows = re.findall(r'\{"([^"]+)", "([^"]+)"\}', tree.text(COMMAND_TABLE).partition("former_names[]")[2])
-    page = tree.text(FORMER_NAMES_PAGE)
-    current = {(old if " " in old else ":" + old): new for old, new in rows}
-    for old, new in current.items():
-        if not re.search(rf"^\| `{old}` \| `:?{'.*'.join(new.split())}", page, re.MULTILINE):
-            yield Finding("term", FORMER_NAMES_PAGE, 1, f"the table does not map '{old}' to '{new}'", "add that row")
-    # "acl allow User:alice ..." is the name of an ACL in previews and in the change journal.
-    pattern = re.compile(r"(?<![\w-])(%s)(?![\w-]| User:)" % "|".join(old.replace(" ", BETWEEN_WORDS) for old in current))
-    for path in tree.files:
-        if (path.startswith(("broker/", "common/", "console/", "conf/", "README")) and not path.endswith((".svg", ".png"))
-                and path not in (COMMAND_TABLE, FORMER_NAMES_PAGE)):
-            for match in pattern.finditer(tree.text(path)):
-                old = re.sub(BETWEEN_WORDS, " ", match[1])
-                yield Finding("term", path, line_of(match), f"'{old}' is the former name of a command", f"write '{current[old]}'")
-
-
-CHECKS = [check_file_names, check_recovery_points, check_former_names]
+CHECKS = [check_file_names, check_recovery_points]

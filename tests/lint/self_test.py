@@ -127,13 +127,6 @@ class LintTest(unittest.TestCase):
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "term"],
                          [(path, line) for path in wrong for line in (2, 4)])
 
-    def test_former_name_of_a_command(self):
-        self.write("console/app/command_table.c", 'int former_names[] = {{"topic grow", "topic alter"}, {"user add", "user create"}};\n')
-        self.write("console/docs/former-names.md", "| `topic grow` | `topic alter` |\n")
-        self.write("broker/advice.c", 'char *a = "topic alter", *b = "topic growth";\nchar *c = "barnabas topic "\n    "grow";\n')
-        self.assertEqual(sorted((path, line) for rule, path, line in self.found() if rule == "term"),
-                         [("broker/advice.c", 2), ("console/docs/former-names.md", 1)])
-
     def test_unbuilt_test(self):
         self.write("tests/unit/CMakeLists.txt", "unit_tests(built_tests)\n")
         self.write("tests/unit/test_built.c", "int built;\n")

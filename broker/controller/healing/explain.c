@@ -42,7 +42,7 @@ static const struct {
 
 static const char *const state_remedies[] = {
     [HEALING_ACTIVE] = "",
-    [HEALING_PAUSED] = "run `barnabas healing pause --off`",
+    [HEALING_PAUSED] = "run `barnabas healing resume`",
     [HEALING_HALTED] = "start the brokers, or accept the rebuilds of those that are lost for good",
     [HEALING_UNSUPPORTED] = "upgrade that node, or unregister it if it is gone",
 };

@@ -101,8 +101,9 @@ static void add_feature(struct action_plan *plan, const struct model *m, bool up
         PLAN_NOTE(plan, "Cannot change %s: the brokers support levels %d to %d.", name,
                   (int)f->min_level, (int)f->max_level);
     } else if ((to->level > level) != upgrades) {
-        PLAN_NOTE(plan, "Cannot change %s: its level is %d, so use `cluster %s-feature`.", name,
-                  (int)level, upgrades ? "downgrade" : "upgrade");
+        PLAN_NOTE(plan, "Cannot change %s: its level is %d, so use %s.", name, (int)level,
+                  upgrades ? "`cluster alter --downgrade-feature`"
+                           : "`cluster alter --upgrade-feature`");
     }
 }
 

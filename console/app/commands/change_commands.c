@@ -25,8 +25,8 @@ static void print_list(const struct change_list *h)
             printf("%s  %s, by %s: %s%s%s\n", r->id, TEXT_SAFE(r->title), TEXT_SAFE(r->user),
                    undone ? "undone by " : "", status,
                    strcmp(status, "interrupted") != 0 ? ""
-                   : r->reversible                    ? " (resume, undo or forget it)"
-                                                      : " (resume or forget it)");
+                   : r->reversible ? " (use `change continue`, `change undo` or `change forget`)"
+                                   : " (use `change continue` or `change forget`)");
         }
     }
 }

@@ -13,7 +13,7 @@ static enum err save(const struct model *m, const char *group, bool muted, bool 
     struct unplanned_change change = {
         .kind = muted ? "group-mute" : "group-unmute",
         .title = TEXT_FORMAT("%s group %s", muted ? "Mute" : "Unmute", group),
-        .irreversible = muted ? "use `group mute --off` instead" : "use `group mute` instead",
+        .irreversible = muted ? "use `group unmute` instead" : "use `group mute` instead",
         .cluster_id = m->cluster_id};
     struct change_journal *journal = change_journal_begin_direct(&change, why);
     enum err e =

@@ -528,9 +528,9 @@ static int provision(struct provision *p)
         fprintf(
             action_steps_output(o),
             "Open connections and delegation tokens outlast the old password. After a leak, see "
-            "`barnabas token list`, and run `barnabas user block %s` and then `user block "
-            "--off`.\n",
-            p->login.user);
+            "`barnabas token list`, and run `barnabas user block %s` and then `barnabas user "
+            "unblock %s`.\n",
+            p->login.user, p->login.user);
     }
     err_set(&p->message, "%s can log in with %s.properties (Java) or %s.kcat (librdkafka).",
             p->login.user, p->login.user, p->login.user);

@@ -37,7 +37,6 @@ bool command_resolve_name(const struct grammar *g, const char *const words[], in
     const char *name = c->name;
     if (name == NULL) {
         const struct command_alias *a = find_alias(g->aliases, words, count);
-        a = a != NULL ? a : find_alias(g->former_names, words, count);
         if (a == NULL) {
             return false;
         }
@@ -270,16 +269,26 @@ static int count_mistakes(const char *const typed[2], const char *name)
     return strcmp(typed[0], second) == 0 ? MISSING_WORD : -1;
 }
 
+#define WORD_SEPARATORS " -,;.:"
+
+static bool has_word(const char *text, const char *word, size_t word_size)
+{
+    for (; *text != '\0'; text += strspn(text, WORD_SEPARATORS)) {
+        size_t size = strcspn(text, WORD_SEPARATORS);
+        if (size == word_size && strncmp(text, word, size) == 0) {
+            return true;
+        }
+        text += size;
+    }
+    return false;
+}
+
 static int count_shared_words(const char *name, const char *typed)
 {
     int count = 0;
     for (size_t size = 0; *name != '\0'; name += size + (name[size] != '\0')) {
-        size = strcspn(name, " -");
-        for (const char *word = typed; *word != '\0'; word += strspn(word, " -")) {
-            size_t word_size = strcspn(word, " -");
-            count += size > 0 && word_size == size && strncmp(word, name, size) == 0;
-            word += word_size;
-        }
+        size = strcspn(name, WORD_SEPARATORS);
+        count += size > 0 && has_word(typed, name, size);
     }
     return count;
 }
@@ -325,14 +334,6 @@ static const char *find_nearest(const struct grammar *g, enum command_where wher
             consider(&best, c->name, count_mistakes(typed, c->name));
         }
     }
-    for (const struct command_alias *a = g->former_names; a->name != NULL; a++) {
-        const struct command *c = command_named(g, a->command);
-        ASSERT(c != NULL);
-        if (command_is_available(c, where) &&
-            (noun == NULL || starts_with(a->name, TEXT_FORMAT("%s ", noun)))) {
-            consider(&best, a->command, count_mistakes(typed, a->name));
-        }
-    }
     if (best.name == NULL && noun == NULL) {
         char *keywords = TEXT_FORMAT("%s %s", typed[0], typed[1]);
         best.name = command_find_by_keywords(g, where, keywords);
@@ -352,12 +353,69 @@ static const char *find_nearest(const struct grammar *g, enum command_where wher
     return best.name;
 }
 
+static bool has_every_word(const char *text, const char *typed)
+{
+    bool has_all = *typed != '\0';
+    for (; has_all && *typed != '\0'; typed += strspn(typed, WORD_SEPARATORS)) {
+        size_t size = strcspn(typed, WORD_SEPARATORS);
+        has_all = has_word(text, typed, size);
+        typed += size;
+    }
+    return has_all;
+}
+
+/* Appends the commands of `noun`, which may be NULL, that have every word of `verb`, and returns
+ * false if there are none or too many. A real word is better evidence than a similar spelling:
+ * "partition list-damage" means `list --damage` and not `skip-damage`. */
+static bool append_by_words(const struct grammar *g, enum command_where where, const char *noun,
+                            const char *verb, bool searches_help, char out[TEXT_MAX])
+{
+    enum { SUGGESTIONS_MAX = 3 };
+    char names[TEXT_MAX] = "";
+    int count = 0;
+    bool has_base = false;
+    for (const struct command *c = g->commands; c->name != NULL; c++) {
+        bool is_form = command_form_option(c) != NULL;
+        size_t noun_size = strcspn(c->name, " ");
+        bool has_verb = c->name[noun_size] == ' ' && c->name[noun_size + 1] != '-';
+        bool is_in_scope = noun != NULL ? strlen(noun) == noun_size && starts_with(c->name, noun)
+                                        : !searches_help || !has_verb;
+        char text[TEXT_MAX];
+        text_format(text, "%s %s", c->name + (has_verb ? noun_size : 0),
+                    searches_help ? c->help : "");
+        bool matches = is_in_scope && command_is_available(c, where) && has_every_word(text, verb);
+        if (matches && !(is_form && has_base)) {
+            text_add(names, "%s\"%s\"", count++ > 0 ? " or " : "", c->name);
+        }
+        has_base = is_form ? has_base : matches;
+    }
+    if (count == 0 || count > SUGGESTIONS_MAX) {
+        return false;
+    }
+    text_add(out, "; did you mean %s?", names);
+    return true;
+}
+
+static bool append_suggestions(const struct grammar *g, enum command_where where,
+                               const char *const typed[2], const char *noun, char out[TEXT_MAX])
+{
+    const char *verb = typed[noun != NULL];
+    if (append_by_words(g, where, noun, verb, false, out) ||
+        append_by_words(g, where, noun, verb, true, out)) {
+        return true;
+    }
+    const char *nearest = find_nearest(g, where, typed, noun);
+    if (nearest != NULL) {
+        text_add(out, "; did you mean \"%s\"?", nearest);
+    }
+    return nearest != NULL;
+}
+
 bool command_explain_unknown(const struct grammar *g, enum command_where where,
                              const char *const words[], int count, struct err_text *text)
 {
     const char *const typed[2] = {words[0], count > 1 ? words[1] : ""};
     const char *noun = command_noun_named(g, words[0]) == NULL ? NULL : words[0];
-    const char *nearest = find_nearest(g, where, typed, noun);
     char message[TEXT_MAX] = "";
     if (noun != NULL && count == 1) {
         text_add(message, "%s needs a verb", noun);
@@ -365,11 +423,10 @@ bool command_explain_unknown(const struct grammar *g, enum command_where where,
         text_add(message, "unknown command %.60s%s%.60s", words[0], noun == NULL ? "" : " ",
                  noun == NULL ? "" : typed[1]);
     }
-    if (nearest != NULL) {
-        text_add(message, "; did you mean \"%s\"?", nearest);
-    } else if (noun == NULL) {
+    bool has_suggestion = append_suggestions(g, where, typed, noun, message);
+    if (!has_suggestion && noun == NULL) {
         text_add(message, where == COMMAND_IN_SHELL ? "; see --help" : "; press ? for a list");
-    } else {
+    } else if (!has_suggestion) {
         const char *separator = "; choose ";
         for (const struct command *c = g->commands; c->name != NULL; c++) {
             if (command_verb(c, noun) != NULL && command_is_available(c, where)) {
@@ -379,5 +436,5 @@ bool command_explain_unknown(const struct grammar *g, enum command_where where,
         }
     }
     err_set(text, "%s", TEXT_SAFE(message));
-    return nearest != NULL;
+    return has_suggestion;
 }

@@ -69,7 +69,7 @@ struct command_noun {
     const char *summary;
 };
 
-/* Another name of a command or of a form. It takes the arguments in the order of the synopsis. */
+/* A short name of a command or of a form. */
 struct command_alias {
     const char *name;
     const char *command;
@@ -80,8 +80,6 @@ struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;
     const struct command_alias *aliases; /* Short forms: one word, which is not a noun. */
-    /* The names of earlier releases, which help and completion omit. */
-    const struct command_alias *former_names;
     /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
     void (*run_with_options)(struct ui *ui, const struct command_call *call);
 };
@@ -96,7 +94,7 @@ struct command_call {
     int name_word_count; /* The number of words that the name took. */
 };
 
-/* Finds the command, short form or former name that `words` starts with, wherever it is available.
+/* Finds the command or short form that `words` starts with, wherever it is available.
  * Returns false if there is none. The number of arguments is not checked. */
 bool command_resolve_name(const struct grammar *g, const char *const words[], int count,
                           struct command_call *out);
@@ -138,7 +136,7 @@ void command_append_aliases(const struct grammar *g, const struct command *c, ch
 bool command_check_count(const struct command *c, int count, struct err_text *text);
 /* Parses a BROKER argument. Returns false and sets `text` if it is not a broker id. */
 bool command_parse_broker(const char *word, int32_t *out, struct err_text *text);
-/* Explains why `words` (at least one) is not a command, and suggests the nearest one. Returns
+/* Explains why `words` (at least one) is not a command, and suggests the nearest ones. Returns
  * false if none is near. */
 bool command_explain_unknown(const struct grammar *g, enum command_where where,
                              const char *const words[], int count, struct err_text *text);

@@ -70,7 +70,7 @@ class Console:
         """Returns the mean CPU time of a key, in ms."""
         self.press(':sort rec/s\r')
         self.expect('▼')
-        self.press(':pause\r')
+        self.press(':refresh --pause\r')
         self.expect('PAUSED')
         time.sleep(INTERVAL_S)  # A poll may be under way.
         total_ms = 0
@@ -81,7 +81,7 @@ class Console:
                 self.press(key)
             total_ms += self.cpu_ms() - before_ms
             self.press('\x15\r')
-        self.press(':pause\r')
+        self.press(':refresh --pause\r')
         return total_ms / len(''.join(FILTERS))
 
 

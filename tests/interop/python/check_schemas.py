@@ -218,7 +218,7 @@ class Schemas(unittest.TestCase):
             return SchemaId('PROTOBUF', text_id, None, schema_id.message_indexes).id_to_bytes() + payload
         self.produce_protobuf({'schema.id.serializer': framing})
         self.compare_protobuf()
-        self.assertIn('message Scalars', json.loads(self.console('describe-schema', '--schema-registry', URL))['value']['schema'])
+        self.assertIn('message Scalars', json.loads(self.console('describe', '--schema', '--schema-registry', URL))['value']['schema'])
 
     def test_built_in_imports(self):
         """Every field and enum value that confluent-kafka has built in must be in builtin_imports.txt."""

@@ -146,7 +146,7 @@ static void test_invalid_commands(void **state)
         "topic create x y",
         "topic create x 1 0",
         "topic create x 1 1 1",
-        "topic add-partitions x",
+        "topic alter --partitions x",
         "topic alter x --partitions -1",
         "topic delete",
         "topic delete x y",

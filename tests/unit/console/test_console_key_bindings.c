@@ -90,7 +90,7 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
                                         "2Ug  \004",
                                         "4Ug  m",
                                         "1Ug  e",
-                                        "4Ug  :partition lead 2\n",
+                                        "4Ug  :partition elect --to 2\n",
                                         "4Ug  :partition reassign 1,3\n"};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
@@ -385,8 +385,8 @@ static void test_explicit_and_default_command_targets(void **state)
         {"4g:partition elect orders:1\n", "Elect the preferred leader of orders-1"},
         {"4Ug  :partition elect\n", "Elect the preferred leaders of the marked rows"},
         {"U1:partition elect orders:0 --to 2\n", "Make broker 2 the leader of orders-0"},
-        {"4gj:partition lead 1\n", "Make broker 1 the leader of orders-1"},
-        {"4g:partition lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
+        {"4gj:partition elect --to 1\n", "Make broker 1 the leader of orders-1"},
+        {"4g:partition elect orders:1 --to 1\n", "Make broker 1 the leader of orders-1"},
         {"1:partition reassign orders:1 1,2,3\n", "Reassign the replicas of orders-1"},
         {"1:partition elect --unclean orders:1\n", "Preparing the change"},
         {"1:group reset audit latest\n", "Reset the offsets of group audit"},
@@ -403,9 +403,9 @@ static void test_explicit_and_default_command_targets(void **state)
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys("n");
     static const char *const invalid[][2] = {
-        {"1:partition lead 2\n", "partition elect --to needs TOPIC-PARTITION"},
+        {"1:partition elect --to 2\n", "partition elect --to needs TOPIC-PARTITION"},
         {"1:group reset latest\n", "group reset needs GROUP"},
-        {"1:partition lead orders:0\n", "usage: partition elect TOPIC-PARTITION --to BROKER"},
+        {"1:partition elect orders:0 --to\n", "usage: partition elect TOPIC-PARTITION --to BROKER"},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
         {"1:messages orders:99\n", "unknown topic or partition orders:99"},
         {"1:topic nosuch\n", "topic nosuch: not found"},
@@ -418,6 +418,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:broker 77\n", "broker 77: not found"},
         {"1:group delete\n", "usage: group delete GROUP"},
         {"1:cluster check\n", "run this command in a shell"},
+        {"1:interval 5\n", "unknown command interval; did you mean \"refresh\"?"},
         {"1:nonsense\n", "unknown command nonsense"}};
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
         keys(invalid[i][0]);

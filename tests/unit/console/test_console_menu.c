@@ -253,7 +253,9 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
         }
     }
     for (const struct command *c = command_table.commands; c->name != NULL; c++) {
-        if (c->action != NULL && !is_reached[c - command_table.commands]) {
+        /* A menu has the verb that does the same as --off. */
+        if (c->action != NULL && !ends_with(c->name, " --off") &&
+            !is_reached[c - command_table.commands]) {
             print_error("%s has no row in row_actions.c\n", c->name);
             missing++;
         }

@@ -211,7 +211,7 @@ static void test_prompt_editing_and_history(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys(":interval 5\n:topics\n/ord\n:topics\n:draft");
+    keys(":refresh 5\n:topics\n/ord\n:topics\n:draft");
     press(KEY_CODE_UP);
     assert_line("^:topics$");
     press(KEY_CODE_DOWN);
@@ -220,7 +220,7 @@ static void test_prompt_editing_and_history(void **state)
     press(KEY_CODE_UP); /* This skips the filter and the repeated command. */
     press(KEY_CODE_LEFT);
     keys("1");
-    assert_line("^:interval 15$");
+    assert_line("^:refresh 15$");
     keys("\n/");
     assert_int_equal(ui.interval_ms, 15000);
     press(KEY_CODE_UP);
@@ -242,8 +242,8 @@ static void test_completion_follows_the_argument(void **state)
         {"5Go\t \t", "group reset audit earliest orders"},
         {"5:group reset \t \t", "group reset earliest orders"},
         {"5:group reset w\t l\t", "group reset workers latest"},
-        {"1:partition lead \t \t\t", "partition lead orders-0 2"},
-        {"4:partition lead \t", "partition lead 1"},
+        {"1:partition elect --to \t \t\t", "partition elect --to orders-0 2"},
+        {"4:partition elect --to \t", "partition elect --to 1"},
         {"1:topic del\t o\t", "topic delete orders"},
         {"1:topic delete ev\t", "topic delete ev"}, /* This name has control characters. */
     };

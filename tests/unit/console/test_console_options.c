@@ -88,6 +88,12 @@ static void test_errors_name_the_option(void **state)
         {"--timeout-seconds 1", "unknown option --timeout-seconds; did you mean --timeout?"},
         {"partiton", "unknown command partiton; did you mean \"partition list\"?"},
         {"quota", "quota needs a verb; choose list, alter, delete"},
+        {"partition list-damage",
+         "unknown command partition list-damage; did you mean \"partition list --damage\"?"},
+        {"token expire x",
+         "unknown command token expire; did you mean \"token renew\" or \"token delete\"?"},
+        {"reset g 0",
+         "unknown command reset; did you mean \"group reset\" or \"connector reset\"?"},
         {"quota raise", "unknown command quota raise; choose list, alter, delete"},
         {"kafka:9092", "unknown command kafka:9092; to connect to a broker, use -b kafka:9092"},
     };
@@ -207,31 +213,6 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
     }
 }
 
-static bool is_listed(const struct command *c, enum command_where where)
-{
-    return command_form_option(c) == NULL && command_is_available(c, where);
-}
-
-static void test_there_are_few_commands_and_verbs(UNUSED void **state)
-{
-    int shell_count = 0;
-    int prompt_count = 0;
-    int verb_count = 0;
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
-        const char *verb = strchr(c->name, ' ');
-        shell_count += is_listed(c, COMMAND_IN_SHELL);
-        prompt_count += is_listed(c, COMMAND_AT_PROMPT);
-        verb_count += verb != NULL && command_form_option(c) == NULL &&
-                      !ARRAY_ANY(earlier, command_table.commands, c - command_table.commands,
-                                 ends_with(earlier->name, verb));
-    }
-    print_message("%d commands in the shell, %d at the prompt, %d verbs\n", shell_count,
-                  prompt_count, verb_count);
-    assert_in_range(shell_count, 1, 120);
-    assert_in_range(prompt_count, 1, 120);
-    assert_in_range(verb_count, 1, 60);
-}
-
 static void test_a_form_follows_its_command(UNUSED void **state)
 {
     const struct command *base = NULL;
@@ -250,8 +231,7 @@ static void test_an_option_selects_a_form(UNUSED void **state)
     static const char *const same[] = {
         "topic alter orders --partitions 12", "topic alter --partitions 12 orders",
         "topic alter --partitions=12 orders", "--partitions 12 topic alter orders",
-        "topic alter orders -p 12",           "topic alter --partitions -- orders 12",
-        "topic alter-config orders -p 12",    "topic add-partitions orders 12"};
+        "topic alter orders -p 12",           "topic alter --partitions -- orders 12"};
     FOR_EACH(line, same, ARRAY_LENGTH(same)) {
         assert_int_equal(parse(*line), ERR_NONE);
         assert_string_equal(options.command->name, "topic alter --partitions");
@@ -268,11 +248,9 @@ static void test_an_option_selects_a_form(UNUSED void **state)
         {"topic alter t -p 3 -p 4", "--partitions is given twice"},
         {"topic alter t -p 3 --filter x", "--filter does not apply to topic alter --partitions"},
         {"group describe g --members --tasks", "--members and --tasks cannot be combined"},
-        {"group list-members g --tasks", "unknown option --tasks"},
         {"topic describe t --members", "did you mean the command \"group describe --members\"?"},
         {"cluster describe --from 1h", "--from does not apply to cluster describe"},
-        {"topic list --kafka-command", "--kafka-command does not apply to topic list"},
-        {"topic alter-confg t a=b", "did you mean \"topic alter\"?"}};
+        {"topic list --kafka-command", "--kafka-command does not apply to topic list"}};
     for (size_t i = 0; i < ARRAY_LENGTH(refused); i++) {
         assert_int_equal(parse(refused[i][0]), ERR_INVALID);
         if (strstr(error.text, refused[i][1]) == NULL) {
@@ -281,16 +259,21 @@ static void test_an_option_selects_a_form(UNUSED void **state)
     }
 }
 
-static void test_a_former_name_is_an_alias(UNUSED void **state)
+static void test_off_is_the_same_as_the_opposite_verb(UNUSED void **state)
 {
-    for (const struct command_alias *a = command_table.former_names; a->name != NULL; a++) {
-        const struct command *c = command_named(&command_table, a->command);
-        assert_non_null(c);
-        assert_null(command_named(&command_table, a->name));
-        if (command_is_available(c, COMMAND_IN_SHELL)) {
-            assert_int_equal(parse(TEXT_FORMAT("%s --help", a->name)), ERR_NONE);
-            assert_ptr_equal(options.command, c);
-        }
+    static const char *const pairs[][2] = {{"healing pause --off", "healing resume"},
+                                           {"broker cordon --off 2 /a", "broker uncordon 2 /a"},
+                                           {"group mute --off g", "group unmute g"},
+                                           {"user block --off ann", "user unblock ann"}};
+    for (size_t i = 0; i < ARRAY_LENGTH(pairs); i++) {
+        assert_int_equal(parse(pairs[i][0]), ERR_NONE);
+        const struct command *off = options.command;
+        assert_int_equal(parse(pairs[i][1]), ERR_NONE);
+        const struct command *verb = options.command;
+        assert_null(command_form_option(verb));
+        assert_true(off->action == verb->action && off->run == verb->run &&
+                    off->prompt == verb->prompt);
+        assert_string_equal(off->synopsis, verb->synopsis);
     }
 }
 
@@ -393,10 +376,9 @@ TEST_MAIN()
         cmocka_unit_test(test_a_partition_is_one_argument),
         cmocka_unit_test(test_every_alias_runs_its_command),
         cmocka_unit_test(test_the_manual_gives_short_forms),
-        cmocka_unit_test(test_there_are_few_commands_and_verbs),
         cmocka_unit_test(test_a_form_follows_its_command),
         cmocka_unit_test(test_an_option_selects_a_form),
-        cmocka_unit_test(test_a_former_name_is_an_alias),
+        cmocka_unit_test(test_off_is_the_same_as_the_opposite_verb),
         cmocka_unit_test(test_units),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -398,7 +398,7 @@ static void test_filter_and_back(void **state)
     assert_false(shows("__consumer_offsets"));
     keys(":partitions audit\n:nonsense\n");
     assert_true(shows("unknown command nonsense"));
-    keys(":interval 5\n");
+    keys(":refresh 5\n");
     assert_int_equal(ui.interval_ms, 5000);
     keys("!");
     assert_true(shows("problems only") || screen_columns(screen) < 80);

@@ -272,7 +272,8 @@ static void test_previews_warn_of_lost_remote_records(void **state)
     assert_true(
         previews(m, "topic alter orders remote.storage.enable", "deleted data does not return"));
     assert_true(previews(m, "topic delete " TIERING_METADATA_TOPIC, "Cannot delete"));
-    assert_true(previews(m, "topic add-partitions " TIERING_METADATA_TOPIC " 60", "Cannot add"));
+    assert_true(
+        previews(m, "topic alter " TIERING_METADATA_TOPIC " --partitions 60", "Cannot add"));
     assert_false(model_topic_matches(model_find_topic(m, TIERING_METADATA_TOPIC), "*"));
     model_unref(m);
 }

@@ -1,4 +1,4 @@
-/* `user block` and `user block --off`. They end when every node has applied the change. */
+/* `user block` and `user unblock`. They end when every node has applied the change. */
 
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/list_blocked_principals.h"
