@@ -9,7 +9,7 @@ enum evacuation_state evacuations_state_of(const struct image *image, int32_t br
     }
     struct stored_key key = stored_key_of_broker(broker_id);
     int64_t state = stored_table_number(image, STORED_EVACUATIONS, key.text);
-    /* A controller of release 0.12.0 ends the maintenance without knowing of this row. */
+    /* Stored metadata may have this row alone: release 0.12.0 ended a maintenance and left it. */
     if (state == EVACUATION_MAINTENANCE && !stored_table_has(image, STORED_MAINTENANCE, key.text)) {
         return EVACUATION_RETURNING;
     }

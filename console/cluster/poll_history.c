@@ -148,11 +148,10 @@ static bool read_access(struct history_source *s, const struct describe_history_
 {
     s->access = r->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED ? HISTORY_ACCESS_DENIED
                 : r->error_code != KAFKA_NONE                       ? HISTORY_ACCESS_UNASKED
-                : r->logins_from_ms == 0                            ? HISTORY_ACCESS_UNSUPPORTED
                                                                     : HISTORY_ACCESS_READ;
     s->logins_from_ms = access_time(s, r->logins_from_ms);
     s->topic_uses_from_ms = access_time(s, r->topic_uses_from_ms);
-    if (s->access != HISTORY_ACCESS_DENIED && s->access != HISTORY_ACCESS_UNSUPPORTED) {
+    if (s->access != HISTORY_ACCESS_DENIED) {
         return true;
     }
     s->selected_sequence = s->sequence;

@@ -124,8 +124,8 @@ static void on_policies_failed(struct call *c, enum err error)
     if (c->optional) {
         c->poll->draft->security.entries[SECURITY_POLICY].count = 0;
         c->poll->draft->parts[c->part] =
-            (struct model_part){.error = "this broker or the active controller runs Apache Kafka "
-                                         "or an older release, where policies are off",
+            (struct model_part){.error = "this broker or the active controller runs Apache Kafka, "
+                                         "where policies are off",
                                 .is_unsupported = true};
     }
 }

@@ -5,7 +5,6 @@
  * Failure modes: after any failure the poller forgets what the broker reported, so that Kafka's
  * APIs take over, and starts again without a cursor. An entry that the metadata does not know yet
  * is requested again after the next Metadata response. */
-#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
@@ -245,11 +244,7 @@ static void on_statistics(struct call *c, const void *response)
     if (s == NULL || b == NULL) {
         return; /* The broker left the cluster while the request was in flight. */
     }
-    /* Such a broker sends no `numbers`, which would look like no traffic. */
-    bool is_obsolete =
-        r->broker != NULL &&
-        version_is_obsolete(TEXT_FORMAT("%.*s", r->broker->version.size, r->broker->version.data));
-    if (is_obsolete || r->error_code != KAFKA_NONE || r->cursor.size > MAX_CURSOR_BYTES ||
+    if (r->error_code != KAFKA_NONE || r->cursor.size > MAX_CURSOR_BYTES ||
         (r->denied_sections & INCREMENTAL_SECTIONS) != 0) {
         on_failure(c, ERR_ACCESS);
         return;

@@ -494,7 +494,7 @@ enum err cluster_layout_apply(const struct cluster_layout *before,
     ASSERT(before->node_count <= LAYOUT_NODES_MAX);
     copy_layout(before, request, arena, after);
     RETURN_IF_ERROR(apply_port(&c));
-    /* An existing cluster may have nodes of 0.12.0, which refuse to start with this setting. */
+    /* An existing cluster keeps the level that its operator has chosen. */
     if (is_new) {
         after->settings[after->setting_count++] = "kafka.authorizer.logger=debug";
     }

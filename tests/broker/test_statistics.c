@@ -754,31 +754,6 @@ static void test_full_and_failed_directories(void **state)
     three_brokers_free(t);
 }
 
-static void test_an_obsolete_console_is_refused(UNUSED void **state)
-{
-    static const struct {
-        const char *version;
-        int16_t error;
-    } cases[] = {{"0.9.0", KAFKA_UNSUPPORTED_VERSION},
-                 {"0.11.0", KAFKA_UNSUPPORTED_VERSION},
-                 {"0.12.0", KAFKA_NONE},
-                 {"1.0.0", KAFKA_NONE}};
-    struct one_broker *b = one_broker_new(1, (const char *[]){NULL});
-    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
-        struct raw_conn *conn = raw_conn_new(b);
-        struct api_versions_request *hello = request_new(WIRE_API_VERSIONS, &arena);
-        hello->client_software_name = wire_str("barnabas");
-        hello->client_software_version = wire_str(c->version);
-        raw_conn_call(conn, WIRE_API_VERSIONS, 3, hello, &arena);
-        const struct describe_statistics_response *r =
-            raw_conn_call(conn, WIRE_DESCRIBE_STATISTICS, 0,
-                          request_new(WIRE_DESCRIBE_STATISTICS, &arena), &arena);
-        assert_int_equal(r->error_code, c->error);
-        raw_conn_free(conn);
-    }
-    one_broker_free(b);
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -797,7 +772,6 @@ TEST_MAIN()
         cmocka_unit_test(test_console_fetches_are_not_consumer_traffic),
         cmocka_unit_test(test_follower_lag),
         cmocka_unit_test(test_leader_change_and_restart),
-        cmocka_unit_test(test_an_obsolete_console_is_refused),
         cmocka_unit_test(test_slow_loop_and_disk),
         cmocka_unit_test(test_the_first_request_learns_of_recent_pauses),
         SLOW_TEST(cmocka_unit_test(test_full_and_failed_directories)),

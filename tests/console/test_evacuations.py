@@ -7,7 +7,6 @@ import pytest
 
 from tests.support.cluster import ANY_DISK_USAGE, Cluster
 from tests.support.programs import BARNABAS
-from tests.support.software import THIS_BUILD, older_release
 
 SETTINGS = [ANY_DISK_USAGE, 'auto.leader.rebalance.enable=false', 'min.insync.replicas=1']
 
@@ -188,27 +187,10 @@ def test_a_return_says_if_the_replicas_are_still_reordered(start):
 
 
 @pytest.mark.long
-def test_evacuations_from_before_an_upgrade(start):
-    ops = start(4, controllers=3, software=older_release())
+def test_a_forced_evacuation_is_ended_from_another_machine(start):
+    ops = start(4, controllers=3)
     ops.create('orders', 24, 3)
-    before = ops.replicas()
-    assert '6 to reorder' in ops.run('broker evacuate 1', machine='ann')
-    ops.run('broker evacuate 2 --mark-only')
-    for node in ops.cluster.brokers:
-        node.stop()
-        node.software = THIS_BUILD
-        node.start()
-        ops.wait_in_sync()
-        if node is not ops.cluster.brokers[-1]:
-            assert 'to reorder' in ops.run('broker evacuate 3 --dry-run')
-    assert ops.marks() == ([1, 2], [])
-    ops.run('broker evacuate 1', machine='ann')  # This one does not hide the reordering from the return.
-    assert 'Undone: ' in ops.run('broker return-leaders 1', machine='ann')
-    assert 'Restored: ' in ops.run('broker return-leaders 2')
-    assert ops.replicas() == before
-    ops.run('partition elect')
-    ops.await_preferred()
-    # The option --force reorders replicas too. Another machine can only give the broker an even share.
+    # The option --force reorders replicas. Another machine can only give the broker an even share.
     ops.run('broker evacuate 1 --force')
     ops.run('broker return-leaders 1')
     ops.cluster.until('an even share', lambda: ops.leaders('orders')[1] == 6)

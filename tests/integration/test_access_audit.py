@@ -121,7 +121,7 @@ def test_changed_keystore_and_truststore(tmp_path):
 
 
 def test_only_a_new_cluster_gets_the_setting(tmp_path):
-    """Release 0.12.0 neither starts nor reloads with it, so a rotation or a further host must not add it to an existing cluster."""
+    """A rotation or a further host must not change what an existing cluster logs."""
     site = Site(tmp_path)
     site.init(1, 2, 3)
 

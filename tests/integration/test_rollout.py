@@ -13,7 +13,6 @@ from tests.integration.test_credentials import ALL_PORTS, QUICK_REFUSAL, SecureS
 from tests.support.cluster import ANY_DISK_USAGE, Broker, wait_for
 from tests.support.hosts import Clock
 from tests.support.programs import BARNABAS, BARNABASD, CLOCK_SHIFTER
-from tests.support.software import older_release
 from tests.support.stolen_files import StolenFiles, open_sessions
 
 pytestmark = pytest.mark.needs('kcat', 'openssl')
@@ -94,20 +93,6 @@ def test_a_rotation_logs_no_warning(site, request):
     about_connections = [line for line in lines if re.search('connection|certificate|log in|authenticat', line)]
     assert any('rotated or removed' in line for line in about_connections)
     assert not [line for line in about_connections if re.search('WARN|ERROR', line)]
-
-
-@pytest.mark.long
-@pytest.mark.upgrade
-def test_a_rotation_names_the_older_node_that_keeps_its_sessions(site):
-    site.init(1, '--config', ANY_DISK_USAGE)
-    config = site.folder(1) / 'broker.ini'
-    config.write_text(config.read_text().replace('kafka.authorizer.logger', '#'))  # Release 0.12.0 refuses this setting.
-    site.setup(1)
-    node = site.nodes[1] = Broker(software=older_release())
-    node.config_file = str(site.root / 'node1/broker.ini')
-    node.start()
-    site.await_health()
-    assert '(node 1) runs release 0.12.0' in site.roll_out('--rotate', 'admin')
 
 
 @pytest.mark.slow

@@ -11,7 +11,6 @@
 #include "broker/metrics/client_table.h"
 #include "broker/replica/statistics.h"
 #include "broker/share/share.h"
-#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
 
@@ -171,14 +170,6 @@ static bool step(struct request *request)
 void api_describe_statistics(struct request *request)
 {
     const struct describe_statistics_request *body = request->body;
-    const struct client_software *client = request->context.software;
-    /* Such a console would show no traffic. After an error it uses Kafka's APIs instead. */
-    if (client != NULL && str_equal(client->name, "barnabas") &&
-        version_is_obsolete(client->version)) {
-        api_respond_error(request, KAFKA_UNSUPPORTED_VERSION,
-                          "the console is of " RELEASE_OBSOLETE "; upgrade it");
-        return;
-    }
     if (body->max_entries < 0) {
         api_respond_error(request, KAFKA_INVALID_REQUEST,
                           "max_entries is negative; use 0 for the broker's limit");

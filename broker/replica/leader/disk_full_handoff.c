@@ -50,8 +50,7 @@ static bool could_lead(const struct replica *replica, int32_t id)
            follower->end >= log_end(replica->log);
 }
 
-/* Brokers are tried in ID order, and evacuated ones last. A controller of release 0.12.0 elects the
- * first that has space. */
+/* Brokers are tried in ID order, and evacuated ones last. */
 static bool is_tried_before(const struct image *image, int32_t first, int32_t second)
 {
     int order =

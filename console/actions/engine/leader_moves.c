@@ -29,10 +29,9 @@ static bool explain_no_handover(const struct model *m, char why[TEXT_MAX])
     }
     if (kafka != NULL) {
         text_add(why, "node %d runs Apache Kafka", (int)kafka->node);
-    } else if (m->healing != NULL && m->healing->older_node != MODEL_NO_BROKER) {
-        text_add(why, "node %d runs Apache Kafka or an older release", (int)m->healing->older_node);
     } else if (m->healing != NULL) {
-        text_add(why, "the active controller runs an older release");
+        text_add(why, "node %d runs Apache Kafka, or has not registered yet",
+                 (int)m->healing->older_node);
     } else if (m->parts[MODEL_HEALING].is_unsupported) {
         text_add(why, "a node runs Apache Kafka");
     }

@@ -33,7 +33,6 @@ struct rotation {
     int64_t report_ms;                   /* when to print next what the wait is for */
     struct session session;
     bool has_logged_in;
-    bool has_summary;    /* The node of the last response is newer than release 0.12.0. */
     bool has_other_copy; /* A node has files that this directory has not written. */
     const char *problem; /* of the last request, or NULL */
 };
@@ -43,12 +42,6 @@ struct rotation {
 static bool leaves_stage(const struct rotation *r)
 {
     return r->layout == &r->dir->before;
-}
-
-static bool ends_admin_rotation(const struct rotation *r)
-{
-    const struct credentials *c = &r->layout->credentials;
-    return leaves_stage(r) && c->stage == ROTATION_DROP_OLD && (c->kinds & ROTATE_ADMIN) != 0;
 }
 
 static void on_cluster(void *ctx, const struct client_result *result)
@@ -86,7 +79,6 @@ static const char *describe_old_files(const struct rotation *r,
                              "them, or reload it and read its log";
 }
 
-/* A node of release 0.12.0 reports no summary, so only its numbers are compared. */
 static void on_statistics(void *ctx, const struct client_result *result)
 {
     struct rotation *r = ctx;
@@ -103,7 +95,6 @@ static void on_statistics(void *ctx, const struct client_result *result)
     struct credentials_summary wanted = cluster_layout_summarize(r->layout, &arena);
     struct credentials_summary used = numbers_read_credentials(numbers, &arena);
     double crl_number = numbers_find(numbers, NUMBERS_CRL_NUMBER);
-    r->has_summary = used.version > 0;
     if (credentials_summary_conflicts(&wanted, &used) ||
         crl_number > r->layout->credentials.crl_number) {
         r->has_other_copy = true;
@@ -164,11 +155,6 @@ static bool check_nodes(struct rotation *r)
         if (r->problem != NULL) {
             PRINT_ERROR("%s%s", subject, TEXT_SAFE(r->problem));
             late_count++;
-        } else if (!r->has_summary && ends_admin_rotation(r)) {
-            bytes_printf(&r->dir->warnings,
-                         "%sruns release 0.12.0 or has its files, so it may have kept the "
-                         "connections of the administrator's old passwords open: restart it\n",
-                         subject);
         }
     }
     if (r->has_other_copy) {

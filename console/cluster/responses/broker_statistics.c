@@ -156,13 +156,9 @@ static void read_client_failures(struct model *draft, struct model_broker *b,
             (uint8_t)f->state >= CLIENT_FAILURE_STATES) {
             continue; /* A later release may have more. */
         }
-        /* Release 0.12.0 lists these as rejected. */
-        bool has_timed_out =
-            f->kind == CLIENT_FAILURE_REJECTED_WRITE && wire_str_is(f->error, "REQUEST_TIMED_OUT");
         s->client_failures[s->client_failure_count++] =
             (struct model_client_failure){.broker = b->id,
-                                          .kind = has_timed_out ? CLIENT_FAILURE_TIMED_OUT_WRITE
-                                                                : (enum client_failure_kind)f->kind,
+                                          .kind = (enum client_failure_kind)f->kind,
                                           .state = (enum client_failure_state)f->state,
                                           .user = failure_text(draft, f->user),
                                           .host = failure_text(draft, f->host),

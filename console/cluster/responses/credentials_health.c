@@ -14,7 +14,7 @@ static void describe_retired_host(const struct describe_statistics_response_brok
                                   const struct credentials_summary *summary, char out[TEXT_MAX])
 {
     static const char series[] = "barnabas_registered_broker{";
-    /* A node that is starting, or runs release 0.12.0, does not report the brokers. */
+    /* A node that is starting does not report the brokers. */
     if (r->voter_ids.count <= 0 || r->numbers.size <= 0 ||
         memmem(r->numbers.data, (size_t)r->numbers.size, series, strlen(series)) == NULL) {
         return;

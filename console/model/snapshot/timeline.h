@@ -41,12 +41,7 @@ struct model_event {
 enum history_state { HISTORY_UNREAD, HISTORY_READ, HISTORY_MISSING, HISTORY_NOT_OFFERED };
 
 /* How a node has answered the last request for the events of a user. */
-enum history_access {
-    HISTORY_ACCESS_UNASKED,
-    HISTORY_ACCESS_READ,
-    HISTORY_ACCESS_DENIED,
-    HISTORY_ACCESS_UNSUPPORTED
-};
+enum history_access { HISTORY_ACCESS_UNASKED, HISTORY_ACCESS_READ, HISTORY_ACCESS_DENIED };
 
 /* What the console has read of one node's history. */
 struct history_source {

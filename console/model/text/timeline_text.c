@@ -98,8 +98,6 @@ static bool has_access_gap(const struct model *m, const struct history_source *s
     switch (gap) {
     case ACCESS_GAP_DENIED:
         return s->access == HISTORY_ACCESS_DENIED;
-    case ACCESS_GAP_UNSUPPORTED:
-        return s->access == HISTORY_ACCESS_UNSUPPORTED;
     case ACCESS_GAP_NO_LOGINS:
         return is_read && s->logins_from_ms < 0;
     case ACCESS_GAP_NO_TOPIC_USES:
@@ -115,8 +113,6 @@ char *timeline_describe_access_gap(const struct model *m, enum access_gap gap, i
     static const char *const phrases[ACCESS_GAPS][2] = {
         [ACCESS_GAP_DENIED] = {"a user's events are refused by",
                                "they need DescribeConfigs on the cluster"},
-        [ACCESS_GAP_UNSUPPORTED] = {"no events of a user come from",
-                                    "release 0.12.0 does not record them"},
         [ACCESS_GAP_NO_LOGINS] = {"logins and denials are not recorded on",
                                   "set kafka.authorizer.logger=info"},
         [ACCESS_GAP_NO_TOPIC_USES] = {"reads and writes are not recorded on",

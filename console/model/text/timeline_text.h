@@ -14,7 +14,6 @@ char *timeline_describe_clocks(const struct model *m, char out[TEXT_MAX]);
 /* The reasons why the events of a user may be incomplete. */
 enum access_gap {
     ACCESS_GAP_DENIED,
-    ACCESS_GAP_UNSUPPORTED,
     ACCESS_GAP_NO_LOGINS,
     ACCESS_GAP_NO_TOPIC_USES,
     ACCESS_GAP_TOO_SHORT, /* A history does not reach back to `from_ms`, which is not 0. */

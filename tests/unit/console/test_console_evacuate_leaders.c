@@ -623,8 +623,8 @@ static void test_preview_names_the_method(UNUSED void **state)
         const char *method;
     } cases[] = {
         {{.has_handovers = true, .older_node = -1}, "handover: "},
-        {{.older_node = 4}, "ordinary election (node 4 runs Apache Kafka or an older release)"},
-        {{.older_node = -1}, "ordinary election (the active controller runs an older release)"},
+        {{.older_node = 4},
+         "ordinary election (node 4 runs Apache Kafka, or has not registered yet)"},
     };
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct model *m = draft_with_slow_follower(4);

@@ -185,9 +185,8 @@ static void review_users(struct action_plan *plan, const struct model *m)
         row->to_text == NULL &&
         plan->row_count ==
             security_of_principal(m->security.entries[SECURITY_USER], principal).count;
-    warn(plan, removes_user
-                   ? "Barnabas closes the user's connections; Apache Kafka and 0.12.0 do not."
-                   : "Open connections stay authenticated. `user block` closes them.");
+    warn(plan, removes_user ? "Barnabas closes the user's connections; Apache Kafka does not."
+                            : "Open connections stay authenticated. `user block` closes them.");
     if (row->to_text == NULL) {
         warn(plan, "The user's ACLs and quotas are kept.");
         text_format(plan->confirm_name, "%s", security_user_name(principal));
@@ -249,7 +248,7 @@ static void review_principal(struct action_plan *plan, const struct action_row *
         warn(plan, entry_of(row)->acl.permission_type == ACL_DENY
                        ? "This denial applies only to OAuth logins, and to all of them on a "
                          "listener without sasl.oauthbearer.groups.claim.name."
-                       : "Only OAuth logins have groups, and only on Barnabas 0.13.0 or later with "
+                       : "Only OAuth logins have groups, and only on Barnabas with "
                          "sasl.oauthbearer.groups.claim.name.");
     }
 }
