@@ -37,18 +37,22 @@ static enum err check_topic(const struct broker_settings *bs, config_override_of
 const struct resource_config *resource_config_of(int type)
 {
     static const struct resource_config topic = {.noun = "topic",
+                                                 .alter_command = "barnabas topic alter",
                                                  .table = topic_table,
                                                  .check = topic_setting_check,
                                                  .check_combination = check_topic,
                                                  .default_value = topic_setting_default,
                                                  .describe = topic_configs_describe};
     static const struct resource_config group = {.noun = "group",
+                                                 .alter_command = "barnabas group alter",
                                                  .table = group_table,
                                                  .check = group_setting_check,
                                                  .check_combination = group_settings_check,
                                                  .default_value = group_setting_default,
                                                  .describe = group_configs_describe};
     static const struct resource_config subscription = {.noun = "subscription",
+                                                        .alter_command =
+                                                            "barnabas subscription alter",
                                                         .table = subscription_table,
                                                         .check = subscription_setting_check,
                                                         .default_value = subscription_default,

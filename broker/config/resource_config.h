@@ -4,7 +4,8 @@
 #include "broker/config/broker_config.h"
 
 struct resource_config {
-    const char *noun; /* The console's name for the resource, as in `barnabas NOUN alter`. */
+    const char *noun; /* The console's name for the resource. */
+    const char *alter_command;
     const struct settings_table *(*table)(const struct broker_settings *bs);
     /* Validates one override. See topic_setting_check(). */
     enum err (*check)(const struct broker_settings *bs, const char *name, const char *value,

@@ -16,12 +16,11 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
 {
     const struct resource_config *resource = resource_config_of((int)configs->type);
     env_warn(broker->env,
-             "settings: cannot apply a dynamic config: %s. To remove it, run: barnabas %s "
-             "alter %s%s%s",
+             "settings: cannot apply a dynamic config: %s. To remove it, run: %s %s%s%s",
              text->text,
-             resource != NULL           ? resource->noun
-             : configs->name[0] == '\0' ? "cluster"
-                                        : "broker",
+             resource != NULL           ? resource->alter_command
+             : configs->name[0] == '\0' ? "barnabas cluster alter"
+                                        : "barnabas broker alter",
              configs->name, configs->name[0] == '\0' ? "" : " ", key);
 }
 
@@ -87,9 +86,10 @@ static enum err apply_value(struct broker *broker, const struct image_config *co
             strcmp(info.text, config->value) != 0) {
             env_warn(broker->env,
                      "settings: %s from %s has no effect while a dynamic value is set for %s; "
-                     "change that value with: barnabas %s alter",
+                     "change that value with: %s",
                      info.name, info.origin, layer_name(layer),
-                     layer == SETTING_LAYER_CLUSTER ? "cluster" : "broker");
+                     layer == SETTING_LAYER_CLUSTER ? "barnabas cluster alter"
+                                                    : "barnabas broker alter");
         }
     }
     return error;

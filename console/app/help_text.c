@@ -341,7 +341,7 @@ void help_append_manual(struct bytes *to)
     man_command(to, "barnabas [OPTIONS]");
     man_command(to, "barnabas NOUN VERB [ARGUMENTS] [OPTIONS]");
     man_heading(to, "DESCRIPTION");
-    man_text(to, "barnabas shows the brokers, topics, partition leaders, follower lag, consumer "
+    man_text(to, "The console shows the brokers, topics, partition leaders, follower lag, consumer "
                  "groups and metadata quorum of a Barnabas or Apache Kafka cluster, and performs "
                  "administrative changes. The interactive console previews every change and "
                  "applies it only after you press y.");

@@ -46,11 +46,13 @@ void advice_add(char out[TEXT_MAX], const char *format, ...)
 void advice_propose(struct advice_action *action, char remedy[TEXT_MAX],
                     enum advice_action_kind kind, const char *purpose, const char *command)
 {
+    static const char program[] = "barnabas ";
+    ASSERT(starts_with(command, program));
     size_t start = strlen(remedy);
-    advice_add(remedy, "%s: barnabas %s", purpose, command);
+    advice_add(remedy, "%s: %s", purpose, command);
     if (remedy[start] != '\0') {
         *action = (struct advice_action){.kind = kind, .text_start = start};
-        text_add(action->command, "%s", command);
+        text_add(action->command, "%s", command + strlen(program));
     }
 }
 

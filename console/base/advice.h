@@ -1,7 +1,9 @@
 /* Commands in advice, which an operator can paste into a shell or the `:` prompt.
  *
  * A command either follows ": " and ends at a semicolon or with the text, or stands in backquotes.
- * It starts with "barnabas", so that a shell command can add its connection options. */
+ * It starts with "barnabas", so that a shell command can add its connection options.
+ * The source has its name and options whole in one string, where test_advised_commands.py finds
+ * them. */
 #pragma once
 
 #include "console/base/text_format.h"
@@ -43,8 +45,8 @@ struct advice_action {
     char command[TEXT_MAX]; /* Without "barnabas", and with quoted names. */
 };
 
-/* Sets *action, and ends `remedy` with `purpose`, such as "end it with", and the command. Does
- * nothing if they do not fit. */
+/* Sets *action, and ends `remedy` with `purpose`, such as "end it with", and the command, which
+ * starts with "barnabas". Does nothing if they do not fit. */
 void advice_propose(struct advice_action *action, char remedy[TEXT_MAX],
                     enum advice_action_kind kind, const char *purpose, const char *command);
 /* Clears *action, and removes from `remedy` what advice_propose() has added. */

@@ -86,7 +86,8 @@ static const char *require_quota_entity(const struct object *o)
 static const char *format_client_quota(struct arena *arena, const struct object *o)
 {
     struct view_quota q = o->view->ops->quota(o->view, o->row);
-    return client_quota_command(arena, q.client->user, q.client->client_id, q.measure);
+    return client_quota_command(arena, q.client->user, q.client->client_id, q.measure) +
+           strlen("barnabas ");
 }
 
 /* Lists the replicas that the view suggests, or else the current ones. */

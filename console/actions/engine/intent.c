@@ -93,7 +93,8 @@ char *intent_advice(const struct action *a, char out[TEXT_MAX])
     return text_format(
         out, "The cluster continues by itself; %s to follow it. To cancel it, run: %s",
         a->plan.copies_data ? "repeat the command" : "use `barnabas healing describe`",
-        model_goal_command("cancel", a->plan.healing->trigger, a->spec.broker, TEXT_BUFFER));
+        model_goal_command("barnabas healing cancel", a->plan.healing->trigger, a->spec.broker,
+                           TEXT_BUFFER));
 }
 
 static void read_progress(struct action *a, const struct model_goal *g)

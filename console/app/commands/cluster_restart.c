@@ -81,7 +81,7 @@ static void report_evacuations(const struct restart_run *run, const char *id,
                            : "when it is up and in sync, restore its leaders as follows");
     if (!can_resume) {
         do {
-            print_change_command("undo", step, &o->target, stderr);
+            print_change_command("To undo: barnabas change undo", step, &o->target, stderr);
         } while (change_journal_previous_step(run->journal, id, "evacuate", node->id, step));
     }
 }
@@ -101,7 +101,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
     }
     if (is_unfinished) {
         report_evacuations(run, id, o, true);
-        print_change_command("continue", id, &o->target, stderr);
+        print_change_command("To continue: barnabas change continue", id, &o->target, stderr);
     }
     if (o->format == FORMAT_JSON) {
         json_auto_t *document =
@@ -159,7 +159,8 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
     struct err_text text;
     char message[TEXT_MAX] = "";
     struct restart_node *node;
-    print_change_command("continue", change_journal_procedure_id(run->journal), &o->target, stderr);
+    print_change_command("To continue: barnabas change continue",
+                         change_journal_procedure_id(run->journal), &o->target, stderr);
     while ((node = restart_plan_next(&run->plan, run->active_controller)) != NULL) {
         if (!restart_node(run, node, o)) {
             text_add(message, "stopped at %s %d, with %d of %d nodes done: %s",

@@ -3,6 +3,7 @@
 #include "console/app/commands.h"
 #include "console/app/output/print_action.h"
 #include "console/app/output/print_view_once.h"
+#include "console/base/advice.h"
 #include "console/base/json_strings.h"
 #include "console/model/health/voters.h"
 #include "console/model/prediction/outage_report.h"
@@ -19,12 +20,12 @@ static const char *move_command(const struct outage_partition_risk *risk, const 
     char *name =
         TEXT_FORMAT("%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
     outage_ids_text(risk->replicas, risk->replica_count, replicas);
-    kafka_command_option(&words, "", name);
+    advice_quote(&words, name);
     kafka_command_option(&words, "", replicas);
     /* A topic's name may start with a hyphen. */
-    return name[0] == '-' ? arena_printf(arena, "barnabas partition reassign%s --%s", options,
+    return name[0] == '-' ? arena_printf(arena, "barnabas partition reassign%s -- %s", options,
                                          (const char *)words.data)
-                          : arena_printf(arena, "barnabas partition reassign%s%s",
+                          : arena_printf(arena, "barnabas partition reassign %s%s",
                                          (const char *)words.data, options);
 }
 

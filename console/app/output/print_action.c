@@ -152,10 +152,10 @@ void print_advice(const char *text, const struct target *t, FILE *to)
     fputc('\n', to);
 }
 
-void print_change_command(const char *verb, const char *id, const struct target *t, FILE *to)
+void print_change_command(const char *advice, const char *id, const struct target *t, FILE *to)
 {
     LOCAL_ARENA(arena);
-    fprintf(to, "To %s: barnabas change %s %s", verb, verb, id);
+    fprintf(to, "%s %s", advice, id);
     fprintf(to, "%s\n", print_connection_options(t, &arena));
 }
 
@@ -170,9 +170,9 @@ void print_next_commands(const struct action *a, const struct options *o, FILE *
                     "throttle off`.\n");
     }
     if (action_resumable(a)) {
-        print_change_command("continue", a->entry_id, &o->target, to);
+        print_change_command("To continue: barnabas change continue", a->entry_id, &o->target, to);
     }
     if (a->entry_id[0] != '\0' && a->touched && action_reversible(a)) {
-        print_change_command("undo", a->entry_id, &o->target, to);
+        print_change_command("To undo: barnabas change undo", a->entry_id, &o->target, to);
     }
 }

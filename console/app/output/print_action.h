@@ -26,7 +26,7 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
 void print_progress_end(struct progress_printer *p);
 /* Returns the options, each after a space, with which another command reaches the same cluster. */
 const char *print_connection_options(const struct target *t, struct arena *arena);
-/* Prints "To VERB:" and the command that resumes or undoes the change `id`. */
-void print_change_command(const char *verb, const char *id, const struct target *t, FILE *to);
+/* Prints `advice`, which ends with a command, and as its argument the change `id`. */
+void print_change_command(const char *advice, const char *id, const struct target *t, FILE *to);
 /* Prints the commands that resume or undo the action, as far as they apply. */
 void print_next_commands(const struct action *a, const struct options *o, FILE *to);

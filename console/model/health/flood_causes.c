@@ -76,6 +76,6 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
         client_flood_quota_command(worst->user, worst->client_id, worst->measure, TEXT_BUFFER);
     text_add(out->remedy, ": press = on it in Clients");
     if (command != NULL) {
-        text_add(out->remedy, ", or run: barnabas %sLIMIT", command);
+        text_add(out->remedy, ", or run: %sLIMIT", command);
     }
 }

@@ -6,7 +6,8 @@
 struct model_cause model_goal_cause(const struct model_goal *g)
 {
     struct model_cause c = {.reason = MODEL_REASON_HEALING, .severity = MODEL_HEALTH_OK};
-    const char *accept = model_goal_command("accept", g->trigger, g->broker, TEXT_BUFFER);
+    const char *accept =
+        model_goal_command("barnabas healing accept", g->trigger, g->broker, TEXT_BUFFER);
     text_add(c.what, "%s is %s", healing_goal_name(g->trigger, g->broker).text,
              g->state == HEALING_GOAL_PLANNING ? "being planned"
                                                : healing_goal_state_name((int)g->state));

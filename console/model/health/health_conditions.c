@@ -141,13 +141,13 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
     out->remedy[0] = '\0';
     FOR_EACH(t, m->topics, m->topic_count) {
         if (has_few_replicas(t)) {
-            char *command =
-                TEXT_FORMAT("topic alter %s --replication-factor %d", t->name, t->advised_replicas);
+            char *command = TEXT_FORMAT("barnabas topic alter %s --replication-factor %d", t->name,
+                                        t->advised_replicas);
             text_add(out->what, "%s%s", count == 0 ? "" : " and ", t->name);
             if (count++ == 0) {
                 cause_propose(out, ADVICE_ADD_REPLICAS, "run", command);
             } else {
-                advice_add(out->remedy, "; and: barnabas %s", command);
+                advice_add(out->remedy, "; and: %s", command);
             }
         }
     }
@@ -168,7 +168,7 @@ static int describe_unsafe_cleanup(const struct model *m, const struct model_rea
         *c = (struct model_cause){r->id, r->severity, .since_ms = r->since_ms};
         text_add(c->what, "%s can lose %s", t->name, topic->contents);
         text_add(c->symptoms, "it has");
-        char *command = TEXT_FORMAT("topic alter %s", t->name);
+        char *command = TEXT_FORMAT("barnabas topic alter %s", t->name);
         for (int id = 0; id < CLEANUP_SETTINGS; id++) {
             if ((t->unsafe_cleanup >> id & 1) != 0) {
                 text_add(c->symptoms, " %s=%s", cleanup_setting_names[id],
@@ -357,10 +357,10 @@ static void describe_missing_backups(const struct model *m, struct model_cause *
     text_add(out->what, "topic %s %s no backup", first->name,
              others > 0 ? TEXT_FORMAT("and %d more have", others) : "has");
     text_add(out->symptoms, "other topics have one; a target of -1 says that none is wanted");
-    text_format(out->remedy, "run: barnabas %s",
-                others > 0
-                    ? "cluster alter remote.backup.target.ms=15m"
-                    : TEXT_FORMAT("topic alter %s remote.backup.target.ms=15m", first->name));
+    text_format(out->remedy, "run: %s",
+                others > 0 ? "barnabas cluster alter remote.backup.target.ms=15m"
+                           : TEXT_FORMAT("barnabas topic alter %s remote.backup.target.ms=15m",
+                                         first->name));
 }
 
 static void describe_throttles(const struct model *m, struct model_cause *out)
@@ -369,7 +369,7 @@ static void describe_throttles(const struct model *m, struct model_cause *out)
     text_add(out->what, "%s (%s)", condition->what, TEXT_COUNT(m->counted[out->reason]));
     text_add(out->symptoms, "%s", condition->cause);
     out->remedy[0] = '\0';
-    cause_propose(out, ADVICE_REMOVE_THROTTLE, "remove it with", "cluster throttle off");
+    cause_propose(out, ADVICE_REMOVE_THROTTLE, "remove it with", "barnabas cluster throttle off");
 }
 
 static void describe_two_voters(UNUSED const struct model *m, struct model_cause *out)

@@ -212,7 +212,7 @@ static void advise_quota(const struct health_share *share, bool is_alternative,
                                    (double)share->per_second * (double)share->mean_bytes, 1e15)))
                  : "";
     advice_add(remedy, "%s%s%s; ", is_alternative ? "or " : "",
-               command != NULL ? TEXT_FORMAT("limit it: barnabas %sLIMIT", command)
+               command != NULL ? TEXT_FORMAT("limit it: %sLIMIT", command)
                : produces      ? "give it a produce quota"
                                : "give it a request quota",
                now);
@@ -243,7 +243,7 @@ static void advise(const struct model *m, const struct model_reason *r,
     const struct model_broker *b = model_find_broker(m, report->node);
     if (b != NULL && b->overload_percent > 0) {
         cause_propose(c, ADVICE_BALANCE_TRAFFIC, "; to spread its leaders",
-                      "cluster balance-leaders --by traffic");
+                      "barnabas cluster balance-leaders --by traffic");
     }
 }
 

@@ -12,5 +12,6 @@ void traffic_describe_imbalance(const struct model *m, struct model_cause *out)
     text_add(out->symptoms, "broker %d leads %d%% of the bytes", (int)busiest->id,
              (int)busiest->overload_percent);
     out->remedy[0] = '\0';
-    cause_propose(out, ADVICE_BALANCE_TRAFFIC, "run", "cluster balance-leaders --by traffic");
+    cause_propose(out, ADVICE_BALANCE_TRAFFIC, "run",
+                  "barnabas cluster balance-leaders --by traffic");
 }

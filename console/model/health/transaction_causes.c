@@ -12,7 +12,7 @@ void transactions_describe_hanging(const struct model *m, struct model_cause *ou
             text_add(out->what, "transaction %s is hanging", t->name);
             out->remedy[0] = '\0';
             cause_propose(out, ADVICE_ABORT_HANGING, "end it with",
-                          TEXT_FORMAT("transaction abort %s", ADVICE_NAME(t->name)));
+                          TEXT_FORMAT("barnabas transaction abort %s", ADVICE_NAME(t->name)));
             text_add(out->symptoms, "it blocks read_committed consumers of ");
             transaction_list_partitions(t, out->symptoms);
             FOR_EACH(p, t->partitions, t->partition_count) {

@@ -190,7 +190,7 @@ const char *client_quota_command(struct arena *arena, const char *user, const ch
                                  enum client_measure measure)
 {
     bool has_id = client_id != NULL && client_id[0] != '\0';
-    return arena_printf(arena, "quota alter%s%s%s%s %s=", user != NULL ? " user=" : "",
+    return arena_printf(arena, "barnabas quota alter%s%s%s%s %s=", user != NULL ? " user=" : "",
                         user != NULL ? security_escape(arena, user) : "", has_id ? " client=" : "",
                         has_id ? security_escape(arena, client_id) : "",
                         measure == CLIENT_BYTES_IN    ? "produce"

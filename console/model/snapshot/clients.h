@@ -184,7 +184,7 @@ const struct client_flood *clients_flooding(const struct model *m, int32_t broke
 const struct client_flood *client_flood_of(const struct model *m,
                                            const struct model_client *client);
 bool client_is_flooding(const struct model *m, const struct model_client *client);
-/* Returns the start of the command that limits a client, such as "quota alter user=a client=b
- * produce=". It leaves out a NULL user, and a NULL or empty client id. */
+/* Returns the start of the command that limits a client, such as "barnabas quota alter user=a
+ * client=b produce=". It leaves out a NULL user, and a NULL or empty client id. */
 const char *client_quota_command(struct arena *arena, const char *user, const char *client_id,
                                  enum client_measure measure);

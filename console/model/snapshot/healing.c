@@ -38,10 +38,10 @@ const struct model_goal *model_find_goal(const struct model *m, enum healing_tri
     return ARRAY_FIND(g, h->goals, h->goal_count, g->trigger == trigger && g->broker == broker);
 }
 
-char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t broker,
+char *model_goal_command(const char *command, enum healing_trigger trigger, int32_t broker,
                          char out[TEXT_MAX])
 {
-    return text_format(out, "barnabas healing %s %s%s", verb, healing_trigger_name((int)trigger),
+    return text_format(out, "%s %s%s", command, healing_trigger_name((int)trigger),
                        broker == MODEL_NO_BROKER ? "" : TEXT_FORMAT(" %d", (int)broker));
 }
 

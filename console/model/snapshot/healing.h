@@ -103,9 +103,9 @@ bool model_is_evacuated(const struct model *m, int32_t broker);
 const struct model_goal *model_find_goal(const struct model *m, enum healing_trigger trigger,
                                          int32_t broker);
 
-/* These write to `out` and return it: "barnabas healing VERB drain 4"; "3 of 40 moves done, 1.2 GiB
+/* These write to `out` and return it: "COMMAND drain 4"; "3 of 40 moves done, 1.2 GiB
  * left"; and an obstacle's cause, with the partitions that it affects. */
-char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t broker,
+char *model_goal_command(const char *command, enum healing_trigger trigger, int32_t broker,
                          char out[TEXT_MAX]);
 char *model_goal_progress(const struct model_goal *g, char out[TEXT_MAX]);
 char *model_obstacle_text(const struct model_obstacle *o, char out[TEXT_MAX]);

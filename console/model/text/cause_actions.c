@@ -175,8 +175,8 @@ static void describe_election(const struct model_broker *only, int64_t count, st
     text_add(c->what, "%s (%s)", condition->what, TEXT_COUNT(count));
     text_add(c->symptoms, "%s", condition->cause);
     cause_propose(c, ADVICE_ELECT, "run",
-                  only == NULL ? "partition elect"
-                               : TEXT_FORMAT("partition elect broker=%d", (int)only->id));
+                  only == NULL ? "barnabas partition elect"
+                               : TEXT_FORMAT("barnabas partition elect broker=%d", (int)only->id));
 }
 
 static void describe_withheld(const struct model *m, const struct model_broker *b,

@@ -372,7 +372,7 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
     } else if (fault == PAUSED || fault == SLOW || fault == DISK_SLOW) {
         /* In maintenance, the broker would not be rebuilt if it failed for good. */
         cause_propose(c, ADVICE_TRANSFER_LEADERS, "; to move its leaders away",
-                      TEXT_FORMAT("broker evacuate %d --no-maintenance", (int)b->id));
+                      TEXT_FORMAT("barnabas broker evacuate %d --no-maintenance", (int)b->id));
         c->action.broker = b->id;
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
         text_add(c->remedy, ": barnabas cluster rebalance");
@@ -460,8 +460,9 @@ static void add_broker_causes(struct diagnosis *d)
             d, rest[MODEL_OFFLINE] > 0 ? MODEL_REASON_OFFLINE : MODEL_REASON_UNDER_MIN_ISR,
             MODEL_HEALTH_WARNING, "check the replicas of these partitions");
         add_partition_symptoms(d, NO_FAULT, c, c->what);
-        text_add(c->remedy, ": barnabas partition %s",
-                 rest[MODEL_OFFLINE] > 0 ? "elect --unclean" : "list");
+        text_add(c->remedy, ": %s",
+                 rest[MODEL_OFFLINE] > 0 ? "barnabas partition elect --unclean"
+                                         : "barnabas partition list");
         (void)explain_diverged_metadata(d->m, c);
     }
 }

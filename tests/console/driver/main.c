@@ -1,6 +1,7 @@
 /* The console, with a simulated cluster or a script in place of the real cluster or the keyboard.
  *
  *   console_driver [--mock FILE] [--script FILE] [OPTION...]
+ *   console_driver --parse-only ARGUMENT...     checks a command line, and runs nothing
  *
  * mock.h and script.h describe the two files. Everything else is the console's own code: the
  * build renames main() and app_run() in its main.c, so this file runs first. With both options the
@@ -93,8 +94,22 @@ int driver_app_run(struct options *o, char next[APP_NEXT_BYTES])
     return script_error.text[0] != '\0' ? 1 : status;
 }
 
+static int parse_only(int argc, char **argv)
+{
+    struct options options;
+    struct err_text why;
+    if (options_parse(argc, argv, &options, &why) != ERR_NONE) {
+        PRINT_ERROR("%s", why.text);
+        return 2;
+    }
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
+    if (argc > 1 && str_equal(argv[1], "--parse-only")) {
+        return parse_only(argc - 1, argv + 1);
+    }
     int kept = 1;
     for (int i = 1; i < argc; i++) {
         if (i + 1 < argc && strcmp(argv[i], "--mock") == 0) {

@@ -246,9 +246,10 @@ static void undo_intent(struct action_plan *plan, const struct change_entry *ent
     const struct model_goal *g = model_find_goal(m, entry->healing.trigger, entry->broker);
     if (g != NULL && g->requested && g->state != HEALING_GOAL_DONE) {
         plan->possible = plan->already_applied = false;
-        text_format(plan->notice,
-                    "Cannot undo a change that the cluster is working on. Cancel it first: %s",
-                    model_goal_command("cancel", g->trigger, g->broker, TEXT_BUFFER));
+        text_format(
+            plan->notice,
+            "Cannot undo a change that the cluster is working on. Cancel it first: %s",
+            model_goal_command("barnabas healing cancel", g->trigger, g->broker, TEXT_BUFFER));
     } else if (g != NULL && g->trigger == HEALING_DRAIN) {
         intent_add_request(
             plan, (struct action_healing){HEALING_CANCEL, g->trigger, .broker = g->broker});

@@ -418,7 +418,7 @@ static void explain_transaction(const struct subject *s, struct group_explanatio
     if (b->hanging) {
         text_format(out->remedy, "it is hanging, so it must be aborted");
         advice_propose(&out->action, out->remedy, ADVICE_ABORT_HANGING, "",
-                       TEXT_FORMAT("transaction abort %s", name));
+                       TEXT_FORMAT("barnabas transaction abort %s", name));
     } else if (b->transactional_id != NULL) {
         advice_add(out->remedy, "; if the producer is gone: barnabas transaction abort %s", name);
     }
@@ -519,9 +519,9 @@ static void explain_refusal(const struct subject *s, struct group_explanation *o
     int64_t limit = (MIN(a->refused_bytes, INT32_MAX / 4) * 2 / MIB + 1) * MIB;
     text_add(out->evidence, "%s exceeds max.message.bytes of __consumer_offsets",
              TEXT_SIZE(a->refused_bytes));
-    advice_propose(
-        &out->action, out->remedy, ADVICE_ALTER_CONFIG, "raise it",
-        TEXT_FORMAT("topic alter __consumer_offsets max.message.bytes=%lld", (long long)limit));
+    advice_propose(&out->action, out->remedy, ADVICE_ALTER_CONFIG, "raise it",
+                   TEXT_FORMAT("barnabas topic alter __consumer_offsets max.message.bytes=%lld",
+                               (long long)limit));
 }
 
 static void explain_deletion(const struct subject *s, struct group_explanation *out)
