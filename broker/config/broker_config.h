@@ -153,17 +153,15 @@ struct config_view {
     int synonym_count;
 };
 
-/* Which of the topic settings that Kafka lacks are listed without being named. MirrorMaker 2 copies
- * every listed setting that is not a default, and Kafka refuses a topic with one of these. */
-enum own_settings_listing { OWN_SETTINGS_NONE, OWN_SETTINGS_OVERRIDDEN, OWN_SETTINGS_SET };
-
 struct config_visitor {
     void (*visit)(void *ctx, const struct config_view *view);
     void *ctx;
     struct arena *arena; /* Memory for the normalized copies of config values. */
     /* Selects settings by name, even unlisted ones that Kafka lacks. NULL selects the listed. */
     bool (*is_named)(void *ctx, const char *name);
-    enum own_settings_listing own_settings;
+    /* Also lists the topic settings that Kafka lacks. That is not the default, because MirrorMaker
+     * 2 copies every listed override, and Kafka refuses a topic with one of these. */
+    bool lists_own_settings;
 };
 
 /* Returns a topic's or group's override of `name`, or NULL. A NULL callback means no overrides. */

@@ -193,9 +193,7 @@ void topic_configs_describe(const struct broker_settings *bs, config_override_of
             trim_synonyms(&view, primary);
         }
         if (visitor->is_named != NULL || !(view.def->flags & SETTING_BARNABAS_ONLY) ||
-            visitor->own_settings == OWN_SETTINGS_SET ||
-            (visitor->own_settings == OWN_SETTINGS_OVERRIDDEN &&
-             view.source == CONFIG_SOURCE_TOPIC)) {
+            visitor->lists_own_settings) {
             visit_if_listed(&view, visitor);
         }
     }

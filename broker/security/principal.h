@@ -62,7 +62,7 @@ bool principal_is_node_user(const struct image *image, const char *user);
 /* Serializes a principal into `arena` for an Envelope request (KIP-590), as an int16 version and
  * DefaultPrincipalData. Source: Kafka's DefaultKafkaPrincipalBuilder.
  *
- * A principal with groups has a private version number, which Apache Kafka and 0.12.0 reject. They
+ * A principal with groups has a private version number, which Apache Kafka rejects. It
  * would otherwise skip the tagged field, and allow a request that is denied to one of the groups.
  */
 struct wire_bytes principal_serialize(const struct principal *principal, struct arena *arena);

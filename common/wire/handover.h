@@ -10,7 +10,7 @@ enum handover_cause {
     HANDOVER_REASSIGNMENT, /* To any ISR member that the reassignment keeps. */
     HANDOVER_PREFERRED,    /* To the first replica. */
     HANDOVER_SHUTDOWN,     /* To any ISR member. */
-    HANDOVER_EVACUATION,   /* To any ISR member that is not evacuated. Since release 0.13.0. */
+    HANDOVER_EVACUATION,   /* To any ISR member that is not evacuated. */
     HANDOVER_CAUSES
 };
 

@@ -63,7 +63,7 @@ enum healing_operation {
     HEALING_BEGIN_MAINTENANCE,
     /* It also ends the broker's evacuation, if there is one, as HEALING_RETURN_LEADERS does. */
     HEALING_END_MAINTENANCE,
-    /* The remaining operations need release 0.13.0 on every node. This one begins maintenance, and
+    /* The remaining operations need Barnabas on every node. This one begins maintenance, and
      * makes the controller hand the broker's leaders off. */
     HEALING_EVACUATE,
     /* Ends maintenance, and makes the controller hand back the broker's preferred partitions. */

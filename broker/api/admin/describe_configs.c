@@ -101,7 +101,7 @@ struct describe_operation {
     /* For each resource type, the first result that has all keys and no overrides, or NULL. */
     const struct describe_configs_response_result *plain[IMAGE_RESOURCE_GROUP + 1];
     struct collector collector;
-    enum own_settings_listing own_settings;
+    bool lists_own_settings;
     int32_t next;
 };
 
@@ -225,7 +225,7 @@ static void describe_resource(struct request *request, struct describe_operation
     struct collector *collector = &state->collector;
     const struct config_visitor visitor = {
         collect, collector, &request->arena,
-        requested->configuration_keys.count > 0 ? is_requested : NULL, state->own_settings};
+        requested->configuration_keys.count > 0 ? is_requested : NULL, state->lists_own_settings};
     result->resource_type = requested->resource_type;
     result->resource_name = requested->resource_name;
     result->error_message = WIRE_STR_NULL;
@@ -280,7 +280,7 @@ void api_describe_configs(struct request *request)
     struct describe_operation *state = arena_alloc(&request->arena, sizeof *state);
     state->response = api_response(request);
     state->collector.request = request;
-    state->own_settings = body->include_own_settings ? OWN_SETTINGS_SET : OWN_SETTINGS_NONE;
+    state->lists_own_settings = body->include_own_settings;
     API_ARRAY(request, state->response->results,
               body->resources.count > 0 ? body->resources.count : 0);
     if (body->resources.count >= LARGE_RESOURCE_COUNT) {

@@ -60,8 +60,7 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower);
  * few are warnings. */
 void isr_maybe_shrink(struct replica *replica, int *logged);
 /* Proposes an ISR without this broker, and lets the controller elect one of `successors`, which
- * are in-sync followers. A controller of release 0.12.0 elects the first. The ids are copied. No
- * other ISR change may be pending. */
+ * are in-sync followers. The ids are copied. No other ISR change may be pending. */
 void isr_propose_handoff(struct replica *replica, const int32_t *successors,
                          int32_t successor_count);
 /* Queues a request that repeats the ISR, so that a controller which does not know its tags changes

@@ -54,6 +54,6 @@ response describe_history_response versions 0 flexible 0- key 20027
     values []int64 0-  # Newest first; -1 if unknown.
   # The node has all of the principal's changes, logins and denials, or all of its reads and writes, from these Unix times on.
   # Failed logins may be missing. They are -1 if the node does not record them,
-  # and 0 if the request has no principal or the node, like release 0.12.0, has ignored it.
+  # and 0 if the request has no principal.
   logins_from_ms int64 0- tag 1 0-
   topic_uses_from_ms int64 0- tag 2 0-
