@@ -7,17 +7,17 @@ directory are that control. Only the mutated files are compiled, and they are li
 A simulator mutant may need hundreds of seeds. If --sample or --seeds ends the search early, the mutant is "undecided",
 which is neither a catch nor a failure. The exit status is 1 if a mutant survives its whole check or cannot be tested.
 
-Any change to the broker or the simulator can change what a seed does. --record finds the simulator mutants' seeds again, and
-writes them to their files. It gives every mutant a few seeds before it gives any mutant many, and begins with the recorded seed and
-those that catch other mutants. It keeps each result in the build directory for as long as the simulator's program is the same, so
-an interrupted search continues where it stopped, and each seed runs only once without a mutant.
+The seed to try first is in seed_hints.txt, whose lines are "NAME SEED CHECKER". Any change to the broker or the simulator can change
+what a seed does, so a hint may be stale or missing. That only makes the search longer. --record finds the seeds again, and updates
+the hints. It gives every mutant a few seeds before it gives any mutant many, and begins with the hint and the seeds that catch other
+mutants. It keeps each result in the build directory for as long as the simulator's program is the same, so an interrupted search
+continues where it stopped, and each seed runs only once without a mutant.
 
 A scenario in tests/scenarios names its mutants on lines "Mutant: NAME", and must fail under each. Scenarios run before the mutant's own
 check, and --scenarios runs nothing else.
 
 NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". The second line is a comment that
-states the rule that the mutant breaks. A simulator mutant may have a line "# caught: seed N by CHECKER", which names the seed
-to try first. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row in
+states the rule that the mutant breaks. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row in
 broker/docs/what-destroys-data.md. One or more edits follow: a line "--- PATH", then lines that start with " " (context),
 "-" (removed) or "+" (added). An edit must match exactly one place. Matching ignores layout, comments and the text of strings, so
 rewording does not break a mutant.
@@ -41,7 +41,8 @@ import threading
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])+'|"(?:\\.|[^"\\]|"\s*")*\"""", re.DOTALL)
 TOKEN = re.compile(r"""\w+|'(?:\\.|[^'\\])+'|\S""")
-RECORD = re.compile(r'\n# caught: seed (\d+).*')
+HINTS_FILE = 'tests/mutants/seed_hints.txt'
+HINT = re.compile(r'^(\S+) (\d+) (.*)$', re.MULTILINE)
 NAMED_MUTANT = re.compile(r'^Mutant: (\S+)$', re.MULTILINE)
 SCENARIO_PROGRAM = 'test_scenarios'
 GUARDS = re.compile(r'\n# guards: (.*)')
@@ -114,7 +115,6 @@ def scenario_errors(root):
 
 class Mutant:
     def __init__(self, path):
-        self.path = path
         self.name = path.stem
         self.header, *self.edits = path.read_text().split('\n--- ')
         check = re.match(r'# (sim:|test:(?= \w))(.*)', self.header)
@@ -140,21 +140,33 @@ class Mutant:
             if row not in destructive_operations(root):
                 raise MutantError(f'{DESTRUCTIVE_OPERATIONS_PAGE} has no row "{row}"; update the mutant')
 
-    def recorded_seeds(self):
-        return [int(seed) for seed in RECORD.findall(self.header)]
-
     def seeds_and_options(self):
-        """Returns the seeds in the order in which to try them, and the simulator's other options."""
+        """Returns the seeds to search, and the simulator's other options."""
         parser = argparse.ArgumentParser(allow_abbrev=False)
         parser.add_argument('--seed', type=int, default=1)
         parser.add_argument('--count', type=int, default=SEEDS)
         search, options = parser.parse_known_args(self.words)
-        seeds = [*self.recorded_seeds(), *range(search.seed, search.seed + search.count)]
-        return list(dict.fromkeys(seeds)), options
+        return range(search.seed, search.seed + search.count), options
 
-    def record(self, seed, checker):
-        header = f'{RECORD.sub("", self.header)}\n# caught: seed {seed} by {checker}'
-        self.path.write_text('\n--- '.join([header, *self.edits]))
+
+class SeedHints:
+    """The seed that last caught each simulator mutant, and the checker that failed."""
+
+    def __init__(self, root):
+        self.path = root / HINTS_FILE
+        self.lock = threading.Lock()
+        text = self.path.read_text() if self.path.exists() else ''
+        self.catches = {name: (int(seed), checker) for name, seed, checker in HINT.findall(text)}
+
+    def seeds(self, name):
+        return [self.catches[name][0]] if name in self.catches else []
+
+    def record(self, name, seed, checker):
+        """Writes the file, without the hints of mutants that no longer exist."""
+        with self.lock:
+            self.catches[name] = seed, checker
+            self.path.write_text(''.join(f'{name} {seed} {checker}\n' for name, (seed, checker) in sorted(self.catches.items())
+                                         if self.path.with_name(f'{name}.mutant').exists()))
 
 
 class Build:
@@ -289,6 +301,7 @@ class SeedSearch:
         self.build = build
         self.is_kept = is_kept
         self.path = build.directory / PROGRESS_FILE
+        self.hints = SeedHints(build.root)
         self.control = None
         self.failures = {}
         self.catches = collections.defaultdict(collections.Counter)  # By the simulator's options, how often each seed has caught.
@@ -324,19 +337,21 @@ class SeedSearch:
             if self.control is None:
                 self.prepare()
         seeds, mode = mutant.seeds_and_options()
+        hinted = self.hints.seeds(mutant.name)
         catches = self.catches[tuple(mode)]
-        tried = sorted(seeds, key=lambda seed: (seed not in mutant.recorded_seeds(), -catches[seed]))[:limit]
+        seeds = list(dict.fromkeys([*hinted, *sorted(seeds, key=lambda seed: -catches[seed])]))
+        tried = seeds[:limit]
         for seed in tried:
             arguments = [*mode, '--seed', str(seed)]
             failure = self.failure(mutant.edits, mutated, arguments, work)
             if is_catch(mutant, failure, lambda: self.failure([], lambda: self.control, arguments, work), ['sim', *arguments]):
                 catches[seed] += 1
                 if self.is_kept:
-                    mutant.record(seed, checker_of(failure))
+                    self.hints.record(mutant.name, seed, checker_of(failure))
                 return 'caught', f'by {checker_of(failure)} in sim {shlex.join(arguments)}: {failure[:200]}'
         if len(tried) == len(seeds):
             raise MutantError(f'none of {len(seeds)} seeds caught it')
-        stale = ', including the recorded one' if mutant.recorded_seeds() else ''
+        stale = ', including its hint' if hinted else ''
         return 'undecided', f'after {len(tried)} of {len(seeds)} seeds{stale}; to finish, run tests/mutants/run.py --record {mutant.name}'
 
 
@@ -401,7 +416,7 @@ def parse_options(arguments):
     parser.add_argument('--sample', type=positive, metavar='N', help='run N mutants, which the current commit selects')
     parser.add_argument('--seeds', type=positive, metavar='N',
                         help=f'try at most N seeds per mutant (default: all, or {SAMPLE_SEEDS} with --sample)')
-    parser.add_argument('--record', action='store_true', help="find the simulator mutants' seeds, and write them to their files")
+    parser.add_argument('--record', action='store_true', help=f"find the simulator mutants' seeds, and write them to {HINTS_FILE}")
     parser.add_argument('--scenarios', action='store_true', help='run only the scenarios, under the mutants that they name')
     parser.add_argument('--jobs', type=positive, default=1, metavar='N', help='test N mutants at a time (default: 1)')
     parser.add_argument('names', nargs='*', metavar='NAME')

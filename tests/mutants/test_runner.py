@@ -62,7 +62,13 @@ def root(tmp_path_factory):
 
 
 @pytest.fixture
-def judge(root, capsys):
+def hints(root):
+    yield root / run.HINTS_FILE
+    (root / run.HINTS_FILE).unlink(missing_ok=True)
+
+
+@pytest.fixture
+def judge(root, hints, capsys):
     def run_mutant(check, edit, *options):
         (root / 'tests/mutants/m.mutant').write_text(f'# {check}\n# A rule.\n{edit}')
         status = run.main(['--build', str(root / 'build'), *options], root)
@@ -81,7 +87,6 @@ def judge(root, capsys):
     ('sim: --strict', fails_from(4), 0, 'caught by checker.c in sim --strict --seed 5:'),
     ('sim: --seed 30', fails_from(4), 0, 'in sim --seed 30:'),
     ('sim:', fails_from(50), 0, '0 caught, 1 undecided, 0 failed'),
-    ('sim:', '# caught: seed 60 by checker.c\n' + fails_from(4), 0, 'in sim --seed 60:'),
     ('sim: --unknown', fails_from(4), 1, 'without reporting a failed check'),
     ('sim:', fails_from('undeclared'), 1, 'undeclared'),
     ('sim:', '--- broker/unused.c\n-int\n+long\n', 1, 'is not built from'),
@@ -120,9 +125,29 @@ def test_a_scenario_fails_under_the_mutant_that_it_names(judge, root, line, edit
     assert actual == status
 
 
-def test_record_replaces_a_seed_that_fails_without_the_mutant(judge, root):
-    judge('sim:', '# caught: seed 2 by old.c\n' + fails_from(20), '--record')
-    assert (root / 'tests/mutants/m.mutant').read_text() == '# sim:\n# A rule.\n# caught: seed 20 by checker.c\n' + fails_from(20)
+@pytest.mark.parametrize('text, seed', [
+    ('m 60 checker.c\n', 60),
+    ('m 3 checker.c\n', 4),  # Stale.
+    ('m 2 checker.c\n', 4),  # It fails without the mutant.
+    ('other 60 checker.c\n', 4),
+    ('=======\nm 60 a crash\n', 60),
+])
+def test_a_hint_only_changes_the_order_of_seeds(judge, hints, text, seed):
+    hints.write_text(text)
+    status, output = judge('sim:', fails_from(4))
+    assert status == 0
+    assert f'caught by checker.c in sim --seed {seed}:' in output
+    assert hints.read_text() == text
+
+
+def test_record_updates_the_hints_and_not_the_mutant(judge, root, hints):
+    other = root / 'tests/mutants/other.mutant'
+    other.touch()
+    hints.write_text('deleted 5 old.c\nm 2 old.c\nother 7 old.c\n')
+    judge('sim:', fails_from(20), '--record', 'm')
+    other.unlink()
+    assert hints.read_text() == 'm 20 checker.c\nother 7 old.c\n'
+    assert (root / 'tests/mutants/m.mutant').read_text() == '# sim:\n# A rule.\n' + fails_from(20)
 
 
 def test_record_resumes_and_shares_results(judge, root, monkeypatch):
@@ -139,7 +164,7 @@ def test_record_resumes_and_shares_results(judge, root, monkeypatch):
     assert seeds == [*range(3, 13)]
     assert '1 caught' in search(fails_from(30))
     assert seeds == [*range(13, 31), 30]
-    assert '1 caught' in search('# caught: seed 30 by checker.c\n' + fails_from(29))
+    assert '1 caught' in search(fails_from(29))
     assert seeds == [30]
     assert 'stale' not in (root / 'build' / run.PROGRESS_FILE).read_text()
 
@@ -151,7 +176,6 @@ def test_sources_and_build_stay_unchanged(judge, root):
     before = contents()
     assert judge('sim:', fails_from(4))[0] == 0
     assert contents() == before
-    assert 'caught' not in (root / 'tests/mutants/m.mutant').read_text()
 
 
 def test_samples_are_repeatable_and_reach_every_mutant():
