@@ -95,6 +95,8 @@
       "The high watermark of a follower may fall when it truncates damage to fetch it again.")     \
     X(TRUNCATION_INTO_GAP, SKIPPED,                                                                \
       "A follower that truncates a loss in a compacted log may fall back to its last batch.")      \
+    X(TRUNCATION_BELOW_LOCAL_START, EXCUSED,                                                       \
+      "A tiered follower restarts its log if an excused loss includes all its local records.")     \
     X(RESTARTING_LOG, SKIPPED,                                                                     \
       "The high watermark of a replica without committed local records may fall.")                 \
     X(REPLACED_LOG, SKIPPED,                                                                       \

@@ -344,6 +344,17 @@ static void allow_truncation_of_loss(struct cursor *cursor, const struct tracked
     }
 }
 
+/* An excused loss begins at offset 95, and a tiered follower's local log at 106. The follower has
+ * no record to keep, so it restarts its log at the log start offset. Returns true only at the first
+ * check after that truncation. */
+static bool has_restarted_after_loss(const struct cursor *cursor, const struct replica *replica,
+                                     int64_t divergence)
+{
+    const struct log *log = replica_log(replica);
+    return replica->role != REPLICA_LEADER && cursor->local_start > divergence &&
+           log_local_start(log) < divergence && replica_high_watermark(replica) >= log_start(log);
+}
+
 /* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
 static void skip_below_log_start(struct tracked_log *tracked, struct cursor *cursor,
                                  const struct log *log)
@@ -377,7 +388,9 @@ static void check_replica(void *ctx, struct replica *replica)
     int32_t epoch = replica_leader_epoch(replica);
     int64_t divergence = divergence_of(checker, tracked);
     int64_t high = MIN(replica_high_watermark(replica), divergence);
-    if (epoch == cursor->epoch && high < MIN(cursor->high, divergence)) {
+    if (epoch == cursor->epoch && high < MIN(cursor->high, divergence) &&
+        !exempt(EXEMPT_TRUNCATION_BELOW_LOCAL_START,
+                has_restarted_after_loss(cursor, replica, divergence))) {
         report_violation(
             &checker->u->status,
             "high watermark of %s on server %d decreased from %lld to %lld in epoch %d",
@@ -391,6 +404,7 @@ static void check_replica(void *ctx, struct replica *replica)
     isr_record_durable_end(&checker->isr, visit->server, at,
                            stored_end(checker, replica_log(replica)));
     cursor->epoch = epoch;
+    cursor->local_start = log_local_start(replica_log(replica));
     if (exempt(EXEMPT_PENDING_RESTORE,
                restores_is_pending(checker_committed_image(checker), replica_topic_id(replica)))) {
         return; /* Nothing is committed until the topic opens to clients. */

@@ -60,6 +60,7 @@ struct cursor {
     size_t batch_index;
     int32_t epoch;    /* Leader epoch at the last check. */
     int64_t high;     /* High watermark at the last check. */
+    int64_t local_start; /* Local log start offset at the last check. */
     int64_t snapshot; /* End offset of the newest snapshot at the last check. */
     bool fetching;    /* A snapshot fetch was in progress at the last check. */
     /* The replica being verified. If it is replaced, verification starts over. */
