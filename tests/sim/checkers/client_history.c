@@ -106,13 +106,29 @@ void client_history_value(int writer, int part, int64_t number, struct bytes *ou
     }
 }
 
+/* Returns the offset of the producer's nearest surviving record before (step -1) or after (step 1)
+ * this one, or -1. Every copy of the records 75 and 76 may be lost when only 76 is acknowledged.
+ * The retry of 75 then follows 76, but it must still precede a 77 that a consumer can read. */
+static int64_t find_surviving_offset(const struct client_history_part *p, int writer,
+                                     int64_t number, int step)
+{
+    const struct client_history_stream *stream = &p->streams[writer];
+    for (number += step; number >= 0 && (size_t)number < stream->count; number += step) {
+        int64_t offset = stream->numbers[number].offset;
+        if (offset >= 0 && !exempt(EXEMPT_ORDER_OF_LOST_RECORD, p->entries[offset].is_lost)) {
+            return offset;
+        }
+    }
+    return -1;
+}
+
 /* Checks that an idempotent producer's record is stored once and in send order. */
 static void check_stream(struct client_history *history, int part, int writer, int64_t number,
                          int64_t offset)
 {
-    struct client_history_stream *stream = &history->parts[part].streams[writer];
-    struct client_history_record *n = &stream->numbers[number];
-    const char *name = history->parts[part].name;
+    struct client_history_part *p = &history->parts[part];
+    struct client_history_record *n = &p->streams[writer].numbers[number];
+    const char *name = p->name;
     if (n->offset >= 0 && n->offset != offset) {
         report_violation(history->status,
                          "duplicate: record %lld of producer %d is at offsets %lld and %lld of %s",
@@ -120,14 +136,15 @@ static void check_stream(struct client_history *history, int part, int writer, i
         return;
     }
     n->offset = offset;
-    bool late = number > 0 && n[-1].offset >= 0 && n[-1].offset >= offset;
-    bool early = (size_t)number + 1 < stream->count && n[1].offset >= 0 && n[1].offset <= offset;
-    if (late || early) {
+    int64_t previous = find_surviving_offset(p, writer, number, -1);
+    int64_t next = find_surviving_offset(p, writer, number, 1);
+    bool late = previous >= offset;
+    if (late || (next >= 0 && next <= offset)) {
         report_violation(
             history->status,
             "reordering: record %lld of producer %d is at offset %lld of %s, but its %s is at %lld",
             (long long)number, writer, (long long)offset, name, late ? "predecessor" : "successor",
-            (long long)(late ? n[-1].offset : n[1].offset));
+            (long long)(late ? previous : next));
     }
 }
 
@@ -264,7 +281,8 @@ void client_history_lost(struct client_history *history, const char *name, int64
         struct client_history_part *p = &history->parts[i];
         int64_t end = strcmp(p->name, name) == 0 ? next : 0;
         for (int64_t offset = first; offset < end && (size_t)offset < p->count; offset++) {
-            const struct client_history_entry *entry = &p->entries[offset];
+            struct client_history_entry *entry = &p->entries[offset];
+            entry->is_lost = true;
             struct client_history_record *n =
                 entry->writer >= 0 ? &p->streams[entry->writer].numbers[entry->number] : NULL;
             if (n != NULL && !n->acked && n->offset == offset) {

@@ -8,6 +8,7 @@
  * -1 until a Produce or Fetch response reveals which record is there. */
 struct client_history_entry {
     int32_t writer;
+    bool is_lost; /* No replica could read this offset; see client_history_lost. */
     int64_t number;
 };
 

@@ -22,6 +22,8 @@
     X(ACKS_ONE_LOSS, EXCUSED, "A cluster may lose a record that was acknowledged with acks=1.")    \
     X(RETRY_OF_LOST_BATCH, SKIPPED,                                                                \
       "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
+    X(ORDER_OF_LOST_RECORD, SKIPPED,                                                               \
+      "A record is ordered only against those of its producer that a replica can still read.")     \
     LIMIT(STALE_GROUP_COORDINATOR, EXCUSED, "limits.md#limit-unstable-reads",                      \
           "Without require_stable, a replaced coordinator returns superseded offsets until it "    \
           "notices.")                                                                              \
