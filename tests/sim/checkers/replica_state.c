@@ -182,17 +182,34 @@ static void note_all_durable(struct checker *checker, struct server *server)
     }
 }
 
-void checker_on_server_exit(struct checker *checker, struct server *server)
-{
-    note_all_durable(checker, server);
-    for (int i = 0; i < checker->log_count; i++) {
-        *cursor_of(checker, server, i) = (struct cursor){0};
-    }
-}
-
 static int64_t divergence_of(const struct checker *checker, const struct tracked_log *tracked)
 {
     return excused_losses_divergence(checker->u, tracked->topic, tracked->partition);
+}
+
+/* A leader may commit records after the last periodic check, and then crash. */
+static void note_high_watermark(void *ctx, struct replica *replica)
+{
+    struct checker *checker = ctx;
+    int at = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
+    if (at >= 0 && replica_log(replica) != NULL && !log_failed(replica_log(replica)) &&
+        !exempt(EXEMPT_PENDING_RESTORE,
+                restores_is_pending(checker_committed_image(checker), replica_topic_id(replica)))) {
+        struct tracked_log *tracked = &checker->logs[at];
+        int64_t high = MIN(replica_high_watermark(replica), divergence_of(checker, tracked));
+        tracked->high = MAX(tracked->high, high);
+    }
+}
+
+void checker_on_server_exit(struct checker *checker, struct server *server)
+{
+    note_all_durable(checker, server);
+    if (has_replicas(server)) {
+        replicas_each(server->broker->replicas, note_high_watermark, checker);
+    }
+    for (int i = 0; i < checker->log_count; i++) {
+        *cursor_of(checker, server, i) = (struct cursor){0};
+    }
 }
 
 void checker_on_loss(struct checker *checker, int tracked)
