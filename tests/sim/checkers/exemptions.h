@@ -218,6 +218,8 @@
           "Retention by size does not count a segment that overlaps one of another leader.")       \
     X(UPLOAD_OF_DEAD_BROKER, SKIPPED,                                                              \
       "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
+    LIMIT(RESTORED_JOURNAL, EXCUSED, "known-problems.md#limit-restored-journal",                   \
+          "A restored disk's damaged journal is listed, and only an operator erases it.")          \
     X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
       "A delayed record could finish an upload, so it stays until another one replaces it.")       \
     LIMIT(LATE_OBJECT, EXCUSED, "../tier/README.md#limit-late-object",                             \
